@@ -11,6 +11,8 @@ pub mod codec;
 pub mod config;
 mod context;
 mod error;
+#[cfg(feature = "jwt")]
+mod jwt;
 pub mod layer;
 mod manage;
 mod metrics;
@@ -42,6 +44,8 @@ pub use error::{BoxError, Error, Problem, ProblemType, Result};
 #[cfg(feature = "garde")]
 pub use garde;
 pub use http;
+#[cfg(feature = "jwt")]
+pub use jwt::{IssueError, Jwt};
 pub use server::{ServeError, Server, exit_code};
 pub use service::auth::{Authenticate, Caller, Credentials, KeyPlace, Scheme};
 pub use service::{Description, Peer, RequestBody, Response, Route, Service};

@@ -87,6 +87,35 @@ pub fn client<S: Service>(service: S) -> Client {
     })
 }
 
+/// Like [`client`], and signed in with these claims. The service must use
+/// [`Jwt::test`](crate::Jwt::test). The token is sent in each way that its `#[security]` accepts.
+///
+/// ```text
+/// let ada = ShopClient::from(testing::signed_in(ShopServer::new(app, Jwt::test()), &claims));
+/// ```
+///
+/// The claims may have any type, such as a `serde_json::json!` with `roles` and `scope`.
+///
+/// # Panics
+///
+/// Panics if the claims are no struct or map.
+#[cfg(feature = "jwt")]
+#[must_use]
+pub fn signed_in<S: Service>(service: S, claims: &impl serde::Serialize) -> Client {
+    use crate::{KeyPlace, Scheme};
+
+    let token = crate::jwt::test_token(claims).unwrap_or_else(|error| panic!("{error:?}"));
+    let schemes = S::descriptions().flat_map(|it| it.routes).flat_map(|route| route.security);
+    schemes.fold(client(service), |client, scheme| match *scheme {
+        Scheme::Basic => client,
+        Scheme::Bearer => client.with_bearer(&token),
+        Scheme::Token { prefix } => {
+            client.with_api_key(KeyPlace::Header, "authorization", &format!("{prefix} {token}"))
+        }
+        Scheme::ApiKey { place, name } => client.with_api_key(place, name, &token),
+    })
+}
+
 /// Gives a request the form that it has on a server: a `host` header, a relative URI and a
 /// `content-length`.
 fn receive(request: &mut Request<Body>) {

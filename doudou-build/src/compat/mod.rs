@@ -27,7 +27,7 @@
 //! - A response header is removed.
 //! - An error status is removed or added, and its body doesn't fit the range or `default` that
 //!   covers it in the other document.
-//! - It requires more credentials or roles (`x-roles`).
+//! - It requires more credentials, scopes (also `x-scopes`) or roles (`x-roles`).
 //!
 //! The names of path parameters, operations and schemas are not on the wire and may change.
 //!

@@ -1,4 +1,4 @@
-//! Compares the credentials and roles that an operation requires.
+//! Compares the credentials, scopes and roles that an operation requires.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,8 @@ pub(super) fn compare<'a>(
         let message = format!("{name} now requires {is_words} instead of {was_words}");
         comparison.push(ChangeKind::Security, breaking_if(shut_out), at, "security", message);
     }
-    let (was, is) = (roles(&comparison.old, old), roles(&comparison.new, new));
+    let (was, is) =
+        (texts(&comparison.old, old, "x-roles"), texts(&comparison.new, new, "x-roles"));
     if was != is {
         // Any one role is sufficient. An empty list admits every caller.
         let impact = match (was.is_empty(), is.is_empty()) {
@@ -73,13 +74,14 @@ fn credentials<'a>(
     operation: &Operation<'a>,
 ) -> BTreeSet<Credentials<'a>> {
     let security = setting(document, operation, "security");
+    let own_scopes = texts(document, operation, "x-scopes");
     let mut found: BTreeSet<Credentials<'a>> = security
         .iter()
         .flat_map(Node::items)
         .map(|alternative| {
             let schemes = alternative.members().map(|(name, scopes)| {
-                let scopes = scopes.items().filter_map(|scope| scope.value.as_str()).collect();
-                (scheme(document, name), scopes)
+                let scopes = scopes.items().filter_map(|scope| scope.value.as_str());
+                (scheme(document, name), scopes.chain(own_scopes.iter().copied()).collect())
             });
             schemes.collect()
         })
@@ -130,8 +132,8 @@ fn in_words(alternatives: &BTreeSet<Credentials<'_>>) -> String {
     alternatives.collect::<Vec<_>>().join(" or ")
 }
 
-fn roles<'a>(document: &Document<'a>, operation: &Operation<'a>) -> BTreeSet<&'a str> {
-    let roles = setting(document, operation, "x-roles");
-    let roles = roles.iter().flat_map(Node::items);
-    roles.filter_map(|role| role.value.as_str()).collect()
+/// Returns the strings of a setting that is a list.
+fn texts<'a>(document: &Document<'a>, operation: &Operation<'a>, name: &str) -> BTreeSet<&'a str> {
+    let list = setting(document, operation, name);
+    list.iter().flat_map(Node::items).filter_map(|item| item.value.as_str()).collect()
 }

@@ -106,6 +106,19 @@ fn push_credentials(service: &Service, code: &mut Code) {
             ),
         }
     }
+    // A released service may have a method of this name.
+    let name = "with_client_credentials";
+    let setters = service.credential_setters();
+    if setters.iter().any(|(scheme, _)| **scheme == Scheme::Bearer)
+        && setters.iter().all(|(_, function)| function != name)
+        && service.methods.iter().all(|method| method.name != name)
+    {
+        push(
+            "fetches and renews its bearer token at a provider",
+            &format!("{name}(self, credentials: ::doudou_rt::client::ClientCredentials)"),
+            &format!("{name}(credentials)"),
+        );
+    }
     push(
         "propagates the id and the trace of a request",
         "with_context<P>(self, context: &::doudou_rt::Context<P>)",

@@ -57,6 +57,9 @@ fn push_routes(service: &Service, code: &mut Code) {
             let (schemes, roles) = (schemes.join(", "), &method.roles);
             route.push_str(&format!(".secured(&[{schemes}], &{roles:?})"));
         }
+        if !method.scopes.is_empty() {
+            route.push_str(&format!(".scoped(&{:?})", method.scopes));
+        }
         if method.anonymous {
             route.push_str(".or_anonymous()");
         }

@@ -187,6 +187,8 @@ pub struct Method {
     pub anonymous: bool,
     /// The accepted roles. Any one is enough; empty if no role is required.
     pub roles: Vec<String>,
+    /// The required scopes. All are needed.
+    pub scopes: Vec<String>,
     /// The `#[annotation]` pairs, which middleware can read from the route.
     pub annotations: Vec<(String, String)>,
 }

@@ -92,7 +92,7 @@ pub(super) fn to_nodes(
     Settings { connect_timeout, uses_proxy: false, pings: true, http2 }.build()
 }
 
-fn is_local(base_url: &str) -> bool {
+pub(super) fn is_local(base_url: &str) -> bool {
     let Ok(url) = Url::parse(base_url) else { return false };
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']', '.']);
     match host.parse::<IpAddr>() {

@@ -45,6 +45,10 @@ pub enum ClientError<E = Error> {
     /// An argument could not be encoded; nothing was sent.
     #[error("{0}")]
     Request(String),
+    /// The provider gave no token for the [client credentials](super::ClientCredentials); nothing
+    /// was sent.
+    #[error("couldn't get an access token: {0}")]
+    Token(String),
     /// The connection failed, broke or hit a timeout of the HTTP client. The URL in the error has
     /// no query, since it may contain secrets.
     #[error("{}", Chain(.0))]
@@ -101,6 +105,7 @@ impl<E: ProblemType> ClientError<E> {
         match self {
             Self::Address(_)
             | Self::Request(_)
+            | Self::Token(_)
             | Self::Transport(_)
             | Self::TimedOut { .. }
             | Self::NoNode { .. }
@@ -173,6 +178,7 @@ impl ClientError<Problem> {
         match self {
             Self::Address(error) => ClientError::Address(error),
             Self::Request(text) => ClientError::Request(text),
+            Self::Token(text) => ClientError::Token(text),
             Self::Transport(error) => ClientError::Transport(error),
             Self::TimedOut { attempts } => ClientError::TimedOut { attempts },
             Self::NoNode { service, reason } => ClientError::NoNode { service, reason },

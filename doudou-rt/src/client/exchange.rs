@@ -43,6 +43,9 @@ impl ReadMode {
 /// Boxing a future larger than 1 KiB is measurably slow. Large temporaries are therefore consumed
 /// before the future is created, and each attempt is boxed separately.
 pub(super) fn begin(mut request: Request, mode: ReadMode) -> Exchange {
+    if let Some(credentials) = request.needs_token() {
+        return credentials.authorize(request, mode);
+    }
     if let ReadMode::Declared(Expected { accept, .. }) = mode {
         request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static(accept));
     }

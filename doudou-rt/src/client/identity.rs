@@ -1,5 +1,6 @@
 //! Credentials and trace context added to every request.
 
+use super::ClientCredentials;
 use crate::codec::Place;
 #[cfg(feature = "otel")]
 use crate::context::Current;
@@ -17,6 +18,8 @@ use std::time::Instant;
 #[derive(Clone, Default)]
 pub(super) struct Identity {
     pub(super) headers: HeaderMap,
+    /// The source of the `authorization` header, which `headers` then lacks.
+    pub(super) tokens: Option<ClientCredentials>,
     /// The parent trace. Each request gets its own span.
     pub(super) trace: Option<TraceContext>,
     /// The parent request's deadline.
@@ -67,6 +70,12 @@ impl Identity {
 
     pub(super) fn bearer(&mut self, token: &str) {
         self.secret_header(AUTHORIZATION, &format!("Bearer {token}"));
+    }
+
+    pub(super) fn client_credentials(&mut self, credentials: ClientCredentials) {
+        self.refused.retain(|(name, _)| name != AUTHORIZATION.as_str());
+        self.headers.remove(AUTHORIZATION);
+        self.tokens = Some(credentials);
     }
 
     pub(super) fn api_key(&mut self, place: KeyPlace, name: &str, key: &str) {
@@ -120,6 +129,7 @@ impl Identity {
     /// Replaces the previous value or error of a sensitive header.
     fn set_header(&mut self, name: HeaderName, value: Result<HeaderValue, String>) {
         self.refused.retain(|(other, _)| other != name.as_str());
+        self.tokens.take_if(|_| name == AUTHORIZATION);
         match value {
             Ok(mut value) => {
                 value.set_sensitive(true);

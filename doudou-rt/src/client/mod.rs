@@ -26,7 +26,9 @@ mod budget;
 mod builder;
 mod call;
 mod connections;
+mod credentials;
 mod direct;
+pub(crate) mod discovery;
 mod error;
 mod exchange;
 mod expected;
@@ -55,6 +57,7 @@ pub use balance::Balanced;
 pub use budget::Retries;
 pub use builder::ClientBuilder;
 pub use call::Call;
+pub use credentials::ClientCredentials;
 pub use error::{AddressError, ClientError};
 #[doc(hidden)]
 pub use expected::{Expected, Variant};
@@ -236,6 +239,17 @@ impl Client {
     #[must_use]
     pub fn with_bearer(self, token: &str) -> Self {
         self.identified(|identity| identity.bearer(token))
+    }
+
+    /// Sends an access token from a provider with every request, replacing any Basic credentials or
+    /// bearer token.
+    ///
+    /// The first call fetches the token. After half of its lifetime, a call renews it in the
+    /// background. After a 401, the next call fetches a new one. A method's own `authorization`
+    /// parameter takes precedence.
+    #[must_use]
+    pub fn with_client_credentials(self, credentials: ClientCredentials) -> Self {
+        self.identified(|identity| identity.client_credentials(credentials))
     }
 
     /// Sends an API key with every request, replacing any key of the same place and name.

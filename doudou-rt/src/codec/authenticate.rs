@@ -1,7 +1,7 @@
-//! Authentication and role checks, based on the request head.
+//! Authentication and the checks of roles and scopes, based on the request head.
 
 use super::{Rejection, cookie, query_fields};
-use crate::service::auth::after_scheme;
+use crate::service::auth::{after_scheme, check_grants};
 use crate::{
     Authenticate, Caller, Credentials, Error, KeyPlace, Problem, ProblemType, Route, Scheme,
 };
@@ -13,14 +13,14 @@ use std::borrow::Cow;
 
 /// Authenticates the caller of a route with `#[security(…)]`.
 ///
-/// The schemes are alternatives. The first credentials that are valid and have a required role win.
+/// The schemes are alternatives. The first credentials that are valid and sufficient win.
 ///
 /// Dropping the future cancels the call to [`Authenticate`].
 ///
 /// # Errors
 ///
 /// 401, with a challenge per scheme, if the request has no valid credentials. 403 if no valid
-/// credentials have a role of the route. Other errors of [`Authenticate`] are passed on.
+/// credentials have a role and the scopes of the route. Other errors of [`Authenticate`] are passed on.
 #[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
 pub fn authenticate<A: Authenticate>(
     auth: &A,
@@ -39,12 +39,13 @@ pub fn authenticate<A: Authenticate>(
                 }
             };
             match auth.authenticate(given, &Caller::new(route, parts)).await {
+                Ok(principal) if A::CHECKS_GRANTS => return Ok(principal),
                 Ok(principal) => {
-                    let mut roles = route.roles.iter();
-                    if route.roles.is_empty() || roles.any(|role| auth.has_role(&principal, role)) {
-                        return Ok(principal);
+                    let has_role = |role: &str| auth.has_role(&principal, role);
+                    match check_grants(route, has_role, |scope| auth.has_scope(&principal, scope)) {
+                        Ok(()) => return Ok(principal),
+                        Err(error) => refusals.add(&error),
                     }
-                    refusals.add(&Error::forbidden("the caller has none of the required roles"));
                 }
                 Err(error) => {
                     refusals.invalid_token |= scheme == Scheme::Bearer;
@@ -230,6 +231,10 @@ mod tests {
         fn has_role(&self, principal: &String, role: &str) -> bool {
             principal == role
         }
+
+        fn has_scope(&self, principal: &String, scope: &str) -> bool {
+            principal.split(',').any(|it| it == scope)
+        }
     }
 
     async fn ask(
@@ -340,6 +345,15 @@ mod tests {
         }
         let response = ask(&ADMIN, "/", &[("authorization", "Bearer USER")]).await.unwrap_err();
         assert_eq!((response.status().as_u16(), challenges_of(&response).len()), (403, 0));
+    }
+
+    #[tokio::test]
+    async fn all_scopes_are_needed() {
+        static SCOPED: Route =
+            Route::new("d", "GET", "/d").secured(&[Scheme::Bearer], &[]).scoped(&["r", "w"]);
+        assert!(ask(&SCOPED, "/", &[("authorization", "Bearer w,r")]).await.is_ok());
+        let response = ask(&SCOPED, "/", &[("authorization", "Bearer r")]).await.unwrap_err();
+        assert_eq!(response.status(), 403);
     }
 
     #[tokio::test]

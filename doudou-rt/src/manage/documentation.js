@@ -28,6 +28,44 @@ function withoutRoundedLimits(key, value) {
   return isLimit && Math.abs(value) >= 2 ** 63 ? undefined : value;
 }
 
+// The provider's endpoints, if the service offers a sign-in.
+const signIn = JSON.parse(document.querySelector("#sign-in")?.textContent ?? "null");
+const { scope: ownScopes, ...signInQuery } = signIn?.query ?? {};
+const scopes = new Set((ownScopes ?? "openid").split(" "));
+
+// Adds the provider as an alternative to each operation that takes a bearer token.
+function offerSignIn(spec) {
+  if (!spec.components?.securitySchemes?.bearer) return;
+  for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
+    if (!operation.security?.some((it) => it.bearer)) continue;
+    const needed = operation["x-scopes"] ?? [];
+    operation.security.unshift({ provider: needed });
+    if (!ownScopes) needed.forEach((scope) => scopes.add(scope));
+  }
+  const { authorizationUrl, tokenUrl } = signIn;
+  const flow = { authorizationUrl, tokenUrl, scopes: Object.fromEntries([...scopes].map((it) => [it, ""])) };
+  const provider = { type: "oauth2", flows: { authorizationCode: flow } };
+  spec.components.securitySchemes = { provider, ...spec.components.securitySchemes };
+  ui.initOAuth({
+    clientId: signIn.clientId,
+    scopes: [...scopes],
+    additionalQueryStringParams: signInQuery,
+    usePkceWithAuthorizationCodeGrant: true,
+  });
+}
+
+// Lets Swagger UI exchange the code that documentation_sign_in.js has received.
+function finishSignIn({ data }) {
+  const [pending, answer] = [window.swaggerUIRedirectOauth2, new URLSearchParams(data)];
+  // The answer may be for another tab.
+  if (!pending || answer.get("state") !== pending.state) return;
+  delete window.swaggerUIRedirectOauth2;
+  const { auth, redirectUrl } = pending;
+  if (answer.has("code")) return pending.callback({ auth: { ...auth, code: answer.get("code") }, redirectUrl });
+  const message = ["error", "error_description"].flatMap((name) => answer.getAll(name)).join(": ");
+  pending.errCb({ authId: auth.name, source: "auth", level: "error", message });
+}
+
 // Adds the samples to a document, and makes its server URLs absolute.
 function prepare(text, url, samples) {
   const spec = JSON.parse(text, withoutRoundedLimits);
@@ -41,6 +79,7 @@ function prepare(text, url, samples) {
   if (/^\.\.(\/\.\.)?$/.test(spec.servers?.[0]?.url)) {
     spec.servers = [{ url: new URL(spec.servers[0].url, url).href.replace(/\/$/, "") }];
   }
+  if (signIn) offerSignIn(spec);
   return JSON.stringify(spec);
 }
 
@@ -48,11 +87,13 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 const follow = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
 dark.addEventListener("change", follow);
 follow();
-SwaggerUIBundle({
+if (signIn) new BroadcastChannel("doudou-sign-in").onmessage = finishSignIn;
+const ui = SwaggerUIBundle({
   ...documents,
   dom_id: "#doc",
   deepLinking: true,
   validatorUrl: null,
+  oauth2RedirectUrl: new URL("doc/signed-in", location).href,
   requestInterceptor: (request) => {
     // Never send the management password to the service. Credentials come only from the "Authorize"
     // dialog.

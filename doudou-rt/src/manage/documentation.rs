@@ -1,5 +1,6 @@
 //! The documentation page: Swagger UI, served from the program itself.
 
+use http::HeaderValue;
 use http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 
 use serde_json::json;
@@ -15,6 +16,8 @@ use crate::{Description, KeyPlace, Response, Scheme};
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; \
                       img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
+
+const HTML: &str = "text/html; charset=utf-8";
 
 /// Links Swagger UI's style sheet. It is loaded before ours, which overrides some of its rules.
 const HEAD: &str = "<link rel=\"stylesheet\" href=\"doc/swagger-ui.css\">\n";
@@ -47,8 +50,8 @@ impl TryOut {
     }
 }
 
-pub(super) fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> Response {
-    let mut content = Html::default();
+pub(super) async fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> Response {
+    let (mut content, policy) = sign_in().await;
     let end = match documents {
         [] => {
             content.push(&Html::paragraph(&Html::fixed("The service has no OpenAPI document.")));
@@ -65,10 +68,30 @@ pub(super) fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> R
             if several.len() > 1 { END_OF_SEVERAL } else { END }
         }
     };
-    with_headers(
-        [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)],
-        frame.html("doc", HEAD, &content, end),
-    )
+    let mut response = with_headers([(CONTENT_TYPE, HTML)], frame.html("doc", HEAD, &content, end));
+    let policy = policy.unwrap_or(HeaderValue::from_static(POLICY));
+    response.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
+    response
+}
+
+/// Returns the settings for signing in at a provider, and a policy that lets the page call it.
+async fn sign_in() -> (Html, Option<HeaderValue>) {
+    #[cfg(feature = "jwt")]
+    match crate::jwt::sign_in::sign_in().await {
+        Some(Ok(sign_in)) => {
+            let mut html = Html::fixed("<div id=\"sign-in\" hidden>");
+            html.push(&Html::text(sign_in.options));
+            html.push(&Html::fixed("</div>\n"));
+            let policy = POLICY.replace("connect-src", &format!("connect-src {}", sign_in.origin));
+            return (html, policy.try_into().ok());
+        }
+        Some(Err(error)) => {
+            let text = Html::text(format_args!("Signing in isn’t possible now: {error}"));
+            return (Html::paragraph(&text), None);
+        }
+        None => {}
+    }
+    (Html::default(), None)
 }
 
 /// Builds the script that configures and starts Swagger UI.
@@ -102,6 +125,16 @@ pub(super) fn asset(name: &str, documents: &[Document], try_out: &TryOut) -> Opt
     let javascript = "text/javascript; charset=utf-8";
     Some(match name {
         "start.js" => with_headers([(CONTENT_TYPE, javascript)], start(documents, try_out)),
+        #[cfg(feature = "jwt")]
+        "signed-in" => with_headers(
+            [(CONTENT_TYPE, HTML), (CONTENT_SECURITY_POLICY, POLICY)],
+            "<!doctype html>\n<title>Sign-in</title>\n<p>You can close this window.</p>\n\
+             <script src=\"signed-in.js\"></script>\n",
+        ),
+        #[cfg(feature = "jwt")]
+        "signed-in.js" => {
+            with_headers([(CONTENT_TYPE, javascript)], include_str!("documentation_sign_in.js"))
+        }
         "swagger-ui.js" => compressed(javascript, &swagger::SCRIPT),
         "swagger-ui-standalone-preset.js" => compressed(javascript, &swagger::PRESET),
         "swagger-ui.css" => compressed("text/css; charset=utf-8", &swagger::STYLE),

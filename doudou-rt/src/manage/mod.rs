@@ -196,7 +196,7 @@ impl Manage {
             }
             "style.css" => frame::style(),
             "config/filter.js" => filter::script(),
-            "doc" => documentation::html(&self.frame, &self.documents, &self.try_out),
+            "doc" => documentation::html(&self.frame, &self.documents, &self.try_out).await,
             "openapi.json" | "openapi.yaml" => match self.documents.first() {
                 Some(document) if place.ends_with("json") => document.unnamed.json(),
                 Some(document) => document.unnamed.yaml(),

@@ -35,12 +35,14 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         "" => Html::code(key),
         value => Html::code(format_args!("{key}={value}")),
     });
+    let roles = route.roles.iter().map(|role| Html::badge("role", role));
+    let scopes = route.scopes.iter().map(|scope| Html::badge("set", format!("scope {scope}")));
     [
         Html::badge(class, route.method),
         Html::code(root.join(route.path)),
         Html::code(route.name),
         if route.security.is_empty() { Html::faint("open") } else { Html::words(schemes) },
-        Html::words(route.roles.iter().map(|role| Html::badge("role", role))),
+        Html::words(roles.chain(scopes)),
         Html::words(annotations),
     ]
 }
@@ -73,6 +75,7 @@ pub(super) fn json(services: &[Description], root: &RootPath) -> Value {
             "path": root.join(route.path),
             "security": route.security.iter().map(scheme).chain(none).collect::<Value>(),
             "roles": route.roles,
+            "scopes": route.scopes,
             "annotations": annotations.map(|(key, value)| json!({ "key": key, "value": value })).collect::<Value>(),
         })
     };

@@ -147,7 +147,8 @@ pub(crate) fn peer(parts: &Parts) -> Option<SocketAddr> {
     parts.extensions.get().map(|&Peer(address)| address)
 }
 
-/// Verifies credentials and roles. A service with `#[security(…)]` needs an implementation.
+/// Verifies credentials, roles and scopes. A service with `#[security(…)]` needs an
+/// implementation: its own, or `Jwt` of the feature `jwt`.
 ///
 /// It runs before the request body is read. If a request has credentials for several schemes of its
 /// route, they are tried in the declared order until one is accepted.
@@ -199,6 +200,11 @@ pub trait Authenticate: Send + Sync + 'static {
     /// The authenticated caller. Methods get it from their [`Context`](crate::Context).
     type Principal: Send + Sync + 'static;
 
+    /// Whether `authenticate` itself checks the roles and scopes of the route, because they are in
+    /// the credentials and not in the principal.
+    #[doc(hidden)]
+    const CHECKS_GRANTS: bool = false;
+
     /// Verifies credentials and returns their owner. The credentials are well-formed and belong to
     /// one of the schemes of the [route](Caller::route).
     ///
@@ -219,6 +225,27 @@ pub trait Authenticate: Send + Sync + 'static {
     fn has_role(&self, principal: &Self::Principal, role: &str) -> bool {
         let _ = (principal, role);
         false
+    }
+
+    /// Returns whether the caller has a scope named in `#[scopes(…)]`. The default returns `false`.
+    fn has_scope(&self, principal: &Self::Principal, scope: &str) -> bool {
+        let _ = (principal, scope);
+        false
+    }
+}
+
+/// Fails with a 403 unless the caller has one of the route's roles and all of its scopes.
+pub(crate) fn check_grants(
+    route: &Route,
+    has_role: impl Fn(&str) -> bool,
+    has_scope: impl Fn(&str) -> bool,
+) -> Result<(), Error> {
+    if !route.roles.is_empty() && !route.roles.iter().any(|role| has_role(role)) {
+        return Err(Error::forbidden("the caller has none of the required roles"));
+    }
+    match route.scopes.iter().find(|scope| !has_scope(scope)) {
+        Some(scope) => Err(Error::forbidden(format_args!("the caller lacks the scope `{scope}`"))),
+        None => Ok(()),
     }
 }
 

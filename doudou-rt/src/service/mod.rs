@@ -78,6 +78,8 @@ pub struct Route {
     /// Required roles, from `#[roles(…)]`. Any one is enough. If empty, every authenticated caller
     /// is allowed.
     pub roles: &'static [&'static str],
+    /// Required scopes, from `#[scopes(…)]`. The caller needs all of them.
+    pub scopes: &'static [&'static str],
     /// Key-value pairs from `#[annotation(key = "…")]`, for use by layers.
     pub annotations: &'static [(&'static str, &'static str)],
 }
@@ -85,7 +87,16 @@ pub struct Route {
 impl Route {
     /// Creates a public route.
     pub const fn new(name: &'static str, method: &'static str, path: &'static str) -> Self {
-        Self { name, method, path, security: &[], anonymous: false, roles: &[], annotations: &[] }
+        Self {
+            name,
+            method,
+            path,
+            security: &[],
+            anonymous: false,
+            roles: &[],
+            scopes: &[],
+            annotations: &[],
+        }
     }
 
     /// Requires authentication by one of the schemes and, unless `roles` is empty, one of the
@@ -97,6 +108,12 @@ impl Route {
         roles: &'static [&'static str],
     ) -> Self {
         Self { security, roles, ..self }
+    }
+
+    /// Requires all of these scopes.
+    #[must_use]
+    pub const fn scoped(self, scopes: &'static [&'static str]) -> Self {
+        Self { scopes, ..self }
     }
 
     /// Makes authentication optional.

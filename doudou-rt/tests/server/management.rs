@@ -301,11 +301,11 @@ async fn the_routes_tell_who_may_call_them() {
     let routes = json_of(&answer);
     let expected = json!([
         { "name": "list", "method": "GET", "path": "/api/items",
-          "security": [], "roles": [], "annotations": [] },
+          "security": [], "roles": [], "scopes": [], "annotations": [] },
         { "name": "drop", "method": "DELETE", "path": "/api/items/{id}",
           "security": [{ "scheme": "bearer" },
                        { "scheme": "apiKey", "in": "cookie", "name": "session" }],
-          "roles": ["ADMIN"],
+          "roles": ["ADMIN"], "scopes": [],
           "annotations": [{ "key": "note", "value": "\"><script>alert(1)</script>" }] },
     ]);
     assert_eq!(routes["services"][0]["routes"], expected);

@@ -945,6 +945,13 @@ impl ShopClient {
         Self { client }
     }
 
+    /// Returns a client that fetches and renews its bearer token at a provider.
+    #[must_use]
+    pub fn with_client_credentials(self, credentials: ::doudou_rt::client::ClientCredentials) -> Self {
+        let client = self.client.with_client_credentials(credentials);
+        Self { client }
+    }
+
     /// Returns a client that propagates the id and the trace of a request.
     #[must_use]
     pub fn with_context<P>(self, context: &::doudou_rt::Context<P>) -> Self {

@@ -92,7 +92,7 @@ fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> 
     let refusals = [
         (schemas.service.invalid_status, !method.params.is_empty()),
         (401, !method.security.is_empty()),
-        (403, !method.roles.is_empty()),
+        (403, !method.roles.is_empty() || !method.scopes.is_empty()),
     ];
     refusals.into_iter().filter(|(_, expected)| *expected).map(|(status, _)| status)
 }
@@ -161,10 +161,7 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         ([], Statuses::Exact(status)) if status == invalid => return shared("BadRequest"),
         ([], Statuses::Exact(401)) => return shared("Unauthorized"),
         ([], Statuses::Exact(403)) => {
-            return generic(
-                schemas,
-                &format!("The caller needs the role {}", method.roles.join(" or ")),
-            );
+            return generic(schemas, &super::security::forbidden(method));
         }
         ([], _) => return shared("Failure"),
         _ => {}

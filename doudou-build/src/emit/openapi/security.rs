@@ -45,7 +45,7 @@ fn describe_scheme(scheme: &Scheme) -> Node {
     }
 }
 
-/// Adds the accepted schemes and roles to an operation.
+/// Adds the accepted schemes, the roles and the scopes to an operation.
 pub(super) fn describe(method: &Method, operation: &mut Node) {
     if !method.security.is_empty() {
         let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));
@@ -54,4 +54,19 @@ pub(super) fn describe(method: &Method, operation: &mut Node) {
     if !method.roles.is_empty() {
         operation.set("x-roles", Node::list(method.roles.iter().map(Node::from)));
     }
+    // OpenAPI 3.0 allows scopes in `security` only with a provider's URL, which is a setting.
+    if !method.scopes.is_empty() {
+        operation.set("x-scopes", Node::list(method.scopes.iter().map(Node::from)));
+    }
+}
+
+/// Describes the 403 of a method.
+pub(super) fn forbidden(method: &Method) -> String {
+    let roles =
+        (!method.roles.is_empty()).then(|| format!("the role {}", method.roles.join(" or ")));
+    let scopes = method.scopes.iter().map(|scope| format!("the scope {scope}"));
+    format!(
+        "The caller needs {}",
+        roles.into_iter().chain(scopes).collect::<Vec<_>>().join(" and ")
+    )
 }

@@ -143,6 +143,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The caller needs at least one of these roles; otherwise the response is a 403.",
     ),
     spec(
+        "scopes",
+        &[Target::Trait, Target::Method],
+        "#[scopes(\"books:write\")]",
+        "The caller needs all of these scopes; otherwise the response is a 403.",
+    ),
+    spec(
         "annotation",
         &[Target::Trait, Target::Method],
         "#[annotation(audit = \"full\")]",

@@ -20,6 +20,9 @@ pub(crate) struct OperationSyntax {
     pub(crate) roles: Option<Vec<String>>,
     /// Span of `#[roles]`.
     pub(crate) roles_at: Option<Span>,
+    pub(crate) scopes: Option<Vec<String>>,
+    /// Span of `#[scopes]`.
+    pub(crate) scopes_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) annotations: Vec<(String, String)>,
     pub(crate) summary: Option<String>,
@@ -51,6 +54,10 @@ impl OperationSyntax {
             "roles" => {
                 self.roles_at = Some(attribute.span());
                 once(&mut self.roles, attribute, texts(attribute)?)
+            }
+            "scopes" => {
+                self.scopes_at = Some(attribute.span());
+                once(&mut self.scopes, attribute, scopes(attribute)?)
             }
             "summary" => once(&mut self.summary, attribute, text(attribute)?),
             "tag" => {
@@ -93,29 +100,33 @@ impl OperationSyntax {
             has_none: if self.security.is_some() { self.has_none } else { inherited.has_none },
             security: self.security.or_else(|| inherited.security.clone()),
             roles: self.roles.or_else(|| inherited.roles.clone()),
-            roles_at: self.roles_at,
+            scopes: self.scopes.or_else(|| inherited.scopes.clone()),
             tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
             annotations,
             ..self
         }
     }
 
-    /// Rejects `#[roles]` without `#[security]`.
+    /// Rejects `#[roles]` and `#[scopes]` without `#[security]`.
     pub(crate) fn check(&self, findings: &mut Vec<Finding>) {
         let open = self.security.as_ref().is_none_or(Vec::is_empty);
-        if let Some(span) = self.roles_at.filter(|_| open) {
-            findings.push(
-                Finding::new(
-                    span,
-                    "`#[roles]` needs `#[security]`: unauthenticated callers have no roles",
-                    "",
-                )
-                .with_help("put `#[security(bearer)]` above it, or on the trait"),
-            );
-        } else if let Some(span) = self.roles_at.filter(|_| self.has_none) {
-            let message = "`#[roles]` can't restrict a method whose authentication is optional";
-            let help = "give it a `#[security]` without `none`, or check the role in the method";
-            findings.push(Finding::new(span, message, "").with_help(help));
+        for (span, kind) in [(self.roles_at, "role"), (self.scopes_at, "scope")] {
+            let Some(span) = span else { continue };
+            if open {
+                let message = format!(
+                    "`#[{kind}s]` needs `#[security]`: unauthenticated callers have no {kind}s"
+                );
+                let help = "put `#[security(bearer)]` above it, or on the trait";
+                findings.push(Finding::new(span, message, "").with_help(help));
+            } else if self.has_none {
+                let message = format!(
+                    "`#[{kind}s]` can't restrict a method whose authentication is optional"
+                );
+                let help = format!(
+                    "give it a `#[security]` without `none`, or check the {kind} in the method"
+                );
+                findings.push(Finding::new(span, message, "").with_help(help));
+            }
         }
     }
 }
@@ -139,6 +150,17 @@ fn texts(attribute: &Attribute) -> Result<Vec<String>, Finding> {
     let texts: Vec<String> = texts.iter().flatten().map(LitStr::value).collect();
     let is_valid = !texts.is_empty() && texts.iter().all(|text| !text.trim().is_empty());
     is_valid.then_some(texts).ok_or_else(|| in_quotes(attribute, "names"))
+}
+
+/// Reads `#[scopes("books:read", "books:write")]`. RFC 6749, section 3.3, has the characters.
+fn scopes(attribute: &Attribute) -> Result<Vec<String>, Finding> {
+    let scopes = texts(attribute)?;
+    let is_legal = |c: char| c.is_ascii_graphic() && c != '"' && c != '\\';
+    if scopes.iter().all(|scope| scope.chars().all(is_legal)) {
+        return Ok(scopes);
+    }
+    let message = "a scope is one word of ASCII characters, without quotes and backslashes";
+    Err(Finding::over(attribute, message, "").with_help("write `#[scopes(\"read\", \"write\")]`"))
 }
 
 fn in_quotes(attribute: &Attribute, what: &str) -> Finding {
@@ -329,6 +351,9 @@ mod tests {
             ("#[security(bearer(header = \"x\"))]", "always uses the `Authorization` header"),
             ("#[roles(\"ADMIN\")]", "have no roles"),
             ("#[security(bearer)] #[roles(ADMIN)]", "takes names in quotes"),
+            ("#[scopes(\"read\")]", "have no scopes"),
+            ("#[security(bearer | none)] #[scopes(\"read\")]", "authentication is optional"),
+            ("#[security(bearer)] #[scopes(\"read write\")]", "a scope is one word"),
             ("#[tag]", "takes a string in quotes"),
             ("#[hidden(true)]", "takes no arguments"),
             ("#[annotation(a)]", "takes keys with string values"),

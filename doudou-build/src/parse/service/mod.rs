@@ -178,8 +178,9 @@ fn read_method(
         context,
         security: operation.security.clone().unwrap_or_default(),
         anonymous: operation.has_none && operation.security != Some(Vec::new()),
-        // A method with `none` in its `#[security]` does not inherit the roles of its trait.
+        // A method with `none` in its `#[security]` does not inherit roles and scopes.
         roles: operation.roles.clone().filter(|_| !operation.has_none).unwrap_or_default(),
+        scopes: operation.scopes.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         annotations: operation.annotations.clone(),
         deprecated: inspect::is_deprecated(&syntax.function.attrs),
         verb,

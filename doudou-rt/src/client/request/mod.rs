@@ -326,6 +326,12 @@ impl Request {
         &mut self.inner.headers
     }
 
+    /// Returns the credentials from which the request still needs a token.
+    pub(super) fn needs_token(&self) -> Option<super::ClientCredentials> {
+        let tokens = self.inner.identity.tokens.as_ref()?;
+        (!self.inner.headers.contains_key(AUTHORIZATION)).then(|| tokens.clone())
+    }
+
     /// Returns the time until the deadline of the parent request.
     pub(super) fn inherited_timeout(&self) -> Option<Duration> {
         let deadline = self.inner.identity.deadline.or_else(|| Current::get().deadline)?;

@@ -1,0 +1,119 @@
+//! Requests to an OpenID Connect provider, which is known by its issuer URL.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use reqwest::{RequestBuilder, Url};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::connections::is_local;
+use crate::config::notice;
+use crate::error::Chain;
+
+/// The path of the metadata below the issuer URL.
+const WELL_KNOWN: &str = "/.well-known/openid-configuration";
+
+/// Timeout of one request, including its response body.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Maximum size of a response, in bytes.
+const LIMIT: usize = 1 << 20;
+
+/// The parts of a provider's metadata that are in use (OpenID Connect Discovery, section 3).
+#[derive(Deserialize)]
+#[cfg_attr(not(feature = "jwt"), allow(dead_code))]
+pub(crate) struct Metadata {
+    pub(crate) issuer: String,
+    pub(crate) jwks_uri: Option<String>,
+    pub(crate) authorization_endpoint: Option<String>,
+    pub(crate) token_endpoint: Option<String>,
+    pub(crate) token_endpoint_auth_methods_supported: Option<Vec<String>>,
+}
+
+/// A provider's address and an HTTP client for it. Errors are texts for the log.
+#[derive(Clone)]
+pub(crate) struct Discovery {
+    /// The issuer URL, without a trailing slash.
+    url: String,
+    http: reqwest::Client,
+}
+
+impl Discovery {
+    /// Accepts the issuer URL or the URL of its metadata. The error lacks its subject, the
+    /// setting.
+    pub(crate) fn new(issuer: &str) -> Result<Self, &'static str> {
+        let is_plain = |url: &Url| {
+            matches!(url.scheme(), "http" | "https")
+                && url.username().is_empty()
+                && url.password().or(url.query()).or(url.fragment()).is_none()
+        };
+        let url = Url::parse(issuer.trim()).ok().filter(is_plain);
+        let url =
+            url.ok_or("must be an issuer URL such as https://id.example.com, without a query")?;
+        let (is_https, is_local) = (url.scheme() == "https", is_local(url.as_str()));
+        if is_https && !cfg!(feature = "client-tls") {
+            return Err("has https, which needs the feature `client-tls` of doudou-rt");
+        }
+        if !is_https && !is_local {
+            notice(format_args!("{url} has no https, so the network to it must be trusted"));
+        }
+        // A redirect could downgrade the connection, or pass a secret on.
+        let http = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
+        // Requests are rare, and an idle connection may have been closed meanwhile.
+        let http = http.timeout(TIMEOUT).pool_max_idle_per_host(0);
+        let http = http.user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")));
+        let http = if is_local { http.no_proxy() } else { http }.build();
+        let http = http.map_err(|_| "can't be called without the system's CA certificates")?;
+        let url = url.as_str().trim_end_matches('/').trim_end_matches(WELL_KNOWN).to_owned();
+        Ok(Self { url, http })
+    }
+
+    /// Whether `issuer` is the provider's URL, apart from a trailing slash.
+    #[cfg(feature = "jwt")]
+    pub(crate) fn is_issuer(&self, issuer: &str) -> bool {
+        Url::parse(issuer).is_ok_and(|url| url.as_str().trim_end_matches('/') == self.url)
+    }
+
+    pub(crate) async fn metadata(&self) -> Result<Metadata, String> {
+        let url = Url::parse(&format!("{}{WELL_KNOWN}", self.url));
+        self.get(url.map_err(|error| error.to_string())?).await
+    }
+
+    /// Checks the URL that the metadata has under `name`.
+    pub(crate) fn endpoint(&self, name: &str, url: Option<&str>) -> Result<Url, String> {
+        let is_safe = |url: &Url| {
+            url.scheme() == "https" || url.scheme() == "http" && self.url.starts_with("http:")
+        };
+        url.and_then(|url| Url::parse(url).ok())
+            .filter(is_safe)
+            .ok_or_else(|| format!("{}{WELL_KNOWN} has no https URL in `{name}`", self.url))
+    }
+
+    pub(super) fn post(&self, url: Url) -> RequestBuilder {
+        self.http.post(url)
+    }
+
+    pub(crate) async fn get<T: DeserializeOwned>(&self, url: Url) -> Result<T, String> {
+        let (status, body) = send(self.http.get(url.clone())).await?;
+        if !status.is_success() {
+            return Err(format!("{url} answered {status}"));
+        }
+        serde_json::from_slice(&body).map_err(|error| format!("{url} is not as expected: {error}"))
+    }
+}
+
+/// Returns the status and the body of the response.
+pub(super) async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), String> {
+    let failed = |error: reqwest::Error| Chain(&error).to_string();
+    let request = request.header(http::header::ACCEPT, "application/json");
+    let mut response = request.send().await.map_err(failed)?;
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        body.extend_from_slice(&chunk);
+        if body.len() > LIMIT {
+            return Err(format!("{} sent more than 1 MiB", response.url()));
+        }
+    }
+    Ok((response.status(), body))
+}

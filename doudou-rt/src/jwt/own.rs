@@ -1,0 +1,161 @@
+//! The service's own secrets and keys.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use jsonwebtoken::jwk::{AlgorithmParameters, Jwk};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::claims::Claims;
+use super::keys::{Key, Keys, Token, select_backend};
+use crate::Result;
+
+/// RFC 7518 requires a secret that is as long as the hash.
+const SHORTEST_SECRET: usize = 32;
+
+/// A secret with fewer different characters isn't random.
+const FEWEST_CHARACTERS: usize = 8;
+
+/// A secret or key. A public key has no signer.
+pub(super) struct Pair {
+    key: Key,
+    signer: Option<(Algorithm, EncodingKey)>,
+}
+
+impl Pair {
+    /// Returns `None` for a weak secret, and for a key in PEM, which may be public.
+    pub(super) fn of_secret(secret: &str) -> Option<Self> {
+        let is_strong = secret.len() >= SHORTEST_SECRET
+            && secret.chars().collect::<BTreeSet<_>>().len() >= FEWEST_CHARACTERS;
+        (is_strong && !secret.contains("-----BEGIN")).then(|| Self::of_bytes(secret.as_bytes()))?
+    }
+
+    fn of_bytes(secret: &[u8]) -> Option<Self> {
+        let key = Key::of_secret(DecodingKey::from_secret(secret).ok()?);
+        Some(Self { key, signer: Some((Algorithm::HS256, EncodingKey::from_secret(secret).ok()?)) })
+    }
+
+    /// Reads all keys of a PEM text. Returns `None` if there is none, or if one is unusable.
+    pub(super) fn of_pem(text: &str) -> Option<Vec<Self>> {
+        const BEGIN: &str = "-----BEGIN";
+        // Some tools can't put a line break into a variable.
+        let text = text.replace("\\n", "\n");
+        let read = |(at, _)| {
+            let rest: &str = &text[at..];
+            let is_private = rest.lines().next()?.contains("PRIVATE");
+            if is_private {
+                Self::of_private(rest.as_bytes())
+            } else {
+                Self::of_public(rest.as_bytes())
+            }
+        };
+        let pairs: Vec<Self> = text.match_indices(BEGIN).map(read).collect::<Option<_>>()?;
+        (!pairs.is_empty()).then_some(pairs)
+    }
+
+    fn of_private(pem: &[u8]) -> Option<Self> {
+        let candidates = [
+            (Algorithm::RS256, EncodingKey::from_rsa_pem(pem)),
+            (Algorithm::ES256, EncodingKey::from_ec_pem(pem)),
+            (Algorithm::ES384, EncodingKey::from_ec_pem(pem)),
+            (Algorithm::EdDSA, EncodingKey::from_ed_pem(pem)),
+        ];
+        candidates.into_iter().find_map(|(algorithm, private)| {
+            let private = private.ok()?;
+            let key = Key::of_jwk(&Jwk::from_encoding_key(&private, algorithm).ok()?)?;
+            Some(Self { key, signer: Some((algorithm, private)) })
+        })
+    }
+
+    fn of_public(pem: &[u8]) -> Option<Self> {
+        let public = DecodingKey::from_rsa_pem(pem)
+            .or_else(|_| DecodingKey::from_ec_pem(pem))
+            .or_else(|_| DecodingKey::from_ed_pem(pem));
+        let mut jwk = Jwk::from_decoding_key(&public.ok()?, None).ok()?;
+        if let AlgorithmParameters::RSA(_) = jwk.algorithm {
+            jwk.common.key_algorithm = Some(Algorithm::RS256.into());
+        }
+        Some(Self { key: Key::of_jwk(&jwk)?, signer: None })
+    }
+}
+
+/// An error from [`Jwt::issue`](crate::Jwt::issue). It is a mistake of the settings or the program.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct IssueError(pub(super) Failure);
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    #[error("issuing a token needs JWT_SECRET, or a private key in JWT_KEY")]
+    NoKey,
+    #[error("the claims of a token must be a struct or a map")]
+    NoObject,
+    #[error("couldn't serialize the claims of a token")]
+    Claims(#[from] serde_json::Error),
+    #[error("couldn't sign a token")]
+    Signing(#[from] jsonwebtoken::errors::Error),
+}
+
+/// Issues and verifies the service's own tokens.
+pub(super) struct Own {
+    keys: Keys,
+    signer: Option<(Algorithm, EncodingKey)>,
+    issuer: String,
+    audiences: Vec<String>,
+    lifetime: Duration,
+}
+
+impl Own {
+    /// The first pair that can sign does so, and all verify.
+    pub(super) fn new(
+        mut pairs: Vec<Pair>,
+        issuer: String,
+        audiences: Vec<String>,
+        lifetime: Duration,
+    ) -> Self {
+        let signer = pairs.iter_mut().find_map(|pair| pair.signer.take());
+        let keys = pairs.into_iter().map(|pair| pair.key).collect();
+        Self { keys: Keys::new(keys, &issuer, &audiences), signer, issuer, audiences, lifetime }
+    }
+
+    pub(super) fn test() -> Self {
+        // The standard library seeds `RandomState` from the system's random source.
+        static SECRET: LazyLock<[[u8; 8]; 4]> =
+            LazyLock::new(|| [0, 1, 2, 3].map(|it| RandomState::new().hash_one(it).to_le_bytes()));
+        select_backend();
+        let pairs = Pair::of_bytes(SECRET.as_flattened()).into_iter().collect();
+        Self::new(pairs, "test".into(), vec!["test".into()], Duration::from_secs(3600))
+    }
+
+    pub(super) fn verify(&self, token: &Token<'_>) -> Result<Claims> {
+        self.keys.verify(token).map_err(Into::into)
+    }
+
+    pub(super) fn issue(&self, claims: &impl Serialize) -> Result<String, Failure> {
+        let (algorithm, key) = self.signer.as_ref().ok_or(Failure::NoKey)?;
+        let Value::Object(mut claims) = serde_json::to_value(claims)? else {
+            return Err(Failure::NoObject);
+        };
+        let now = jsonwebtoken::get_current_timestamp();
+        let audience = match &self.audiences[..] {
+            [one] => json!(one),
+            several => json!(several),
+        };
+        for (name, value) in [
+            ("iss", json!(self.issuer)),
+            ("aud", audience),
+            ("iat", json!(now)),
+            ("exp", json!(now.saturating_add(self.lifetime.as_secs()))),
+        ] {
+            let claim = claims.entry(name).or_insert(Value::Null);
+            if claim.is_null() {
+                *claim = value;
+            }
+        }
+        Ok(jsonwebtoken::encode(&Header::new(*algorithm), &claims, key)?)
+    }
+}

@@ -947,7 +947,10 @@ impl ShopClient {
 
     /// Returns a client that fetches and renews its bearer token at a provider.
     #[must_use]
-    pub fn with_client_credentials(self, credentials: ::doudou_rt::client::ClientCredentials) -> Self {
+    pub fn with_client_credentials(
+        self,
+        credentials: ::doudou_rt::client::ClientCredentials,
+    ) -> Self {
         let client = self.client.with_client_credentials(credentials);
         Self { client }
     }

@@ -7,6 +7,7 @@ pub mod catalog;
 pub mod covers;
 pub mod domain;
 pub mod greeter;
+pub mod orders;
 pub mod quotes;
 pub mod sales;
 pub mod stock;

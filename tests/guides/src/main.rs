@@ -1,7 +1,9 @@
 //! Serves the services of all guides.
 
-use bookshop::{App, accounts, api, catalog, covers, dao, greeter, quotes, sales, stock, visits};
-use doudou_rt::{Server, db::Db};
+use bookshop::{
+    App, accounts, api, catalog, covers, dao, greeter, orders, quotes, sales, stock, visits,
+};
+use doudou_rt::{Jwt, Server, db::Db};
 
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
@@ -13,7 +15,8 @@ async fn serve() -> doudou_rt::Result<()> {
     db.sync(dao::TABLES).await?;
     let server = Server::new((
         api::BookshopServer::new(App { db: db.clone() }),
-        (accounts::server(db.clone()), catalog::server(db.clone()), greeter::server()),
+        (accounts::server(db.clone(), Jwt::from_env()?), orders::server(Jwt::from_env()?)),
+        (catalog::server(db.clone()), greeter::server()),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
         (quotes::server()?, sales::server(), stock::server(), visits::server()?),
     ));

@@ -10,7 +10,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-const PAGES: [&str; 11] = [
+const PAGES: [&str; 12] = [
     "docs/guides/accounts.md",
     "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
@@ -19,6 +19,7 @@ const PAGES: [&str; 11] = [
     "docs/guides/files.md",
     "docs/guides/metrics.md",
     "docs/guides/paging.md",
+    "docs/guides/provider.md",
     "docs/guides/state.md",
     "docs/guides/testing.md",
     "doudou-rt/README.md",

@@ -1,6 +1,6 @@
 mod account;
 
-pub use account::{Account, Session};
+pub use account::Account;
 
 #[derive(Debug, serde::Serialize, serde::Deserialize, doudou_rt::Table)]
 pub struct Book {

@@ -1,0 +1,31 @@
+//! Serves with the default stack. Arguments: the address to listen on, and variables of `Jwt` as
+//! `NAME=value`. With `issue` as the address, it prints a token instead.
+
+mod svc;
+
+doudou_rt::include_service!(mod api, "svc");
+
+use doudou_rt::{Config, Jwt, Result, Server};
+
+#[derive(serde::Serialize)]
+struct Issued {
+    sub: &'static str,
+    roles: [&'static str; 1],
+    scope: &'static str,
+}
+
+#[tokio::main(worker_threads = 1)]
+#[expect(clippy::print_stdout, reason = "the token is the output")]
+async fn main() -> Result<()> {
+    let mut arguments = std::env::args().skip(1);
+    let (address, variables) = (arguments.next().unwrap_or_default(), Vec::from_iter(arguments));
+    let variables = variables.iter().filter_map(|it| it.split_once('='));
+    if address == "issue" {
+        let claims = Issued { sub: "ada", roles: ["STAFF"], scope: "orders:read" };
+        print!("{}", Jwt::from_values(variables)?.issue(&claims)?);
+        return Ok(());
+    }
+    let service = api::GuardedServer::new(svc::App, Jwt::<svc::Claims>::from_values(variables)?);
+    let config = Config { banner: false, manage_enable: true, ..Config::default() };
+    Ok(Server::new(service).config(config).listen(address).run().await?)
+}

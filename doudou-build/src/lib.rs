@@ -15,6 +15,7 @@ pub mod model;
 mod parse;
 mod project;
 mod source;
+mod stored_jobs;
 #[doc(hidden)]
 pub mod tooling;
 mod write;
@@ -48,6 +49,9 @@ pub mod syntax {
     pub use crate::parse::contract::{check, strip_attributes};
     pub use crate::parse::finding::Finding;
     pub use crate::parse::inspect::docs;
+    pub use crate::parse::job_syntax::{
+        Declared, JobParam, JobSyntax, Schedule, is_job_attribute, jobs_name, read_jobs,
+    };
     pub use crate::parse::modules::{
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
     };

@@ -11,6 +11,7 @@ pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 use crate::project::Manifest;
 use crate::source::Sources;
+pub use crate::stored_jobs::StoredJob;
 
 /// A package that is read from outside of its own build. Its default features are assumed.
 #[derive(Debug)]
@@ -66,6 +67,22 @@ impl OtherPackage {
         // The script's own `.cfg(…)` comes later, and wins.
         builder.settings.cfg.splice(..0, features);
         builder.root(&self.0.dir)
+    }
+
+    /// Returns the jobs of the library and of the binaries.
+    pub fn jobs(&self, builder: crate::Builder) -> Vec<StoredJob> {
+        let (builder, mut jobs) = (self.adopt(builder), Vec::<StoredJob>::new());
+        for root in self.crate_roots() {
+            let mut tree = self.tree(&root, &builder);
+            tree.runtime = self.0.runtime_alias();
+            tree.extern_types = builder.settings.options.externs.keys().cloned().collect();
+            if tree.load_root(&root).is_some() {
+                let mut found = crate::stored_jobs::read(tree, self.name(), &builder);
+                found.retain(|job| jobs.iter().all(|other| other.kind != job.kind));
+                jobs.append(&mut found);
+            }
+        }
+        jobs
     }
 
     /// Returns an empty module tree that evaluates `#[cfg]` as an adopted builder does.

@@ -27,12 +27,15 @@
 //! drop(greet_ada(&App));
 //! ```
 
+mod jobs;
 mod mentions;
 mod settings;
 
 use std::path::Path;
 
-use doudou_build::syntax::{Finding, Inclusion, check, inclusion, strip_attributes, take};
+use doudou_build::syntax::{
+    Finding, Inclusion, check, inclusion, is_job_attribute, strip_attributes, take,
+};
 use proc_macro::TokenStream;
 use quote::{ToTokens, quote};
 use syn::parse::{ParseStream, Parser};
@@ -74,17 +77,56 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
                 .to_compile_error(),
         );
     }
+    let mentions = [mentions::envelope(&item), mentions::constants(&item)];
+    strip_attributes(&mut item);
+    make_shareable(&mut item);
+    quote!(#(#errors)* #item #(#mentions)*).into()
+}
+
+/// Declares jobs: methods that are stored in the database and run later.
+///
+/// For a trait `Chores` it generates `ChoresJobs`, whose functions make the jobs, and `ChoresWorker`,
+/// which runs them. A parameter of type `Db` is a transaction that commits together with the job's
+/// completion, and one of type `Attempt` describes the attempt. All others are stored as JSON.
+///
+/// | attribute | options |
+/// |---|---|
+/// | `#[jobs]` | `name`: replaces the package's name in the stored names of the jobs |
+/// | `#[job]` | `attempts = 25`, `backoff = "1s"`, `timeout = "5m"`, `concurrency = 10`, `name` |
+/// | `#[schedule("0 3 * * *")]` | `zone = "UTC"`, `missed = "all"` or `"last"` |
+///
+/// The module `doudou_rt::jobs` has an example.
+#[proc_macro_attribute]
+pub fn jobs(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    let mut item = match syn::parse::<Item>(item) {
+        Ok(Item::Trait(item)) => item,
+        Ok(other) => {
+            let error = syn::Error::new_spanned(&other, "`#[jobs]` belongs on a trait");
+            let error = error.to_compile_error();
+            return quote!(#error #other).into();
+        }
+        Err(error) => return error.to_compile_error().into(),
+    };
+    let generated = jobs::generate(arguments.into(), &item);
+    for item in &mut item.items {
+        if let TraitItem::Fn(function) = item {
+            function.attrs.retain(|attribute| !is_job_attribute(attribute));
+        }
+    }
+    make_shareable(&mut item);
+    quote!(#item #generated).into()
+}
+
+/// Lets several threads call the methods of a trait, and move their futures.
+fn make_shareable(item: &mut syn::ItemTrait) {
     item.supertraits.push(parse_quote!(::core::marker::Send));
     item.supertraits.push(parse_quote!(::core::marker::Sync));
     item.supertraits.push(parse_quote!('static));
-    let mentions = [mentions::envelope(&item), mentions::constants(&item)];
-    strip_attributes(&mut item);
     for item in &mut item.items {
         if let TraitItem::Fn(function) = item {
             make_send(function);
         }
     }
-    quote!(#(#errors)* #item #(#mentions)*).into()
 }
 
 /// Implements `include_service!`. The input is the name as a string, then the module's header.

@@ -8,6 +8,7 @@ mod defaults;
 mod definitions;
 pub(crate) mod finding;
 pub(crate) mod inspect;
+pub(crate) mod job_syntax;
 pub(crate) mod links;
 pub(crate) mod modules;
 mod rules;
@@ -23,7 +24,7 @@ use syn::spanned::Spanned;
 
 pub use attributes::{ATTRIBUTES, AttributeSpec, Target};
 
-use crate::model::{Case, ExternType, Package, Service, ident_text};
+use crate::model::{Case, ExternType, Method, Package, Service, ident_text};
 use modules::{ModuleId, Modules};
 use state::Types;
 
@@ -72,26 +73,61 @@ pub(crate) fn parse(
         types.find_openings(id, &methods);
         types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
         service = Some(Service {
-            name: ident_text(&item.ident),
             rust,
-            span: types.modules.span(root, item.ident.span()),
-            extent: types.modules.span(root, item.span()),
-            docs: inspect::docs(&item.attrs),
             description,
-            package,
-            methods,
-            types: Vec::new(),
-            errors: Vec::new(),
-            envelope: types.read_envelope(root, &item.attrs),
-            invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),
-            costly_types: Vec::new(),
-            checked_types: crate::model::buffering::checked_types(&types.defs),
-            takes_violations: types.takes_violations(),
-            deprecated: OnceLock::new(),
-            method_names: OnceLock::new(),
-            query_keys: OnceLock::new(),
+            ..assemble(&mut types, root, &item, package, methods)
         });
     }
+    finish(types, service)
+}
+
+/// Reads a trait that no file declares as a service in the module `root`. Its code can't be emitted.
+pub(crate) fn parse_trait(
+    modules: Modules,
+    root: ModuleId,
+    item: &syn::ItemTrait,
+    package: Package,
+    options: &Options,
+) -> (Modules, Service) {
+    let mut types = Types::new(modules, options);
+    let methods = service::read_methods(&mut types, root, item, options);
+    let service = assemble(&mut types, root, item, package, methods);
+    let (modules, service) = finish(types, Some(service));
+    (modules, service.expect("a service was passed"))
+}
+
+/// Returns a service without its path, description and types.
+fn assemble(
+    types: &mut Types<'_>,
+    root: ModuleId,
+    item: &syn::ItemTrait,
+    package: Package,
+    methods: Vec<Method>,
+) -> Service {
+    Service {
+        name: ident_text(&item.ident),
+        rust: String::new(),
+        span: types.modules.span(root, item.ident.span()),
+        extent: types.modules.span(root, item.span()),
+        docs: inspect::docs(&item.attrs),
+        description: String::new(),
+        package,
+        methods,
+        types: Vec::new(),
+        errors: Vec::new(),
+        envelope: types.read_envelope(root, &item.attrs),
+        invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),
+        costly_types: Vec::new(),
+        checked_types: crate::model::buffering::checked_types(&types.defs),
+        takes_violations: types.takes_violations(),
+        deprecated: OnceLock::new(),
+        method_names: OnceLock::new(),
+        query_keys: OnceLock::new(),
+    }
+}
+
+/// Adds the types that were read to the service.
+fn finish(mut types: Types<'_>, service: Option<Service>) -> (Modules, Option<Service>) {
     types.finish_names();
     let Types { modules, mut defs, errors, ruled, .. } = types;
     defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled && def.validates);

@@ -55,6 +55,17 @@ pub(crate) trait Dialect: Sync {
         ("text", "")
     }
 
+    /// Returns two types for up to 190 characters that an index compares quickly. The second one
+    /// also tells texts apart that differ only in their final spaces.
+    fn names(&self) -> (&'static str, &'static str) {
+        ("text", "text")
+    }
+
+    /// Whether `CREATE TABLE` declares the indexes. Otherwise they follow in the same transaction.
+    fn has_inline_indexes(&self) -> bool {
+        false
+    }
+
     /// Returns a query that has a row if the account can read a table or view of this name.
     fn exists(&self, name: &TableName) -> String;
 

@@ -11,6 +11,8 @@ pub mod declared;
 #[cfg(feature = "connect")]
 mod dialect;
 mod fills;
+#[cfg(feature = "connect")]
+pub mod jobs;
 mod kind;
 pub mod matching;
 pub mod mysql;

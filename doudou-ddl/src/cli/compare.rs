@@ -5,8 +5,10 @@ use std::fs;
 use std::time::Duration;
 
 use doudou_ddl::Parsed;
+use doudou_ddl::parse::has_jobs;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::fills;
+use doudou_schema::jobs::{self, Missing};
 use doudou_schema::plan::{Allow, Error, Options};
 use doudou_schema::release::{Pass, Release, Role, Version};
 
@@ -24,6 +26,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) connection: &'a mut Connection,
     pub(crate) release: Release,
     pub(crate) pass: Pass,
+    /// The tables that the package's jobs lack.
+    pub(crate) for_jobs: Vec<Missing>,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -38,7 +42,10 @@ impl Compared<'_> {
     pub(crate) fn text(&self) -> String {
         let Pass { plan, allow, survey, .. } = &self.pass;
         let plan = text::plan(plan, allow, &|statement| self.connection.cost(statement));
-        format!("{}\n\n{plan}{}", self.heading(), pending::text(survey))
+        let jobs =
+            self.for_jobs.iter().map(|it| format!("create the table {} for jobs\n\n", it.name));
+        let jobs = output::tame(&String::from_iter(jobs));
+        format!("{}\n\n{jobs}{plan}{}", self.heading(), pending::text(survey))
     }
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
@@ -50,7 +57,7 @@ impl Compared<'_> {
             1 => "nothing to do: the table matches its struct".to_owned(),
             tables => format!("nothing to do: {tables} tables match their structs"),
         };
-        (self.pass.is_empty() && !self.pass.is_refused())
+        (self.pass.is_empty() && self.for_jobs.is_empty() && !self.pass.is_refused())
             .then(|| format!("{kept}{pending}{summary}\n"))
     }
 }
@@ -82,8 +89,12 @@ pub(crate) async fn compare(
         output::warn(
             fills.filter(|it| it.may_be_unreadable(target.kind())).map(|it| it.to_string()),
         );
+        let for_jobs = match has_jobs(&domain::folder(session.common.domain.as_deref())?) {
+            true => jobs::missing(connection, &session.prefix).await?,
+            false => Vec::new(),
+        };
         let database = target.to_string();
-        then(Compared { declared, database, connection, release, pass, warnings }).await
+        then(Compared { declared, database, connection, release, pass, for_jobs, warnings }).await
     };
     session.connected(waits, work).await
 }
@@ -139,7 +150,9 @@ fn write_plan(
             let statements =
                 connection.script(plan, &|it| script::statement(it, connection.cost(it)));
             let body = script::body(&pass.survey, &statements);
-            format!("-- {}\n{}{body}", compared.heading(), script::head(plan))
+            let jobs =
+                String::from_iter(compared.for_jobs.iter().map(|it| format!("\n{};\n", it.sql)));
+            format!("-- {}\n{}{body}{jobs}", compared.heading(), script::head(plan))
         }
         PlanFormat::Json => {
             let costs = plan.statements.iter().filter_map(|it| connection.cost(it)).collect();

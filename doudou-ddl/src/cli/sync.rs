@@ -108,8 +108,18 @@ async fn apply(
     lock: bool,
     quiet: bool,
 ) -> Result<Outcome, Failure> {
+    let Compared { connection, declared, mut release, pass, for_jobs, warnings: shown, .. } =
+        compared;
+    doudou_schema::jobs::create(connection, &for_jobs).await?;
+    if !quiet {
+        for_jobs
+            .iter()
+            .for_each(|it| tell(&output::tame(&format!("created the table {}", it.name))));
+    }
+    if pass.is_empty() {
+        return Ok(Outcome::Done);
+    }
     let mut watch = Watch::new(Interrupt::listen(), quiet);
-    let Compared { connection, declared, mut release, pass, warnings: shown, .. } = compared;
     let has_work = !pass.survey.has_only_statements();
     let applied = run(connection, (&mut release, pass), options, lock, &mut watch).await;
     drop(watch);

@@ -89,7 +89,7 @@ fn generate(bindings: &Bindings) -> String {
     for table in &bindings.tables {
         code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
     }
-    code.push("]);");
+    code.push(if bindings.has_jobs { "]).with_jobs();" } else { "]);" });
     let structs =
         bindings.tables.iter().map(|it| (it.table.full_name(), &*it.layout.path)).collect();
     // The rows of a partition without fields are read through its parent.

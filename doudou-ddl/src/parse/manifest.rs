@@ -31,6 +31,13 @@ pub fn database(domain: &Path) -> Kind {
     Kind::of_features(|name| features.iter().any(|feature| feature == name))
 }
 
+/// Whether the package of a domain enables doudou-rt's feature `jobs`, and so needs their tables.
+#[doc(hidden)]
+#[must_use]
+pub fn has_jobs(domain: &Path) -> bool {
+    dependency_features(&package_of(domain), "doudou-rt").iter().any(|feature| feature == "jobs")
+}
+
 /// Returns the mapping that the domain's package chooses.
 pub(crate) fn mapping(domain: &Path) -> Mapping {
     if has_wide_columns(domain) { Mapping::Wide } else { Mapping::Narrow }

@@ -114,3 +114,8 @@ impl Error {
         Self::Invalid { message: message.into() }
     }
 }
+
+/// Returns [`Error::Invalid`], for doudou-jobs.
+pub fn invalid(message: String) -> Error {
+    Error::invalid(message)
+}

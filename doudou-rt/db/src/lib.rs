@@ -73,6 +73,8 @@ pub mod __private {
     pub use doudou_schema::{declared, release};
 
     pub use crate::db::surveys;
+    pub use crate::driver::in_background;
+    pub use crate::error::invalid;
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
 

@@ -1,1 +1,22 @@
 //! Jobs and schedules, stored in the database of the service.
+//!
+//! This crate is an implementation detail of doudou-rt. Use `doudou_rt::jobs`: the other items
+//! here change without notice.
+
+mod context;
+mod cron;
+mod job;
+mod kind;
+mod metrics;
+mod signals;
+mod store;
+mod testing;
+mod worker;
+
+pub use cron::Missed;
+pub use job::{Job, Later, cancel};
+pub use kind::{Attempt, Failure, Kind};
+pub use metrics::gather;
+pub use store::{Count, Listed, Note, State, Store, prepare};
+pub use testing::{Run, TestWorker};
+pub use worker::{Redact, Running, Worker};

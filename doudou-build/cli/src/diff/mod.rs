@@ -1,5 +1,6 @@
-//! `doudou diff`: compares two versions of an API and its tables.
+//! `doudou diff`: compares two versions of an API, its tables and its jobs.
 
+mod jobs;
 mod tables;
 
 use std::path::{Path, PathBuf};
@@ -67,6 +68,7 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         let folders = [&old, &new].map(|side| side.folder(package, &workspace));
         tally.compare_package(package, [&old, &new], &folders, arguments.service.as_deref())?;
         if let [Some(old), Some(new)] = &folders {
+            jobs::changes(old, new, &tally.prefix)?.iter().for_each(|change| tally.report(change));
             tally.breaking += tables::report(old, new);
         }
         compared.extend(folders.into_iter().flatten());

@@ -13,10 +13,19 @@ pub const VERSIONS: &str = "doudou_versions";
 /// The table of finished steps and unfinished changes.
 pub const STEPS: &str = "doudou_steps";
 
+/// The table of jobs, without the prefix.
+pub const JOBS: &str = "doudou_jobs";
+
+/// The table of the schedules of jobs, without the prefix.
+pub const SCHEDULES: &str = "doudou_schedules";
+
+/// Our tables whose names take the prefix.
+const PREFIXED: &[&str] = &[JOBS, SCHEDULES];
+
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]
 pub fn is_ours(table: &str) -> bool {
-    [VERSIONS, STEPS].contains(&table)
+    [VERSIONS, STEPS].contains(&table) || PREFIXED.iter().any(|name| table.ends_with(name))
 }
 
 /// Compares column, index or constraint names, ignoring case.

@@ -26,6 +26,14 @@ impl Dialect for MySql {
         ("longtext", " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin")
     }
 
+    fn names(&self) -> (&'static str, &'static str) {
+        ("varchar(190)", "varbinary(760)")
+    }
+
+    fn has_inline_indexes(&self) -> bool {
+        true
+    }
+
     fn exists(&self, name: &TableName) -> String {
         format!(
             "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = {}",

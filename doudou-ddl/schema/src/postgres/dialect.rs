@@ -28,6 +28,10 @@ impl Dialect for Postgres {
         "(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
     }
 
+    fn names(&self) -> (&'static str, &'static str) {
+        ("text COLLATE \"C\"", "text COLLATE \"C\"")
+    }
+
     fn exists(&self, name: &TableName) -> String {
         let namespace = name.namespace.as_deref().map_or("current_schema()".into(), names::string);
         format!(

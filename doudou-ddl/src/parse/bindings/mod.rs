@@ -29,6 +29,8 @@ pub(crate) struct Bindings {
     pub(crate) diagnostics: Diagnostics,
     /// The files that the result depends on.
     pub(crate) inputs: Vec<PathBuf>,
+    /// Whether the package needs the tables of jobs too.
+    pub(crate) has_jobs: bool,
 }
 
 /// A table and its struct.
@@ -123,6 +125,7 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let found = locate_all(problems, &mut modules);
     let diagnostics = Diagnostics::new(modules.sources, found);
     Ok(Bindings {
+        has_jobs: manifest::has_jobs(domain),
         tables,
         values: binder.values.into_values().flatten().collect(),
         diagnostics,

@@ -20,6 +20,16 @@ pub(crate) trait Admin: Send + Sync {
 
     /// Removes the database that [`create`](Self::create) made. It may still have connections.
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>>;
+
+    /// Passes the notifications of a channel to `receive` until the connection fails. Returns `Ok`
+    /// if none can be delivered.
+    fn listen<'a>(
+        &'a self,
+        _channel: &'a str,
+        _receive: &'a (dyn Fn(&str) + Sync),
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
 }
 
 /// Opens a connection outside the pool, for [`Admin::connect`] on a server.

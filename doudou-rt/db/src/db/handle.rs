@@ -1,5 +1,6 @@
 //! The `Db` handle, and how it gets a connection.
 
+use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -39,6 +40,8 @@ pub(super) struct Shared {
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
     pub(super) cleanup: OnceLock<Box<dyn Send + Sync>>,
+    /// See [`Db::job_state`].
+    pub(super) job_state: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
 type Check = Pin<Box<dyn Future<Output = Result<()>> + Send>>;
@@ -64,8 +67,8 @@ impl Db {
 
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
-        let (started, cleanup) = Default::default();
-        let shared = Shared { pool, options, uses_returning: true, started, cleanup };
+        let (started, cleanup, job_state) = Default::default();
+        let shared = Shared { pool, options, uses_returning: true, started, cleanup, job_state };
         Self { pinned: None, shared: Arc::new(shared) }
     }
 

@@ -88,6 +88,10 @@ impl Db {
         if sync.mode == SyncMode::Off && !sync.records {
             return Ok(sync);
         }
+        // A step may store a job.
+        if sync.tables.1 && sync.mode != SyncMode::Off && sync.heartbeat.is_none() {
+            self.sync_jobs(sync.mode).await?;
+        }
         let db = self.clone();
         // A task of its own cannot be cancelled halfway, with a connection's settings changed.
         let task =

@@ -27,6 +27,8 @@ pub(crate) struct Connection {
     state: State,
     /// Whether other code has had the connection. In a transaction, it ran in the last savepoint.
     is_lent: bool,
+    /// The functions to call if the open transaction commits.
+    after_commit: Vec<Box<dyn FnOnce() + Send>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,7 +44,13 @@ enum State {
 
 impl Connection {
     pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
-        Self { held: Some((link, place)), depth: 0, state: State::Ready, is_lent: false }
+        Self {
+            held: Some((link, place)),
+            depth: 0,
+            state: State::Ready,
+            is_lent: false,
+            after_commit: Vec::new(),
+        }
     }
 
     pub(crate) fn link(&mut self) -> Result<&mut dyn Link> {
@@ -108,7 +116,15 @@ impl Connection {
     async fn control(&mut self, step: Step, depth: usize) -> Result<()> {
         self.attempt(|link| link.control(step)).await?;
         self.depth = depth;
+        if depth == 0 {
+            self.after_commit.drain(..).filter(|_| step == Step::Commit).for_each(|call| call());
+        }
         Ok(())
+    }
+
+    /// Calls a function when the open transaction has committed, or at once if none is open.
+    pub(crate) fn after_commit(&mut self, call: Box<dyn FnOnce() + Send>) {
+        if self.depth == 0 { call() } else { self.after_commit.push(call) }
     }
 
     /// Begins a transaction or a savepoint.

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 use super::connection::Connection;
 use super::errors::closed;
@@ -22,10 +22,26 @@ const SWEEP: Duration = Duration::from_secs(30);
 /// The time that opening a connection gets even if the limit for statements is shorter.
 const MIN_CONNECT: Duration = Duration::from_secs(2);
 
+tokio::task_local! {
+    /// Set during [`in_background`].
+    static BACKGROUND: ();
+}
+
+/// Runs work that yields to requests: all such work together gets only half of a pool.
+pub fn in_background<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    BACKGROUND.scope((), work)
+}
+
+fn share_of(size: u32) -> u32 {
+    (size / 2).max(1)
+}
+
 pub(crate) struct Pool {
     pub(crate) source: Box<dyn Source>,
     /// One permit per connection that may be in use.
     permits: Semaphore,
+    /// One permit per connection that background work may use. It takes one of `permits` too.
+    background: Arc<Semaphore>,
     size: u32,
     /// The longest wait for a connection.
     wait: Duration,
@@ -44,7 +60,7 @@ struct Idle {
 }
 
 /// The right to hold one connection. Dropping it wakes the next waiting caller.
-pub(super) struct Place(pub(super) Arc<Pool>);
+pub(super) struct Place(pub(super) Arc<Pool>, Option<OwnedSemaphorePermit>);
 
 impl Drop for Place {
     fn drop(&mut self) {
@@ -85,6 +101,7 @@ impl Pool {
         Arc::new(Self {
             source,
             permits: Semaphore::new(size as usize),
+            background: Arc::new(Semaphore::new(share_of(size) as usize)),
             size,
             wait: options.wait,
             timeout: options.timeout,
@@ -100,14 +117,25 @@ impl Pool {
 
     fn place(self: &Arc<Self>, permit: SemaphorePermit<'_>) -> Place {
         permit.forget();
-        Place(Arc::clone(self))
+        Place(Arc::clone(self), None)
+    }
+
+    /// Returns the number of connections that background work may use.
+    pub(crate) fn share(&self) -> u32 {
+        share_of(self.size)
     }
 
     pub(crate) async fn acquire(self: &Arc<Self>, start: Instant) -> Result<Connection> {
         if self.is_closed.load(Ordering::Relaxed) {
             return Err(closed());
         }
-        let place = match self.permits.try_acquire() {
+        let mut share = None;
+        if BACKGROUND.try_with(|()| ()).is_ok() {
+            let permit = Arc::clone(&self.background).acquire_owned();
+            let waited = Box::pin(tokio::time::timeout(self.wait, permit)).await;
+            share = waited.map_err(|_| Error::PoolTimeout)?.ok();
+        }
+        let mut place = match self.permits.try_acquire() {
             Ok(permit) => self.place(permit),
             Err(_) => {
                 // Boxed, since this future would make that of every operation larger.
@@ -116,6 +144,7 @@ impl Pool {
                 self.place(waited.map_err(|_| Error::PoolTimeout)?.map_err(|_| closed())?)
             }
         };
+        place.1 = share;
         loop {
             let Some(Idle { mut link, since, .. }) = self.idle().pop() else { break };
             let idle = start.saturating_duration_since(since);

@@ -37,12 +37,23 @@ pub trait Keyed: Table {
 
 /// All tables of a domain: the generated `TABLES`.
 #[derive(Debug, Clone, Copy)]
-pub struct Tables(pub(crate) &'static [&'static Shape]);
+pub struct Tables(
+    pub(crate) &'static [&'static Shape],
+    /// Whether the tables of jobs belong to them.
+    pub(crate) bool,
+);
 
 impl Tables {
     #[doc(hidden)]
     pub const fn new(shapes: &'static [&'static Shape]) -> Self {
-        Self(shapes)
+        Self(shapes, false)
+    }
+
+    /// Adds the tables of jobs.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_jobs(self) -> Self {
+        Self(self.0, true)
     }
 
     pub(crate) fn declared(self, prefix: &str) -> Vec<declared::Table> {

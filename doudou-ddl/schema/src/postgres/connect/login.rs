@@ -1,5 +1,7 @@
 //! Logs in to one server, with or without TLS.
 
+use std::fmt;
+
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
@@ -11,12 +13,26 @@ use crate::network;
 use crate::postgres::names::identifier;
 use crate::relay::Route;
 
+/// The driver's options with which a login has succeeded.
+pub struct Driver(pub Box<PgConnectOptions>);
+
+/// Omits the options, which include the password.
+impl fmt::Debug for Driver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Driver")
+    }
+}
+
+async fn connect(driver: PgConnectOptions) -> sqlx::Result<(PgConnection, Driver)> {
+    Ok((driver.connect().await?, Driver(Box::new(driver))))
+}
+
 /// Logs in. If `prefer` ends up without TLS on a network, that is added to `warnings`.
 pub(super) async fn log_in(
     options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<PgConnection> {
+) -> sqlx::Result<(PgConnection, Driver)> {
     let account = account(options, host)?;
     let Some(schema) = options.schema.as_ref().filter(|_| !options.is_pooled) else {
         return negotiate(account, options, host, warnings).await;
@@ -67,7 +83,7 @@ async fn negotiate(
     options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<PgConnection> {
+) -> sqlx::Result<(PgConnection, Driver)> {
     let tls = &options.tls;
     let identity = tls.certificate.clone().zip(tls.key.clone());
     if let Some((certificate, key)) = &identity {
@@ -87,14 +103,14 @@ async fn negotiate(
                 checks_name: tls.mode == Mode::VerifyFull,
                 timeout: options.connect_timeout,
             };
-            return relay::route(driver, route)?.connect().await;
+            return connect(relay::route(driver, route)?).await;
         }
         Mode::Disable => PgSslMode::Disable,
         Mode::Prefer => return prefer_tls(driver, host, warnings).await,
         Mode::Require => PgSslMode::Require,
         Mode::VerifyCa | Mode::VerifyFull => PgSslMode::VerifyFull,
     };
-    driver.ssl_mode(mode).connect().await
+    connect(driver.ssl_mode(mode)).await
 }
 
 /// The driver's own fall-back would be silent, and doesn't retry after a refusal of `pg_hba.conf`.
@@ -102,15 +118,15 @@ async fn prefer_tls(
     driver: PgConnectOptions,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<PgConnection> {
+) -> sqlx::Result<(PgConnection, Driver)> {
     let is_local = host.address.map_or(network::is_loopback(&host.name), |it| it.is_loopback());
     let mode = if is_local { PgSslMode::Prefer } else { PgSslMode::Require };
     let is_refused = |error: &sqlx::Error| error::has_state(error, error::NOT_AUTHORIZED);
-    let first = match driver.clone().ssl_mode(mode).connect().await {
+    let first = match connect(driver.clone().ssl_mode(mode)).await {
         Err(error) if network::is_failed_handshake(&error) || is_refused(&error) => error,
         result => return result,
     };
-    let connection = match driver.ssl_mode(PgSslMode::Disable).connect().await {
+    let connection = match connect(driver.ssl_mode(PgSslMode::Disable)).await {
         Err(second) if is_refused(&first) && is_refused(&second) => return Err(first),
         result => result?,
     };

@@ -12,5 +12,6 @@ mod tests;
 mod tls;
 
 pub use error::{Outlook, describe};
+pub use login::Driver;
 pub use options::Options;
 pub use session::{Opened, attempt, open};

@@ -40,6 +40,8 @@ pub struct Opened {
     pub warnings: Vec<String>,
     /// The options for another connection to the same server.
     pub server: Options,
+    /// The same, for code that needs the driver to connect.
+    pub driver: login::Driver,
     is_standby: bool,
 }
 
@@ -101,7 +103,8 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Ou
     let failed = |error| (error::of_login(&error, options), Outlook::of(&error));
     let lasting = |cause| (cause, Outlook::Lasting);
     let mut warnings = Vec::new();
-    let mut connection = login::log_in(options, host, &mut warnings).await.map_err(failed)?;
+    let (mut connection, driver) =
+        login::log_in(options, host, &mut warnings).await.map_err(failed)?;
     // Text without arguments is a single message, so it is safe behind a pooler.
     let row = connection.fetch_one(PROBE).await.map_err(failed)?;
     let read = || {
@@ -137,7 +140,16 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Ou
     }
     let server =
         Options { hosts: vec![host.clone()], wanted: Wanted::Any, is_pooled, ..options.clone() };
-    Ok(Opened { connection, version, is_pooled, is_read_only, warnings, server, is_standby })
+    Ok(Opened {
+        connection,
+        version,
+        is_pooled,
+        is_read_only,
+        warnings,
+        server,
+        driver,
+        is_standby,
+    })
 }
 
 /// Fails unless the settings of `options` are in effect. A pooler may drop them silently.

@@ -30,6 +30,14 @@ impl Admin for Options {
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(run(self, format!("DROP DATABASE {name} WITH (FORCE)")))
     }
+
+    fn listen<'a>(
+        &'a self,
+        channel: &'a str,
+        receive: &'a (dyn Fn(&str) + Sync),
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(super::listen::listen(self, channel, receive))
+    }
 }
 
 /// Returns another database of the server, with its default schema.

@@ -7,6 +7,7 @@ mod errors;
 mod forms;
 mod handwritten;
 mod link;
+mod listen;
 mod rows;
 mod server;
 mod syntax;

@@ -1,0 +1,266 @@
+//! The syntax of a `#[jobs]` trait. The macro generates code from it, and `doudou diff` compares it.
+
+use std::time::Duration;
+
+use proc_macro2::TokenStream;
+use syn::meta::ParseNestedMeta;
+use syn::parse::{ParseStream, Parser as _};
+use syn::{
+    Attribute, Error, FnArg, Ident, ItemTrait, LitInt, LitStr, Pat, ReceiverKind, Result,
+    ReturnType, Token, TraitItem, TraitItemFn, Type,
+};
+
+use crate::model::ident_text;
+
+/// A method of the trait.
+#[derive(Debug)]
+pub struct JobSyntax<'a> {
+    /// The declaration.
+    pub function: Declared<'a, TraitItemFn>,
+    /// The stored name, without that of the package.
+    pub name: String,
+    /// The parameters after `&self`.
+    pub params: Vec<JobParam<'a>>,
+    /// The options `attempts` and `concurrency`, by name.
+    pub counts: Vec<(String, u32)>,
+    /// The options `timeout` and `backoff`, by name.
+    pub durations: Vec<(String, Duration)>,
+    /// The arguments of `#[schedule]`.
+    pub schedule: Option<Schedule>,
+}
+
+/// A part of the trait. syn's types have no `Debug` here.
+#[derive(Clone, Copy)]
+pub struct Declared<'a, T>(pub &'a T);
+
+impl<T> std::fmt::Debug for Declared<'_, T> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("…")
+    }
+}
+
+/// A parameter of a job.
+#[derive(Debug)]
+pub enum JobParam<'a> {
+    /// A value that is stored under the parameter's name.
+    Argument(&'a Ident, Declared<'a, Type>),
+    /// The job's transaction.
+    Db,
+    /// The description of the attempt.
+    Attempt,
+}
+
+/// The arguments of `#[schedule]`.
+#[derive(Debug)]
+pub struct Schedule {
+    /// The cron expression.
+    pub cron: String,
+    /// The name of the time zone.
+    pub zone: String,
+    /// Whether only the last of the missed ticks runs.
+    pub skips_missed: bool,
+}
+
+/// Whether an attribute of a method belongs to `#[jobs]`.
+pub fn is_job_attribute(attribute: &Attribute) -> bool {
+    attribute.path().is_ident("job") || attribute.path().is_ident("schedule")
+}
+
+/// Reads the arguments of `#[jobs]`, and returns the name that replaces that of the package.
+pub fn jobs_name(arguments: TokenStream) -> Result<Option<String>> {
+    let mut name = None;
+    let parser = syn::meta::parser(|meta| match meta.path.is_ident("name") {
+        true => read_name(&meta).map(|read| name = Some(read)),
+        false => Err(meta.error("`#[jobs]` takes only `name = \"…\"`")),
+    });
+    parser.parse2(arguments).map(|()| name)
+}
+
+/// Returns the valid methods of a trait, and the errors in all others.
+pub fn read_jobs(item: &ItemTrait) -> (Vec<JobSyntax<'_>>, Vec<Error>) {
+    if !item.generics.params.is_empty() {
+        let message =
+            "a trait of jobs can't be generic\nhelp: make the type that implements it generic";
+        return (Vec::new(), vec![Error::new_spanned(&item.generics, message)]);
+    }
+    let (mut jobs, mut errors) = (Vec::new(), Vec::new());
+    for item in &item.items {
+        match item {
+            TraitItem::Fn(function) => match read_job(function) {
+                Ok(job) => jobs.push(job),
+                Err(error) => errors.push(error),
+            },
+            other => {
+                errors.push(Error::new_spanned(other, "a trait of jobs can contain only methods"))
+            }
+        }
+    }
+    (jobs, errors)
+}
+
+fn read_job(function: &TraitItemFn) -> Result<JobSyntax<'_>> {
+    let sig = &function.sig;
+    let takes_self = sig.receiver().is_some_and(|receiver| {
+        matches!(&receiver.kind, ReceiverKind::Reference(_, _, mutable) if mutable.is_none())
+    });
+    let returns = matches!(sig.output, ReturnType::Type(..));
+    if sig.asyncness.is_none() || !takes_self || !returns || !sig.generics.params.is_empty() {
+        let message = format!(
+            "a job is an `async fn` without generics that takes `&self` and returns `Result<()>`\n\
+             help: write `async fn {}(&self, …) -> Result<()>`",
+            sig.ident
+        );
+        return Err(Error::new_spanned(&sig.ident, message));
+    }
+    let mut job = JobSyntax {
+        function: Declared(function),
+        name: ident_text(&sig.ident),
+        params: sig.inputs.iter().filter_map(read_param).collect::<Result<_>>()?,
+        counts: Vec::new(),
+        durations: Vec::new(),
+        schedule: None,
+    };
+    for attribute in function.attrs.iter().filter(|it| is_job_attribute(it)) {
+        if attribute.path().is_ident("job") {
+            attribute.parse_nested_meta(|meta| read_option(&meta, &mut job))?;
+        } else if job.schedule.replace(attribute.parse_args_with(read_schedule)?).is_some() {
+            let message = "a job can have only one schedule\nhelp: declare a second method";
+            return Err(Error::new_spanned(attribute, message));
+        }
+    }
+    for param in &job.params {
+        if let (JobParam::Argument(name, _), Some(_)) = (param, &job.schedule) {
+            let message = format!(
+                "a schedule has no value for `{name}`\nhelp: a scheduled job can take only a `Db` \
+                 and an `Attempt`"
+            );
+            return Err(Error::new_spanned(name, message));
+        }
+    }
+    Ok(job)
+}
+
+fn read_param(input: &FnArg) -> Option<Result<JobParam<'_>>> {
+    let FnArg::Typed(param) = input else { return None };
+    let mut ty = &*param.ty;
+    while let Type::Group(group) = ty {
+        ty = &group.elem;
+    }
+    let is = |name: &str| matches!(ty, Type::Path(it) if it.path.segments.last().is_some_and(|it| it.ident == name));
+    let refuse = |message| Err(Error::new_spanned(param, message));
+    Some(match (&*param.pat, ty) {
+        _ if param.attrs.iter().any(|it| !it.path().is_ident("allow")) => {
+            refuse("a parameter of a job takes no attributes")
+        }
+        _ if is("Db") => Ok(JobParam::Db),
+        _ if is("Attempt") => Ok(JobParam::Attempt),
+        _ if is("Context") => refuse(
+            "a job has no request\nhelp: take a `jobs::Attempt`, which has the request's id and trace",
+        ),
+        (_, Type::Reference(_) | Type::ImplTrait(_)) => refuse(
+            "a job owns its parameters\nhelp: take `String` for `&str`, `Vec<T>` for `&[T]`, and \
+             `Db` for `&Db`",
+        ),
+        (Pat::Ident(pattern), _) => Ok(JobParam::Argument(&pattern.ident, Declared(ty))),
+        _ => refuse("a parameter needs a name, under which its value is stored"),
+    })
+}
+
+fn read_name(meta: &ParseNestedMeta<'_>) -> Result<String> {
+    let name: LitStr = meta.value()?.parse()?;
+    let is_valid = |c: char| c.is_alphanumeric() || "_-.".contains(c);
+    match name.value() {
+        text if !text.is_empty() && text.chars().all(is_valid) => Ok(text),
+        _ => Err(Error::new_spanned(name, "a name consists of letters, digits, `_`, `-` and `.`")),
+    }
+}
+
+fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()> {
+    let key = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
+    let given = job.counts.iter().map(|it| &it.0).chain(job.durations.iter().map(|it| &it.0));
+    match &*key {
+        _ if { given }.any(|given| *given == key) => return Err(meta.error("this is given twice")),
+        "name" => job.name = read_name(meta)?,
+        "attempts" | "concurrency" => {
+            let number: LitInt = meta.value()?.parse()?;
+            let count = number.base10_parse().ok().filter(|it| (1..=1_000_000).contains(it));
+            let wrong = || Error::new_spanned(&number, "expected a number from 1 to 1000000");
+            job.counts.push((key, count.ok_or_else(wrong)?));
+        }
+        "timeout" | "backoff" => {
+            let text: LitStr = meta.value()?.parse()?;
+            let range = Duration::from_millis(1)..=Duration::from_hours(24 * 365);
+            let time = doudou_text::parse_duration(&text.value()).filter(|it| range.contains(it));
+            let wrong =
+                || Error::new_spanned(&text, "expected a time such as \"30s\", \"5m\" or \"2h\"");
+            job.durations.push((key, time.ok_or_else(wrong)?));
+        }
+        _ => {
+            return Err(meta.error(
+                "unknown option\nhelp: `#[job]` takes `attempts`, `backoff`, `concurrency`, `name` \
+                 and `timeout`",
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn read_schedule(input: ParseStream<'_>) -> Result<Schedule> {
+    let cron: LitStr = input.parse().map_err(|error| {
+        Error::new(error.span(), "expected a cron expression, as in `#[schedule(\"0 3 * * *\")]`")
+    })?;
+    let mut schedule = Schedule { cron: cron.value(), zone: "UTC".into(), skips_missed: false };
+    if !input.is_empty() {
+        input.parse::<Token![,]>()?;
+    }
+    let parser = syn::meta::parser(|meta| {
+        if meta.path.is_ident("zone") {
+            schedule.zone = meta.value()?.parse::<LitStr>()?.value();
+        } else if meta.path.is_ident("missed") {
+            let rule: LitStr = meta.value()?.parse()?;
+            schedule.skips_missed = match &*rule.value() {
+                "all" => false,
+                "last" => true,
+                _ => return Err(Error::new_spanned(rule, "expected \"all\" or \"last\"")),
+            };
+        } else {
+            return Err(meta.error("unknown option\nhelp: `#[schedule]` takes `zone` and `missed`"));
+        }
+        Ok(())
+    });
+    parser.parse2(input.parse()?).map(|()| schedule)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_mistake_names_its_cure() {
+        for (method, expected) in [
+            ("fn a(&self) -> Result<()>;", "write `async fn a(&self"),
+            ("async fn a(&mut self) -> Result<()>;", "takes `&self`"),
+            ("async fn a(&self);", "returns `Result<()>`"),
+            ("async fn a(&self, b: &str) -> Result<()>;", "take `String`"),
+            ("async fn a(&self, _: u8) -> Result<()>;", "needs a name"),
+            ("async fn a(&self, b: Context) -> Result<()>;", "`jobs::Attempt`"),
+            ("async fn a(&self, #[garde(skip)] b: u8) -> Result<()>;", "no attributes"),
+            ("#[job(retries = 1)] async fn a(&self) -> Result<()>;", "takes `attempts`"),
+            ("#[job(attempts = 0)] async fn a(&self) -> Result<()>;", "from 1 to"),
+            ("#[job(attempts = 1, attempts = 2)] async fn a(&self) -> Result<()>;", "twice"),
+            ("#[job(timeout = \"soon\")] async fn a(&self) -> Result<()>;", "such as \"30s\""),
+            ("#[job(name = \"a b\")] async fn a(&self) -> Result<()>;", "letters, digits"),
+            ("#[schedule(zone = \"UTC\")] async fn a(&self) -> Result<()>;", "cron expression"),
+            ("#[schedule(\"@daily\", tz = \"UTC\")] async fn a(&self) -> Result<()>;", "`zone`"),
+            ("#[schedule(\"@daily\")] async fn a(&self, b: u8) -> Result<()>;", "no value for `b`"),
+            ("const A: u8;", "only methods"),
+        ] {
+            let item = syn::parse_str(&format!("trait Chores {{ {method} }}")).unwrap();
+            let (jobs, errors) = read_jobs(&item);
+            assert!(
+                jobs.is_empty() && errors[0].to_string().contains(expected),
+                "{method}: {errors:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Describes the jobs of a package, so that `doudou diff` can compare two versions.
+//!
+//! A stored job is a request from an older version, so each job becomes an OpenAPI document with one
+//! operation, and the rules for requests apply.
+
+use quote::{ToTokens, format_ident};
+use serde_json::{Map, Value, json};
+use syn::{Item, ItemTrait, Meta, parse_quote};
+
+use crate::diagnostics::Severity;
+use crate::emit::{self, OpenApiVersion};
+use crate::model::{Type, ident_text};
+use crate::parse::job_syntax::{Declared, JobParam, JobSyntax, jobs_name, read_jobs};
+use crate::parse::modules::{ModuleId, Modules};
+use crate::parse::{self, Options, cfg};
+use crate::{Builder, cargo};
+
+/// A method of a `#[jobs]` trait.
+#[derive(Debug)]
+pub struct StoredJob {
+    /// The stored name, with that of the package.
+    pub kind: String,
+    /// The file, line and column of the method.
+    pub location: String,
+    /// Whether it has a schedule.
+    pub is_scheduled: bool,
+    /// An OpenAPI document whose only request body is the stored payload.
+    pub document: String,
+    /// The names and types of the arguments that have no schema, and so are missing in the document.
+    pub opaque: Vec<(String, String)>,
+}
+
+/// Returns the jobs in a crate. `package` is the default first part of their names.
+pub(crate) fn read(mut modules: Modules, package: &str, builder: &Builder) -> Vec<StoredJob> {
+    modules.load_all();
+    let mut found = Vec::new();
+    for module in modules.ids() {
+        for item in modules.items(module).to_vec() {
+            let Item::Trait(item) = &*item else { continue };
+            let Some(name) = first_part(item, package) else { continue };
+            for job in read_jobs(item).0.iter().filter(|job| cfg::hold(&job.function.0.attrs)) {
+                let described;
+                (modules, described) =
+                    describe(modules, module, (&name, job), &builder.settings.options);
+                found.push(described);
+            }
+        }
+    }
+    found
+}
+
+/// Returns the first part of the names of a trait's jobs, if it has `#[jobs]`.
+fn first_part(item: &ItemTrait, package: &str) -> Option<String> {
+    let is_jobs =
+        |it: &&syn::Attribute| it.path().segments.last().is_some_and(|it| it.ident == "jobs");
+    let given = match &item.attrs.iter().find(is_jobs)?.meta {
+        Meta::List(list) => jobs_name(list.tokens.clone()).ok().flatten(),
+        _ => None,
+    };
+    Some(given.unwrap_or_else(|| package.to_owned()))
+}
+
+fn describe(
+    modules: Modules,
+    module: ModuleId,
+    (first, job): (&str, &JobSyntax<'_>),
+    options: &Options,
+) -> (Modules, StoredJob) {
+    let arguments = job.params.iter().filter_map(|param| match param {
+        JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
+        _ => None,
+    });
+    let arguments: Vec<_> = arguments.collect();
+    // As the values of a map, all types are plain JSON.
+    let methods = arguments.iter().enumerate().map(|(at, (_, ty))| -> syn::TraitItemFn {
+        let (name, path) = (format_ident!("argument_{at}"), format!("/{at}"));
+        parse_quote! {
+            #[post(#path)]
+            async fn #name(&self, #[body] value: ::std::collections::BTreeMap<::std::string::String, #ty>) -> Result<()>;
+        }
+    });
+    let item = parse_quote!(pub trait Arguments { #(#methods)* });
+    let (mut modules, service) =
+        parse::parse_trait(modules, module, &item, cargo::package(), options);
+    let has_errors = modules.diagnostics.drain(..).any(|it| it.severity == Severity::Error);
+    let document = emit::document(&service, OpenApiVersion::default());
+    let mut document: Value = serde_json::from_str(&document).unwrap_or_default();
+
+    let (mut properties, mut required, mut opaque) = (Map::new(), Vec::new(), Vec::new());
+    for (at, (name, ty)) in arguments.into_iter().enumerate() {
+        let method = service.methods.iter().find(|it| it.name == format!("argument_{at}"));
+        let value = method.and_then(|it| it.params.first()).map(|it| &it.ty.ty);
+        let is_optional = match (value, ty) {
+            (Some(Type::Map(_, value)), _) => matches!(**value, Type::Option(_)),
+            (_, syn::Type::Path(ty)) => {
+                ty.path.segments.last().is_some_and(|it| it.ident == "Option")
+            }
+            _ => false,
+        };
+        required.extend((!is_optional).then(|| name.clone()));
+        let pointer = format!(
+            "/paths/~1{at}/post/requestBody/content/application~1json/schema/additionalProperties"
+        );
+        let schema = document.pointer(&pointer).cloned();
+        // A part of a type may be missing from its schema.
+        if schema.is_none() || has_errors && schema.iter().any(|it| it.to_string().contains("$ref"))
+        {
+            opaque.push((name.clone(), ty.to_token_stream().to_string().replace(' ', "")));
+        }
+        properties.insert(name, schema.unwrap_or_else(|| json!({})));
+    }
+    let schema = json!({ "type": "object", "properties": properties, "required": required });
+    let kind = format!("{first}.{}", job.name);
+    document["paths"] = json!({ "/": { "post": {
+        "operationId": kind,
+        "requestBody": { "required": true, "content": { "application/json": { "schema": schema } } },
+        "responses": { "204": { "description": "" } },
+    } } });
+    let span = modules.span(module, job.function.0.sig.ident.span());
+    let (line, column) = modules.sources.position(span);
+    let location = format!("{}:{line}:{column}", modules.sources.name(span.file));
+    let is_scheduled = job.schedule.is_some();
+    (modules, StoredJob { kind, location, is_scheduled, document: document.to_string(), opaque })
+}

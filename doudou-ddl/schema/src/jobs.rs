@@ -1,0 +1,110 @@
+//! The tables of doudou-jobs. Databases hold them for years, so a column must never change.
+
+use crate::Connection;
+use crate::declared::TableName;
+use crate::declared::names::{JOBS, SCHEDULES};
+use crate::dialect::Dialect;
+use crate::plan::Error;
+
+/// A table whose name takes the prefix.
+struct Table {
+    /// It must be in `names::PREFIXED`.
+    name: &'static str,
+    /// `{name}` is the type of up to 190 characters, and `{text}` that of any text. `{key}` is like
+    /// `{name}`, for values that are compared byte by byte and never read.
+    columns: &'static str,
+    indexes: &'static [Index],
+}
+
+struct Index {
+    /// The end of its name.
+    suffix: &'static str,
+    columns: &'static str,
+    /// If set, the index is unique among the rows in which this column isn't `NULL`.
+    unique_with: Option<&'static str>,
+}
+
+const TABLES: &[Table] = &[
+    Table {
+        name: JOBS,
+        columns: "id {name} NOT NULL PRIMARY KEY, kind {name} NOT NULL, format integer NOT NULL, \
+                  payload {text} NOT NULL, context {text} NOT NULL, unique_key {key}, \
+                  created_at bigint NOT NULL, due_at bigint, lease bigint, \
+                  attempts integer NOT NULL, errors {text}",
+        indexes: &[
+            Index { suffix: "due", columns: "kind, format, due_at", unique_with: None },
+            Index { suffix: "key", columns: "unique_key, kind", unique_with: Some("unique_key") },
+        ],
+    },
+    Table {
+        name: SCHEDULES,
+        columns: "kind {name} NOT NULL PRIMARY KEY, cron {text} NOT NULL, zone {text} NOT NULL, \
+                  stored_until bigint NOT NULL",
+        indexes: &[],
+    },
+];
+
+/// A table that doesn't exist, or that the account can't read.
+#[derive(Debug)]
+pub struct Missing {
+    /// The name, with the prefix.
+    pub name: String,
+    /// The statements that create it, separated by `;`.
+    pub sql: String,
+}
+
+impl Table {
+    fn sql(&self, dialect: &dyn Dialect, name: &str) -> String {
+        let ((text, options), (short, key)) = (dialect.storage(), dialect.names());
+        let mut columns =
+            self.columns.replace("{name}", short).replace("{key}", key).replace("{text}", text);
+        let (table, mut after) = (dialect.identifier(name), String::new());
+        for Index { suffix, columns: parts, unique_with } in self.indexes {
+            let index = dialect.identifier(&format!("{name}_{suffix}"));
+            let unique = if unique_with.is_some() { "UNIQUE " } else { "" };
+            if dialect.has_inline_indexes() {
+                columns += &format!(", {unique}INDEX {index} ({parts})");
+            } else {
+                after +=
+                    &format!(";\nCREATE {unique}INDEX IF NOT EXISTS {index} ON {table} ({parts})");
+                after.extend(unique_with.map(|column| format!(" WHERE {column} IS NOT NULL")));
+            }
+        }
+        format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}{after}")
+    }
+}
+
+async fn exists(connection: &mut Connection, name: &str) -> Result<bool, Error> {
+    connection.exists(&TableName { namespace: None, name: name.to_owned() }).await
+}
+
+/// Returns the tables that are yet to be created.
+///
+/// # Errors
+/// A query fails.
+pub async fn missing(connection: &mut Connection, prefix: &str) -> Result<Vec<Missing>, Error> {
+    let mut missing = Vec::new();
+    for table in TABLES {
+        let name = format!("{prefix}{}", table.name);
+        if !exists(connection, &name).await? {
+            missing.push(Missing { sql: table.sql(connection.dialect(), &name), name });
+        }
+    }
+    Ok(missing)
+}
+
+/// Creates tables. Other processes may do so at the same time.
+///
+/// # Errors
+/// The account may not create a table.
+pub async fn create(connection: &mut Connection, tables: &[Missing]) -> Result<(), Error> {
+    for Missing { name, sql } in tables {
+        // `IF NOT EXISTS` doesn't prevent a collision with a transaction that is still open.
+        if let Err(error) = connection.query(&format!("creating the table `{name}`"), sql).await
+            && !exists(connection, name).await?
+        {
+            return Err(error);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,96 @@
+//! The hidden methods of `Db` that doudou-jobs needs.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Instant;
+
+use doudou_schema::jobs;
+
+use super::handle::Db;
+use super::sync::failed;
+use crate::backend;
+use crate::driver::Script;
+use crate::error::{Error, Result};
+use crate::options::{Options, SyncMode};
+use crate::value::Bound;
+
+#[doc(hidden)]
+impl Db {
+    /// Returns the settings of the pool.
+    pub fn options(&self) -> &Options {
+        &self.shared.options
+    }
+
+    /// Returns the handle of the pool, also from that of a transaction.
+    #[must_use]
+    pub fn pool(&self) -> Self {
+        Self { pinned: None, shared: Arc::clone(&self.shared) }
+    }
+
+    /// Returns the state that doudou-jobs keeps for this pool. It must not hold a handle.
+    pub fn job_state<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
+        let state = self.shared.job_state.get_or_init(|| Arc::new(T::default()));
+        Arc::clone(state).downcast().expect("the state has only one type")
+    }
+
+    /// Returns the number of connections that all work [`in_background`](crate::__private::in_background)
+    /// may hold together.
+    pub fn background_share(&self) -> u32 {
+        self.shared.pool.share()
+    }
+
+    /// Like [`execute`](Self::execute). If a row was changed, `committed` is called once the
+    /// outermost transaction has committed, even if a savepoint has undone the change.
+    pub async fn execute_then(
+        &self,
+        sql: &str,
+        arguments: Vec<Bound>,
+        committed: Box<dyn FnOnce() + Send>,
+    ) -> Result<u64> {
+        let mut session = self.session("execute").await?;
+        let script = Script { text: sql.to_owned(), arguments, fetch: false };
+        let start = Instant::now();
+        let result = session.lease.connection()?.run_script(script).await;
+        session.record("", sql, start, result.is_ok());
+        let affected = result?.affected;
+        if affected > 0 {
+            session.lease.connection()?.after_commit(committed);
+        }
+        Ok(affected)
+    }
+
+    /// Passes the notifications of a channel to `receive`, on a connection outside the pool.
+    ///
+    /// Returns `Ok` at once if the database can't deliver any, and otherwise only fails.
+    pub async fn listen(&self, channel: &str, receive: &(dyn Fn(&str) + Sync)) -> Result<()> {
+        backend::admin(&self.shared.options.target)?.listen(channel, receive).await
+    }
+
+    /// Creates the tables of jobs where a [`release`](Self::release) would, or else requires them.
+    pub async fn prepare_jobs(&self) -> Result<()> {
+        let options = &self.shared.options;
+        self.sync_jobs(if options.is_sync_unset { SyncMode::Apply } else { options.sync }).await
+    }
+
+    pub(super) async fn sync_jobs(&self, mode: SyncMode) -> Result<()> {
+        let db = self.pool();
+        // A task of its own returns the connection in order, even if the caller is cancelled.
+        let task = tokio::spawn(async move {
+            let mut connection = db.admin().await?;
+            let prefix = &db.shared.options.prefix;
+            let missing = jobs::missing(&mut connection, prefix).await.map_err(failed)?;
+            let result = match missing.first() {
+                Some(table) if mode != SyncMode::Apply => Err(Error::Schema(format!(
+                    "jobs need the table `{}`, which is missing or may not be read; run `doudou \
+                     ddl sync`, or start with DB_SYNC=apply",
+                    table.name
+                ))),
+                _ => jobs::create(&mut connection, &missing).await.map_err(|error| {
+                    failed(format!("{error}; run `doudou ddl sync` with an account that may"))
+                }),
+            };
+            connection.close().await.map_err(failed).and(result)
+        });
+        task.await.map_err(failed)?
+    }
+}

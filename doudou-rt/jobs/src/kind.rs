@@ -1,0 +1,198 @@
+//! A kind of job: its handler and its limits.
+
+use std::fmt;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use doudou_context::{Current, TraceContext};
+use doudou_db::Db;
+use serde::de::DeserializeOwned;
+
+use crate::cron::{Missed, Rule};
+
+/// The time beyond which the pause between attempts doesn't grow.
+const LONGEST_PAUSE: Duration = Duration::from_hours(1);
+
+type Work = Pin<Box<dyn Future<Output = Result<(), Failure>> + Send>>;
+
+/// The jobs of one name, and how they run.
+#[derive(Clone)]
+#[must_use]
+pub struct Kind {
+    pub(crate) name: String,
+    pub(crate) handler: Arc<dyn Fn(Attempt) -> Work + Send + Sync>,
+    pub(crate) attempts: u32,
+    pub(crate) timeout: Duration,
+    concurrency: Option<u32>,
+    backoff: Duration,
+    pub(crate) is_in_transaction: bool,
+    pub(crate) schedule: Option<(Rule, Missed)>,
+}
+
+impl Kind {
+    /// Creates a kind with the default limits.
+    pub fn new<F>(
+        name: impl Into<String>,
+        handler: impl Fn(Attempt) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<(), Failure>> + Send + 'static,
+    {
+        Self {
+            name: name.into(),
+            handler: Arc::new(move |attempt| Box::pin(handler(attempt))),
+            attempts: 25,
+            timeout: Duration::from_mins(5),
+            concurrency: None,
+            backoff: Duration::from_secs(1),
+            is_in_transaction: false,
+            schedule: None,
+        }
+    }
+
+    /// Sets the number of attempts after which a job has failed for good. Default: 25.
+    pub fn attempts(self, attempts: u32) -> Self {
+        Self { attempts: attempts.max(1), ..self }
+    }
+
+    /// Sets the time limit of an attempt. Default: 5 minutes.
+    pub fn timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
+    }
+
+    /// Sets the number of jobs that a process runs at once. Default: 10, or 1 with a schedule.
+    pub fn concurrency(self, jobs: u32) -> Self {
+        Self { concurrency: Some(jobs.max(1)), ..self }
+    }
+
+    /// Sets the pause after the first attempt. Each later one doubles, up to an hour. Default: 1 s.
+    pub fn backoff(self, backoff: Duration) -> Self {
+        Self { backoff, ..self }
+    }
+
+    /// Makes [`Attempt::db`] a transaction that commits together with the job's completion.
+    pub fn in_transaction(self) -> Self {
+        Self { is_in_transaction: true, ..self }
+    }
+
+    /// Stores a job with the payload `{}` at each tick. A mistake fails the start of the worker.
+    pub fn schedule(self, cron: &str, zone: &str, missed: Missed) -> Self {
+        Self { schedule: Some((Rule { cron: cron.into(), zone: zone.into() }, missed)), ..self }
+    }
+
+    pub(crate) fn places(&self) -> usize {
+        self.concurrency.unwrap_or(if self.schedule.is_some() { 1 } else { 10 }) as usize
+    }
+
+    /// Returns the pause after an attempt. Up to a fifth is taken off at random, so that jobs which
+    /// failed together don't return together.
+    pub(crate) fn pause(&self, attempt: u32) -> Duration {
+        let doubled = self.backoff.saturating_mul(1 << attempt.saturating_sub(1).min(31));
+        let pause = doubled.min(LONGEST_PAUSE.max(self.backoff));
+        pause - pause / 1000 * (doudou_context::random() % 200) as u32
+    }
+}
+
+impl fmt::Debug for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Kind").field(&self.name).finish()
+    }
+}
+
+/// One attempt to run a job. A job's method receives it in a parameter of this type.
+#[derive(Clone)]
+pub struct Attempt {
+    pub(crate) id: Arc<str>,
+    pub(crate) number: u32,
+    pub(crate) tick: Option<i64>,
+    pub(crate) payload: Arc<str>,
+    pub(crate) request: Current,
+    pub(crate) db: Db,
+}
+
+impl Attempt {
+    /// Returns the id of the job, a UUID. It is the same in every attempt, so it suits as the
+    /// idempotency key of a call to another system.
+    pub fn id(&self) -> &str {
+        &self.id
+    }
+
+    /// Returns the number of this attempt, from 1.
+    pub fn number(&self) -> u32 {
+        self.number
+    }
+
+    /// Returns the time for which a schedule stored the job. The job may run much later.
+    pub fn tick(&self) -> Option<SystemTime> {
+        Some(SystemTime::UNIX_EPOCH + Duration::from_millis(self.tick?.try_into().ok()?))
+    }
+
+    /// Returns the id of the request that stored the job, or else that of the job. Generated clients
+    /// send it by themselves.
+    pub fn request_id(&self) -> &str {
+        self.request.request_id().unwrap_or(&self.id)
+    }
+
+    /// Returns the trace of the request that stored the job. Generated clients continue it by
+    /// themselves.
+    pub fn trace(&self) -> Option<&TraceContext> {
+        self.request.trace.as_deref()
+    }
+
+    /// Returns the job's transaction, or the pool if its kind has none.
+    #[doc(hidden)]
+    pub fn db(&self) -> Db {
+        self.db.clone()
+    }
+
+    /// Reads the payload. Valid JSON of another shape is retried, since a version that can read it
+    /// may be about to start.
+    #[doc(hidden)]
+    pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Failure> {
+        serde_json::from_str(&self.payload).map_err(|error| {
+            let text = format!("cannot decode the arguments: {error}");
+            if error.is_data() { Failure::retry(text) } else { Failure::permanent(text) }
+        })
+    }
+}
+
+/// Omits the payload, which may have secrets.
+impl fmt::Debug for Attempt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { id, number, .. } = self;
+        f.debug_struct("Attempt").field("id", id).field("number", number).finish_non_exhaustive()
+    }
+}
+
+/// The reason why an attempt failed.
+#[derive(Debug)]
+#[must_use]
+pub struct Failure {
+    pub(crate) text: String,
+    pub(crate) is_permanent: bool,
+    pub(crate) least_pause: Duration,
+}
+
+impl Failure {
+    /// Creates a failure after which the job runs again, if it has attempts left.
+    pub fn retry(text: impl fmt::Display) -> Self {
+        Self { text: text.to_string(), is_permanent: false, least_pause: Duration::ZERO }
+    }
+
+    /// Creates a failure after which the job doesn't run again.
+    pub fn permanent(text: impl fmt::Display) -> Self {
+        Self { is_permanent: true, ..Self::retry(text) }
+    }
+
+    /// Sets the shortest pause before the next attempt.
+    pub fn after(self, pause: Duration) -> Self {
+        Self { least_pause: pause, ..self }
+    }
+}
+
+impl From<doudou_db::Error> for Failure {
+    fn from(error: doudou_db::Error) -> Self {
+        Self::retry(error)
+    }
+}

@@ -1,0 +1,71 @@
+//! The SQL in which the databases differ. No other module names one.
+
+use doudou_db::Backend;
+
+pub(super) struct Dialect {
+    pub(super) quote: &'static str,
+    /// The server's time in milliseconds since 1970. It is constant within a statement, so that an
+    /// index can serve a comparison with it.
+    pub(super) now: &'static str,
+    /// The start and the end of an insert that does nothing if a unique key is taken.
+    pub(super) insert_or_ignore: (&'static str, &'static str),
+    /// The end of a query that locks its rows, and omits those that others have locked.
+    pub(super) skip_locked: &'static str,
+    /// Whether statements name their index. On a small table the server would otherwise scan all
+    /// rows, and wait for those that open transactions have inserted.
+    pub(super) forces_indexes: bool,
+    /// The first statement in the transactions of a worker. Its argument is `true` if the
+    /// transaction need not survive a crash of the server.
+    pub(super) tune: Option<&'static str>,
+    /// The statement that sends a payload to a channel.
+    pub(super) notify: Option<&'static str>,
+    pub(super) has_one_writer: bool,
+}
+
+const POSTGRES: Dialect = Dialect {
+    quote: "\"",
+    now: "floor(extract(epoch FROM statement_timestamp()) * 1000)::bigint",
+    insert_or_ignore: ("INSERT", " ON CONFLICT DO NOTHING"),
+    skip_locked: " FOR UPDATE SKIP LOCKED",
+    forces_indexes: false,
+    // A queue grows faster than its statistics, and a plan for an empty table would read a million
+    // rows. The time limit frees the rows of a process that is paused in mid-transaction.
+    tune: Some(
+        "SELECT set_config('enable_seqscan', 'off', true), \
+         set_config('enable_bitmapscan', 'off', true), set_config('enable_sort', 'off', true), \
+         set_config('idle_in_transaction_session_timeout', '30s', true), \
+         CASE WHEN ? THEN set_config('synchronous_commit', 'off', true) END",
+    ),
+    notify: Some("SELECT pg_notify(?, ?)"),
+    has_one_writer: false,
+};
+
+const MYSQL: Dialect = Dialect {
+    quote: "`",
+    now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000)",
+    insert_or_ignore: ("INSERT IGNORE", ""),
+    skip_locked: " FOR UPDATE SKIP LOCKED",
+    forces_indexes: true,
+    tune: None,
+    notify: None,
+    has_one_writer: false,
+};
+
+const SQLITE: Dialect = Dialect {
+    quote: "\"",
+    now: "CAST(unixepoch('subsec') * 1000 AS INTEGER)",
+    insert_or_ignore: ("INSERT", " ON CONFLICT DO NOTHING"),
+    skip_locked: "",
+    forces_indexes: false,
+    tune: None,
+    notify: None,
+    has_one_writer: true,
+};
+
+pub(super) fn of(backend: Backend) -> &'static Dialect {
+    match backend {
+        Backend::Postgres => &POSTGRES,
+        Backend::MySql => &MYSQL,
+        _ => &SQLITE,
+    }
+}

@@ -1,0 +1,188 @@
+//! The statements on the tables of jobs. Times are milliseconds since 1970, by the database's clock.
+//!
+//! A job is waiting if it has a `due_at` and no `lease`. A claim gives it a random `lease`, and moves
+//! `due_at` to the end of that. So the job of a dead worker becomes due like any other, and one
+//! index serves every claim. Each later write of the attempt requires its `lease`. A completed job
+//! is deleted, and a failed one has no `due_at`.
+
+mod claims;
+mod dialect;
+mod expiry;
+mod insert;
+mod schedules;
+mod survey;
+
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant, SystemTime};
+
+use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Value};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::claims::{Change, Claimed, Lease};
+use self::dialect::Dialect;
+pub(crate) use self::insert::{Due, New};
+pub use self::survey::{Count, Listed, State};
+use crate::signals::Signals;
+
+/// The version of a row's format. A worker leaves the rows of other versions alone.
+const FORMAT: u32 = 1;
+
+/// The most characters in the name of a kind, and in a unique key.
+pub(crate) const LONGEST_NAME: usize = 190;
+
+/// The latest time, and the longest duration: about 8,000 years. Their sum can't overflow.
+const FOREVER: i64 = 250_000_000_000_000;
+
+pub(crate) fn millis(time: Duration) -> i64 {
+    time.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(FOREVER).min(FOREVER)
+}
+
+pub(crate) fn since_1970(time: SystemTime) -> i64 {
+    millis(time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default())
+}
+
+/// Converts a difference of times. A negative one is zero.
+pub(crate) fn duration(millis: i64) -> Duration {
+    Duration::from_millis(millis.try_into().unwrap_or(0))
+}
+
+/// Creates the tables of jobs, or requires them if `DB_SYNC` forbids changes.
+pub async fn prepare(db: &Db) -> Result<()> {
+    db.prepare_jobs().await
+}
+
+/// An entry of the column `errors`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Note {
+    /// The number of the attempt.
+    pub attempt: u32,
+    /// The time at which the attempt was claimed.
+    pub at: i64,
+    /// The error, with secrets redacted.
+    pub error: String,
+}
+
+impl Note {
+    fn read(column: Option<Text>) -> Vec<Self> {
+        column.and_then(|text| serde_json::from_str(&text.0).ok()).unwrap_or_default()
+    }
+}
+
+/// A text that can always be read, so that one damaged row doesn't fail a batch.
+struct Text(String);
+
+impl Value for Text {
+    fn to_bound(&self) -> Bound {
+        self.0.to_bound()
+    }
+
+    fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
+        Ok(Self(cell.text().unwrap_or_default().to_owned()))
+    }
+}
+
+/// The state that all handles of a pool share.
+#[derive(Default)]
+struct Shared {
+    signals: Arc<Signals>,
+    /// The time of a test, which replaces the database's.
+    frozen: Mutex<Option<i64>>,
+    /// The time at which each table's expired rows were last deleted.
+    expired: Mutex<HashMap<&'static str, Instant>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The tables of jobs, through a pool or a transaction.
+#[derive(Clone)]
+pub struct Store {
+    pub(crate) db: Db,
+    dialect: &'static Dialect,
+    shared: Arc<Shared>,
+}
+
+impl Store {
+    /// Returns the tables of a database.
+    pub fn of(db: &Db) -> Self {
+        Self { db: db.clone(), dialect: dialect::of(db.backend()), shared: db.job_state() }
+    }
+
+    /// Whether both use the same pool.
+    pub fn shares_pool_with(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.shared, &other.shared)
+    }
+
+    /// Returns the quoted name of a table or index, with the prefix.
+    pub fn table(&self, name: &str) -> String {
+        let quote = self.dialect.quote;
+        let prefix = self.db.options().prefix.replace(quote, &quote.repeat(2));
+        format!("{quote}{prefix}{name}{quote}")
+    }
+
+    fn jobs(&self) -> String {
+        self.table("doudou_jobs")
+    }
+
+    /// Returns the table of jobs, for a statement that must use this index.
+    fn jobs_by(&self, index: &str) -> String {
+        match self.dialect.forces_indexes {
+            true => format!("{} FORCE INDEX ({index})", self.jobs()),
+            false => self.jobs(),
+        }
+    }
+
+    /// Returns the start of a statement that deletes jobs by their ids.
+    fn delete(&self) -> String {
+        let target = if self.dialect.forces_indexes { self.jobs() } else { String::new() };
+        format!("DELETE {target} FROM {}", self.jobs_by("PRIMARY"))
+    }
+
+    /// Returns SQL for the current time.
+    pub fn now(&self) -> String {
+        match *lock(&self.shared.frozen) {
+            // The sum has 64 bits even if the time is small.
+            Some(time) => format!("({} - {FOREVER})", time + FOREVER),
+            None => self.dialect.now.to_owned(),
+        }
+    }
+
+    /// Returns the current time.
+    pub async fn time(&self) -> Result<i64> {
+        Ok(self.db.query(&format!("SELECT {}", self.now()), ()).await?.pop().unwrap_or_default())
+    }
+
+    /// Stops the clock of the pool's jobs at a time.
+    pub(crate) fn freeze(&self, time: i64) {
+        *lock(&self.shared.frozen) = Some(time);
+    }
+
+    pub(crate) fn signals(&self) -> &Arc<Signals> {
+        &self.shared.signals
+    }
+
+    /// Returns the number of jobs that may have a transaction at the same time.
+    pub(crate) fn transactions(&self) -> usize {
+        if self.dialect.has_one_writer { 1 } else { self.db.background_share() as usize }
+    }
+
+    /// Runs `work` in a transaction whose writes see the latest rows and lock no gaps.
+    pub(crate) async fn transaction<T, E, F>(&self, work: impl FnOnce(Self) -> F) -> Result<T, E>
+    where
+        F: Future<Output = Result<T, E>>,
+        E: From<doudou_db::Error>,
+    {
+        self.db
+            .transaction_at(Isolation::ReadCommitted, |db| work(Self { db, ..self.clone() }))
+            .await
+    }
+}
+
+impl fmt::Debug for Store {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Store").field(&self.db).finish()
+    }
+}

@@ -1,0 +1,99 @@
+//! Runs jobs in a test, with a clock that the test moves.
+
+use std::time::{Duration, SystemTime};
+
+use doudou_db::{Db, Result};
+
+use crate::store::{millis, since_1970};
+use crate::worker::{Prepared, Worker};
+
+/// The most attempts in one call. Jobs that keep storing due jobs would otherwise never end.
+const MOST_RUNS: usize = 100_000;
+
+/// An attempt that a [`TestWorker`] has run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Run {
+    /// The name of the job: that of its package, a dot, and that of its method.
+    pub kind: String,
+    /// The id of the job.
+    pub id: String,
+    /// The error of the attempt, if it failed.
+    pub error: Option<String>,
+}
+
+/// A worker that runs jobs only when a test tells it to, one after another.
+///
+/// It stops the clock that the jobs of its database go by. Other clocks, such as the time limit of
+/// an attempt and `now()` in SQL, go on. Its methods panic if the database fails.
+#[derive(Debug)]
+pub struct TestWorker(Prepared);
+
+fn or_panic<T>(result: Result<T>) -> T {
+    result.unwrap_or_else(|error| panic!("cannot run the jobs of the test: {error}"))
+}
+
+impl TestWorker {
+    /// Creates a worker, and stops the clock at the current time.
+    pub async fn new(worker: impl Into<Worker>, db: &Db) -> Self {
+        or_panic(Self::start(worker.into(), db, None).await)
+    }
+
+    /// Creates a worker, and stops the clock at `time`. Call it before the test stores jobs.
+    pub async fn starting_at(
+        worker: impl Into<Worker>,
+        db: &Db,
+        time: impl Into<SystemTime>,
+    ) -> Self {
+        or_panic(Self::start(worker.into(), db, Some(since_1970(time.into()))).await)
+    }
+
+    async fn start(worker: Worker, db: &Db, time: Option<i64>) -> Result<Self> {
+        let worker = worker.prepare(db).await?;
+        worker.store.freeze(time.unwrap_or(worker.store.time().await?));
+        worker.register().await.map(|()| Self(worker))
+    }
+
+    /// Runs the jobs that are due, including those that they store. Returns the attempts in order.
+    pub async fn run_due(&self) -> Vec<Run> {
+        self.advance(Duration::ZERO).await
+    }
+
+    /// Moves the clock, and on the way runs each job, retry and tick at its time. Returns the
+    /// attempts in order.
+    pub async fn advance(&self, time: Duration) -> Vec<Run> {
+        or_panic(self.run_for(millis(time)).await)
+    }
+
+    async fn run_for(&self, time: i64) -> Result<Vec<Run>> {
+        let Self(worker) = self;
+        let (end, mut runs) = (worker.store.time().await? + time, Vec::new());
+        loop {
+            assert!(runs.len() < MOST_RUNS, "the jobs don't end; the last was {:?}", runs.last());
+            let mut ticks = Vec::new();
+            for at in 0..worker.kinds().len() {
+                ticks.extend(worker.tick(at).await?);
+            }
+            let (now, due) = worker.peek().await?;
+            let first = due.iter().enumerate().filter_map(|(at, due)| Some(((*due)?, at))).min();
+            if let Some((_, at)) = first.filter(|(due, _)| *due <= now) {
+                let kind = &worker.kinds()[at].name;
+                for job in worker.store.claim(kind, (0, 1), worker.lease()).await? {
+                    let (lease, ended) = (job.lease.clone(), worker.attempt(at, job).await);
+                    runs.push(Run {
+                        kind: kind.clone(),
+                        id: lease.id.to_string(),
+                        error: ended.error,
+                    });
+                    let changes = Vec::from_iter(ended.change.map(|change| (lease, change)));
+                    worker.store.write(&changes, worker.lease()).await?;
+                }
+            } else if now < end {
+                ticks.extend(first.map(|(due, _)| due));
+                worker.store.freeze(ticks.into_iter().fold(end, i64::min));
+            } else {
+                return Ok(runs);
+            }
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Runs the jobs of some kinds.
+
+mod attempt;
+mod running;
+mod supervisor;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use doudou_db::{Db, Error, Result};
+
+pub use self::running::Running;
+use crate::cron::Ticks;
+use crate::kind::Kind;
+use crate::store::{LONGEST_NAME, Store, prepare};
+
+/// Hides secrets in the error of an attempt. It takes the payload and the error.
+pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
+
+/// The kinds of jobs that a process runs. `#[jobs]` generates a type that converts into it.
+#[derive(Clone)]
+#[must_use = "a worker does nothing until it is passed to `Server::jobs`"]
+pub struct Worker {
+    kinds: Vec<Kind>,
+    lease: Duration,
+    redact: Option<Redact>,
+}
+
+impl Default for Worker {
+    fn default() -> Self {
+        Self { kinds: Vec::new(), lease: Duration::from_secs(30), redact: None }
+    }
+}
+
+impl Worker {
+    /// Adds the jobs of another worker.
+    pub fn and(mut self, other: impl Into<Self>) -> Self {
+        self.kinds.extend(other.into().kinds);
+        self
+    }
+
+    /// Adds a kind.
+    #[doc(hidden)]
+    pub fn with(mut self, kind: Kind) -> Self {
+        self.kinds.push(kind);
+        self
+    }
+
+    /// Sets the time after which the jobs of a silent process are taken over. Default: 30 s.
+    #[doc(hidden)]
+    pub fn lease(self, lease: Duration) -> Self {
+        Self { lease, ..self }
+    }
+
+    /// Sets the redaction of errors.
+    #[doc(hidden)]
+    pub fn redact(self, redact: Redact) -> Self {
+        Self { redact: Some(redact), ..self }
+    }
+
+    /// Returns the name of each kind.
+    #[doc(hidden)]
+    pub fn kinds(&self) -> impl Iterator<Item = &str> {
+        self.kinds.iter().map(|kind| &*kind.name)
+    }
+
+    /// Returns the kind, expression and zone of each schedule, and its first tick after `now`.
+    #[doc(hidden)]
+    pub fn schedules(&self, now: i64) -> impl Iterator<Item = ([&str; 3], Option<i64>)> {
+        self.kinds.iter().filter_map(move |kind| {
+            let (rule, _) = kind.schedule.as_ref()?;
+            Some(([&*kind.name, &rule.cron, &rule.zone], rule.ticks().ok()?.after(now)))
+        })
+    }
+
+    /// Checks the kinds, and creates or requires the tables.
+    pub(crate) async fn prepare(self, db: &Db) -> Result<Prepared> {
+        let mut ticks = Vec::new();
+        for (at, Kind { name, schedule, .. }) in self.kinds.iter().enumerate() {
+            let refused = |problem| Error::Config(format!("the job `{name}`: {problem}"));
+            if self.kinds[..at].iter().any(|kind| kind.name == *name) {
+                return Err(refused(
+                    "two methods have this name, or a worker is added twice; `#[job(name = \"…\")]` \
+                     sets another name"
+                        .into(),
+                ));
+            }
+            if name.chars().count() > LONGEST_NAME {
+                return Err(refused(format!("a name may have {LONGEST_NAME} characters")));
+            }
+            ticks.push(schedule.as_ref().map(|it| it.0.ticks()).transpose().map_err(refused)?);
+        }
+        prepare(db).await?;
+        Ok(Prepared { worker: self, ticks, store: Store::of(&db.pool()) })
+    }
+}
+
+impl fmt::Debug for Worker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Worker").field(&self.kinds).finish()
+    }
+}
+
+/// A worker with its tables.
+#[derive(Debug)]
+pub(crate) struct Prepared {
+    worker: Worker,
+    /// The parsed schedule of each kind.
+    ticks: Vec<Option<Ticks>>,
+    pub(crate) store: Store,
+}
+
+impl Prepared {
+    pub(crate) fn kinds(&self) -> &[Kind] {
+        &self.worker.kinds
+    }
+
+    pub(crate) fn lease(&self) -> Duration {
+        self.worker.lease
+    }
+
+    /// Records the schedules.
+    pub(crate) async fn register(&self) -> Result<()> {
+        for Kind { name, schedule, .. } in self.kinds() {
+            if let Some((rule, missed)) = schedule {
+                self.store.register(name, rule, *missed).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the due ticks of a kind, and returns the time of its next tick.
+    pub(crate) async fn tick(&self, at: usize) -> Result<Option<i64>> {
+        let kind = &self.kinds()[at];
+        let (Some(schedule), Some(ticks)) = (&kind.schedule, &self.ticks[at]) else {
+            return Ok(None);
+        };
+        Ok(ticks.after(self.store.tick(&kind.name, schedule, ticks).await?))
+    }
+
+    /// Returns the time, and the earliest time at which a job of each kind is due.
+    pub(crate) async fn peek(&self) -> Result<(i64, Vec<Option<i64>>)> {
+        self.store.peek(&Vec::from_iter(self.worker.kinds())).await
+    }
+}

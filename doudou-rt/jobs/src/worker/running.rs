@@ -1,0 +1,52 @@
+//! Starts and stops a worker.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use doudou_db::{Db, Result};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+
+use super::supervisor::Supervisor;
+use super::{Prepared, Worker};
+
+/// A worker with its tables. Dropping it ends its attempts as the death of the process would.
+#[derive(Debug)]
+pub struct Running {
+    prepared: Arc<Prepared>,
+    /// The supervisor, once it was started.
+    task: JoinSet<usize>,
+    stop: Option<oneshot::Sender<Duration>>,
+}
+
+impl Running {
+    /// Prepares a worker and [begins](Self::begin).
+    pub async fn start(worker: impl Into<Worker>, db: Db) -> Result<Self> {
+        let mut running = Self::prepare(worker.into(), &db).await?;
+        running.begin();
+        Ok(running)
+    }
+
+    /// Checks the kinds, creates or requires the tables, and records the schedules.
+    pub async fn prepare(worker: Worker, db: &Db) -> Result<Self> {
+        let prepared = worker.prepare(db).await?;
+        prepared.register().await?;
+        Ok(Self { prepared: Arc::new(prepared), task: JoinSet::new(), stop: None })
+    }
+
+    /// Begins to run jobs in the background.
+    pub fn begin(&mut self) {
+        if self.stop.is_none() {
+            let (stop, stopped) = oneshot::channel();
+            self.task.spawn(Supervisor::new(Arc::clone(&self.prepared)).run(stopped));
+            self.stop = Some(stop);
+        }
+    }
+
+    /// Claims no more jobs, and waits for the running ones. After `grace`, it aborts them, gives
+    /// them back, and returns their number.
+    pub async fn stop(mut self, grace: Duration) -> usize {
+        let _ = self.stop.map(|stop| stop.send(grace));
+        self.task.join_next().await.and_then(Result::ok).unwrap_or(0)
+    }
+}

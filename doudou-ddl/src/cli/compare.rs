@@ -48,6 +48,11 @@ impl Compared<'_> {
         format!("{}\n\n{jobs}{plan}{}", self.heading(), pending::text(survey))
     }
 
+    /// Counts the tables to create, change and drop.
+    pub(crate) fn summary(&self) -> String {
+        text::summary(&self.pass.plan, self.for_jobs.len())
+    }
+
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
     pub(crate) fn nothing_to_do(&self) -> Option<String> {
         let (kept, pending) =
@@ -145,7 +150,7 @@ fn write_plan(
     let Compared { connection, database, pass, .. } = compared;
     let plan = &pass.plan;
     let shown = match arguments.format {
-        PlanFormat::Text => format!("{}{}\n", compared.text(), text::summary(plan)),
+        PlanFormat::Text => format!("{}{}\n", compared.text(), compared.summary()),
         PlanFormat::Sql => {
             let statements =
                 connection.script(plan, &|it| script::statement(it, connection.cost(it)));
@@ -174,7 +179,7 @@ fn write_plan(
     };
     fs::write(file, shown)
         .map_err(|error| Failure::new(format!("{} can't be written: {error}", file.display())))?;
-    session.note(&format!("{}, written to {}", text::summary(plan), file.display()));
+    session.note(&format!("{}, written to {}", compared.summary(), file.display()));
     Ok(Outcome::Done)
 }
 
@@ -184,7 +189,6 @@ pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outco
 }
 
 fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {
-    let plan = &compared.pass.plan;
     if let Some(text) = compared.nothing_to_do() {
         if !session.common.quiet {
             output::print(&text)?;
@@ -193,7 +197,7 @@ fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcom
     }
     if !session.common.quiet {
         output::print(&compared.text())?;
-        output::print(&format!("drift: {}\n", text::summary(plan)))?;
+        output::print(&format!("drift: {}\n", compared.summary()))?;
     }
     Ok(Outcome::Drift)
 }

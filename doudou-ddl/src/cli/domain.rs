@@ -38,7 +38,7 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
 }
 
 /// Returns the given domain, or else the default one if it exists.
-fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
+pub(crate) fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
     find(named).or(named.map(Path::to_owned)).ok_or_else(|| {
         Failure::new(
             "there is neither src/domain nor domain here, as a folder or a .rs file: name the \

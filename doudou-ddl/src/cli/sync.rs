@@ -51,7 +51,7 @@ fn review(
         return Ok(Break(Outcome::Done));
     }
     let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
-    let shown = format!("{}{}\n", compared.text(), text::summary(&pass.plan));
+    let shown = format!("{}{}\n", compared.text(), compared.summary());
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }

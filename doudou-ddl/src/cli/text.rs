@@ -120,7 +120,7 @@ pub(crate) fn refusal(RefusedChange { table, change }: &RefusedChange) -> String
 }
 
 /// Counts the tables to create, change and drop.
-pub(crate) fn summary(plan: &Plan) -> String {
+pub(crate) fn summary(plan: &Plan, more_to_create: usize) -> String {
     let mut signs: BTreeMap<&str, Sign> = BTreeMap::new();
     for statement in &plan.statements {
         let table_sign = table_sign(std::slice::from_ref(statement));
@@ -132,7 +132,7 @@ pub(crate) fn summary(plan: &Plan) -> String {
     let count = |sign: Sign| signs.values().filter(|table_sign| **table_sign == sign).count();
     format!(
         "{} to create, {} to change, {} to drop",
-        count(Sign::Add),
+        count(Sign::Add) + more_to_create,
         count(Sign::Change),
         count(Sign::Remove)
     )

@@ -292,14 +292,14 @@ kept as it is:
     #[test]
     fn the_summary_counts_tables() {
         let mut plan = example();
-        assert_eq!(summary(&plan), "1 to create, 1 to change, 0 to drop");
+        assert_eq!(summary(&plan, 0), "1 to create, 1 to change, 0 to drop");
         let key = change(Sign::Add, "foreign key `k`", "", Risk::Safe);
         let alter = "ALTER TABLE `biz_dept` ADD CONSTRAINT `k` …";
         plan.statements.push(statement_of("biz_dept", alter, vec![key]));
         let gone = change(Sign::Remove, "table", "", Risk::LosesData);
         plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", vec![gone]));
-        assert_eq!(summary(&plan), "1 to create, 1 to change, 1 to drop");
-        assert_eq!(summary(&Plan::default()), "0 to create, 0 to change, 0 to drop");
+        assert_eq!(summary(&plan, 0), "1 to create, 1 to change, 1 to drop");
+        assert_eq!(summary(&Plan::default(), 0), "0 to create, 0 to change, 0 to drop");
     }
 
     #[test]

@@ -11,6 +11,8 @@ pub mod codec;
 pub mod config;
 mod context;
 mod error;
+#[cfg(feature = "jobs")]
+pub mod jobs;
 #[cfg(feature = "jwt")]
 mod jwt;
 pub mod layer;
@@ -39,6 +41,8 @@ pub use config::{Config, ConfigError};
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 pub use doudou_db::{self as db, include_tables};
+#[cfg(feature = "jobs")]
+pub use doudou_macros::jobs;
 pub use doudou_macros::{Problem, Schema, Settings, Table, service};
 pub use error::{BoxError, Error, Problem, ProblemType, Result};
 #[cfg(feature = "garde")]

@@ -37,6 +37,12 @@ impl Overrides {
         parse(&value).map(Some).ok_or_else(wrong)
     }
 
+    /// Reads `GDD_JOB_LEASE`.
+    #[cfg(feature = "jobs")]
+    pub(crate) fn job_lease(&self) -> Result<Option<std::time::Duration>, ConfigError> {
+        self.parsed("GDD_JOB_LEASE", parse::lease)
+    }
+
     /// Reads `GDD_HEALTH_ENABLE`.
     pub(crate) fn health_enabled(&self) -> Result<bool, ConfigError> {
         Ok(self.parsed("GDD_HEALTH_ENABLE", parse::switch)?.unwrap_or(true))

@@ -184,6 +184,11 @@ pub(super) fn header_size(text: &str) -> Option<u64> {
     size(text).filter(|bytes| (8 << 10..=u64::from(u32::MAX)).contains(bytes))
 }
 
+/// Parses the length of a job's lease.
+pub(super) fn lease(text: &str) -> Option<Duration> {
+    duration(text).filter(|time| (Duration::from_secs(1)..=Duration::from_hours(24)).contains(time))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -29,7 +29,7 @@ impl Redactor {
     }
 
     /// Creates a redactor for one known `text`. It need not remember secrets that the text lacks.
-    pub(super) fn for_text(names: Arc<SecretNames>, text: &str) -> Self {
+    pub(crate) fn for_text(names: Arc<SecretNames>, text: &str) -> Self {
         Self { names, values: SecretValues::for_text(text) }
     }
 

@@ -116,6 +116,15 @@ impl Error {
         }
     }
 
+    /// Returns the wrapped error, with its causes.
+    #[cfg(feature = "jobs")]
+    pub(crate) fn as_std(&self) -> &(dyn std::error::Error + 'static) {
+        match &*self.0 {
+            Kind::Shown(problem) => problem,
+            Kind::Hidden(error) => &**error,
+        }
+    }
+
     fn shown(problem: Problem) -> Self {
         Self(Box::new(Kind::Shown(problem)))
     }

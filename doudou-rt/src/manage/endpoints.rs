@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::Method;
 use http::request::Parts;
 
-use super::{Health, Manage, json_response, method_not_allowed, not_found, protect};
+use super::{Health, JOBS, Manage, json_response, method_not_allowed, not_found, protect};
 use crate::Response;
 
 const LIVE: &str = "/go-doudou/health/live";
@@ -31,7 +31,11 @@ impl Endpoints {
 
     /// Whether the management route `path` is enabled.
     pub(crate) fn serves(&self, path: &str) -> bool {
-        if Self::is_health(path) { self.health.is_some() } else { self.pages.is_some() }
+        match &self.pages {
+            _ if Self::is_health(path) => self.health.is_some(),
+            Some(pages) => path != JOBS || pages.frame.has_jobs,
+            None => false,
+        }
     }
 
     /// Answers a request from `peer`.

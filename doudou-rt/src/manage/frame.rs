@@ -17,6 +17,7 @@ const PAGES: &[(&str, &str)] = &[
     ("registry", "Registry"),
     #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
     ("tables", "Tables"),
+    ("jobs", "Jobs"),
 ];
 
 const STYLE: &str = include_str!("style.css");
@@ -30,13 +31,15 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
 pub(super) struct Frame {
     /// The names of the services.
     name: String,
+    /// Whether the server runs jobs, and so has their page.
+    pub(super) has_jobs: bool,
 }
 
 impl Frame {
     pub(super) fn new(services: &[Description]) -> Self {
         let names: Vec<&str> = services.iter().map(|service| service.name).collect();
         let name = if names.is_empty() { "doudou".to_owned() } else { names.join(", ") };
-        Self { name }
+        Self { name, has_jobs: false }
     }
 
     /// A page with a title and an introduction.
@@ -62,7 +65,7 @@ impl Frame {
         let name = Html::text(&self.name);
         let title = title(path);
         let mut links = String::new();
-        for &(place, title) in PAGES {
+        for &(place, title) in PAGES.iter().filter(|(place, _)| self.has_jobs || *place != "jobs") {
             let current = if place == path { " aria-current=\"page\"" } else { "" };
             let _ = write!(links, "<a href=\"{place}\"{current}>{title}</a>");
         }

@@ -11,6 +11,8 @@ mod filter;
 mod frame;
 mod health;
 mod html;
+#[cfg(feature = "jobs")]
+mod jobs;
 mod node;
 mod overview;
 mod routes;
@@ -52,6 +54,9 @@ pub(crate) const PREFIX: &str = "/go-doudou/";
 /// The prefix without its slash. It redirects to the overview.
 const BARE_PREFIX: &str = "/go-doudou";
 
+/// The path of the page of the jobs.
+const JOBS: &str = "/go-doudou/jobs";
+
 /// The management routes. Metrics count a sub-path under its parent route.
 const ROUTES: &[Route] = &[
     Route::new("GetOverview", "GET", PREFIX),
@@ -63,6 +68,9 @@ const ROUTES: &[Route] = &[
     Route::new("GetRegistry", "GET", "/go-doudou/registry"),
     #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
     Route::new("GetTables", "GET", "/go-doudou/tables"),
+    // Only served by a server that runs jobs.
+    #[cfg(feature = "jobs")]
+    Route::new("GetJobs", "GET", JOBS),
     Route::new("Prometheus", "GET", "/go-doudou/prometheus"),
     Route::new("GetLive", "GET", "/go-doudou/health/live"),
     Route::new("GetReady", "GET", "/go-doudou/health/ready"),
@@ -99,7 +107,7 @@ pub(crate) fn route(routes: &[Route], path: &str) -> Option<usize> {
 
 /// Serves the paths under [`PREFIX`], bypassing the service and its layers.
 ///
-/// All pages are read-only.
+/// All pages but that of the jobs are read-only.
 pub(crate) struct Manage {
     access: Access,
     root: RootPath,
@@ -115,6 +123,8 @@ pub(crate) struct Manage {
     health: Arc<Health>,
     /// Whether the health endpoints are enabled.
     serves_health: bool,
+    #[cfg(feature = "jobs")]
+    queues: Vec<crate::jobs::Queue>,
 }
 
 impl Manage {
@@ -145,7 +155,26 @@ impl Manage {
             metrics,
             health,
             serves_health: overrides.health_enabled().unwrap_or(true),
+            #[cfg(feature = "jobs")]
+            queues: Vec::new(),
         }
+    }
+
+    /// Adds the page and the metrics of jobs, if there are any.
+    #[cfg(feature = "jobs")]
+    pub(crate) fn with_jobs(mut self, queues: Vec<crate::jobs::Queue>) -> Self {
+        self.frame.has_jobs = !queues.is_empty();
+        Self { queues, ..self }
+    }
+
+    /// Returns all metrics in Prometheus's text format.
+    async fn metrics(&self) -> prometheus::Result<String> {
+        let text = self.metrics.text()?;
+        #[cfg(feature = "jobs")]
+        let text = text
+            + &prometheus::TextEncoder::new()
+                .encode_to_string(&crate::jobs::gather(&self.queues).await?)?;
+        Ok(text)
     }
 
     /// Whether `path` is a management path.
@@ -160,7 +189,7 @@ impl Manage {
 
     /// Answers a request from `peer`.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
-        let (method, path, headers) = (&head.method, head.uri.path(), &head.headers);
+        let (method, path) = (&head.method, head.uri.path());
         let refusal = self.access.refuse(&head, peer);
         let is_read = matches!(*method, Method::GET | Method::HEAD);
         let mut response = match (path.strip_prefix(PREFIX), refusal) {
@@ -169,7 +198,11 @@ impl Manage {
             (None, _) if is_read => to_first_page(),
             (None, _) => method_not_allowed(),
             (Some(_), Some(refusal)) => refusal,
-            (Some(place), None) => match self.resource(place, headers).await {
+            #[cfg(feature = "jobs")]
+            (Some(place), None) if let Some(action) = place.strip_prefix("jobs/") => {
+                jobs::act(&self.queues, action, &head).await
+            }
+            (Some(place), None) => match self.resource(place, &head).await {
                 Some(_) if !is_read => method_not_allowed(),
                 Some(response) => response,
                 None => not_found("there is no such page"),
@@ -179,7 +212,7 @@ impl Manage {
         response
     }
 
-    async fn resource(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
+    async fn resource(&self, place: &str, head: &Parts) -> Option<Response> {
         Some(match place {
             "" => {
                 let verdict = self.health.verdict().await;
@@ -191,6 +224,7 @@ impl Manage {
                     &self.documents,
                     self.cluster.is_some(),
                     self.serves_health,
+                    self.frame.has_jobs,
                 );
                 self.frame.page("./", &Html::default(), &content)
             }
@@ -202,21 +236,21 @@ impl Manage {
                 Some(document) => document.unnamed.yaml(),
                 None => not_found("the service has no OpenAPI document"),
             },
-            "prometheus" => match self.metrics.text() {
+            "prometheus" => match self.metrics().await {
                 Ok(text) => with_type("text/plain; version=0.0.4; charset=utf-8", text),
                 Err(error) => Problem::internal(&error).into_response(),
             },
-            _ => match self.html_or_json(place, headers).await {
-                None => return self.part(place, headers),
+            _ => match self.html_or_json(place, head).await {
+                None => return self.part(place, &head.headers),
                 Some(response) => response,
             },
         })
     }
 
     /// Serves a page as HTML or JSON, depending on `Accept` or a `.json` suffix.
-    async fn html_or_json(&self, place: &str, headers: &HeaderMap) -> Option<Response> {
+    async fn html_or_json(&self, place: &str, head: &Parts) -> Option<Response> {
         let name = place.strip_suffix(".json").unwrap_or(place);
-        let as_json = name != place || accept::prefers_json(headers);
+        let as_json = name != place || accept::prefers_json(&head.headers);
         let mut response = match (name, as_json) {
             ("routes", true) => json_response(&routes::json(&self.services, &self.root)),
             ("routes", false) => {
@@ -235,6 +269,15 @@ impl Manage {
             #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
             ("tables", false) => {
                 self.page(name, tables::INTRO, &tables::Tables::read().await.html())
+            }
+            #[cfg(feature = "jobs")]
+            ("jobs", as_json) if self.frame.has_jobs => {
+                let views = jobs::read(&self.queues, head).await;
+                if as_json {
+                    json_response(&jobs::json(&views))
+                } else {
+                    jobs::page(&self.frame, &views)
+                }
             }
             ("registry", as_json) => match &self.cluster {
                 Some(cluster) if as_json => cluster.json(),

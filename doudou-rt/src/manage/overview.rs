@@ -10,6 +10,7 @@ pub(super) fn html(
     documents: &[Document],
     is_in_cluster: bool,
     serves_health: bool,
+    has_jobs: bool,
 ) -> Html {
     let registry = if is_in_cluster {
         "cluster nodes, their states and events"
@@ -28,6 +29,13 @@ pub(super) fn html(
             "the versions that use the database, and pending changes",
         ),
     ];
+    if has_jobs {
+        rows.push(row(
+            &["jobs", "jobs.json"],
+            "Jobs",
+            "waiting, running and failed jobs, and schedules",
+        ));
+    }
     let description = "the document as JSON or YAML";
     match documents {
         [_] => rows.push(row(&["openapi.json", "openapi.yaml"], "OpenAPI", description)),

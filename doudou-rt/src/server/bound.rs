@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
@@ -18,6 +18,7 @@ use super::cluster::{self, Cluster};
 use super::connection::port::{PortOptions, Shared};
 use super::connection::tls::Tls;
 use super::handle::{Command, EndGuard, Handle, Stage};
+use super::jobs::Jobs;
 use super::listen::{self, Inherited, Listeners, Sockets};
 use super::panic::catch_panic;
 use super::pipeline::Pipeline;
@@ -102,6 +103,7 @@ pub(super) struct Listening {
     /// Listener and state of the separate management port, if any.
     manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
     hooks: Vec<Hook>,
+    jobs: Jobs,
     cluster: Option<Cluster>,
     usage: Usage,
     overrides: Overrides,
@@ -135,6 +137,8 @@ impl Listening {
         config.publish_output();
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
+        let mut jobs = options.jobs;
+        jobs.prepare(&config, &overrides).await?;
         let Sockets { service: listeners, address, manage: manage_listener } =
             listen::open(&config, per_core, sockets).await?;
         let manage_address = manage_listener.as_ref().map(|all| all[0].local_addr()).transpose();
@@ -171,6 +175,8 @@ impl Listening {
                 registry,
             )
         });
+        #[cfg(feature = "jobs")]
+        let manage = manage.map(|pages| pages.with_jobs(jobs.queues.clone()));
         let manage =
             Some(Endpoints { pages: manage, health: usage.serves_health.then(|| health.clone()) });
         let pipeline = || {
@@ -214,6 +220,7 @@ impl Listening {
             shared,
             manage,
             hooks,
+            jobs,
             cluster,
             usage,
             overrides,
@@ -256,7 +263,7 @@ impl Listening {
 
     /// Serves until [`Handle::shutdown`] is called, then shuts down gracefully.
     pub(super) async fn serve(self) -> Result<(), ServeError> {
-        let Self { end_guard, listeners, layers, shared, manage, hooks, cluster, .. } = self;
+        let Self { end_guard, listeners, layers, shared, manage, hooks, jobs, cluster, .. } = self;
         let handle = end_guard.0.clone();
         let work = async {
             match listeners {
@@ -281,23 +288,37 @@ impl Listening {
         tokio::select! {
             biased;
             () = handle.commanded(Command::StopAtOnce) => Err(ServeError::EndedAtOnce),
-            end = serve_and_stop(work, stop, &shared, &handle, cluster, hooks) => end,
+            end = serve_and_stop(work, stop, &shared, &handle, cluster, jobs, hooks) => end,
             error = serve_management(manage) => Err(ServeError::Listener(error)),
         }
     }
 }
 
-/// Serves by polling `work` until shutdown, finishes the open requests and runs the shutdown hooks.
+/// Serves by polling `work` until shutdown, finishes the open requests and the running jobs, and runs
+/// the shutdown hooks.
 async fn serve_and_stop(
     work: impl Future<Output = io::Result<usize>>,
     stop: impl Future<Output = ()>,
     shared: &Shared,
     handle: &Handle,
     cluster: Option<Cluster>,
+    jobs: Jobs,
     hooks: Vec<Hook>,
 ) -> Result<(), ServeError> {
     let mut drain_start = None;
-    let drained = serve_and_drain(work, stop, shared, handle, cluster, &mut drain_start).await;
+    // A failed listener ends the serving without a shutdown.
+    let (serving, ended) = oneshot::channel::<()>();
+    let serve = async {
+        let _serving = serving;
+        serve_and_drain(work, stop, shared, handle, cluster, &mut drain_start).await
+    };
+    let stop_jobs = async {
+        tokio::select! {
+            () = handle.stopping() => {}
+            _ = ended => {}
+        }
+    };
+    let (drained, ()) = tokio::join!(serve, jobs.run(stop_jobs, shared.config.grace_timeout));
     let start = drain_start.unwrap_or_else(Instant::now);
     let closed = run(hooks, || shared.config.grace_timeout.saturating_sub(start.elapsed())).await;
     drained.and(closed).inspect(|()| tracing::info!("stopped"))

@@ -84,6 +84,9 @@ pub enum ServeError {
         /// The underlying error.
         source: io::Error,
     },
+    /// A job is declared wrongly, or the tables of jobs can't be used.
+    #[error("couldn't start the jobs")]
+    Jobs(#[source] crate::BoxError),
 }
 
 fn bind_advice(variable: &str, error: &io::Error) -> String {

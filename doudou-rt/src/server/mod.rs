@@ -7,6 +7,8 @@ mod error;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod handle;
+#[cfg_attr(not(feature = "jobs"), path = "no_jobs.rs")]
+mod jobs;
 mod listen;
 mod panic;
 mod pipeline;
@@ -136,6 +138,7 @@ struct Options {
     layered: bool,
     fallback: Option<Fallback>,
     hooks: Vec<Hook>,
+    jobs: jobs::Jobs,
     checks: Vec<Check>,
     per_core: bool,
     /// The address given to [`Server::listen`].
@@ -153,6 +156,7 @@ impl Options {
             layered: false,
             fallback: None,
             hooks: Vec::new(),
+            jobs: jobs::Jobs::default(),
             checks: Vec::new(),
             per_core: false,
             address: None,
@@ -291,6 +295,19 @@ impl<S> Server<S> {
     #[must_use]
     pub fn health_checks(mut self, serve: bool) -> Self {
         self.options.overrides.set_switch("GDD_HEALTH_ENABLE", serve);
+        self
+    }
+
+    /// Runs the [jobs](mod@crate::jobs) of a worker that are stored in `db`. It may be called
+    /// several times.
+    ///
+    /// At shutdown no further job begins, and the running ones get `GDD_GRACE_TIMEOUT` to finish.
+    /// An invalid schedule, two jobs of one name or a missing table fail the start with
+    /// [`ServeError::Jobs`].
+    #[cfg(feature = "jobs")]
+    #[must_use]
+    pub fn jobs(mut self, worker: impl Into<crate::jobs::Worker>, db: crate::db::Db) -> Self {
+        self.options.jobs.add(worker.into(), db);
         self
     }
 

@@ -1,0 +1,143 @@
+//! Renders the page of the jobs.
+
+use doudou_jobs::{Count, Listed, State};
+use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::{LISTED, STATES, View, Views, duration, utc};
+use crate::Response;
+use crate::manage::frame::Frame;
+use crate::manage::html::Html;
+use crate::manage::times::Span;
+use crate::manage::with_headers;
+
+const INTRO: &str = "The stored jobs and the schedules. A job that is done leaves this page. Also as \
+                     <a href=\"jobs.json\">JSON</a>.";
+
+/// Like that of the other pages, but with forms and without scripts.
+const POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; base-uri 'none'; \
+                      form-action 'self'; frame-ancestors 'none'";
+
+/// Without it, a browser would send a form with `Origin: null`.
+const HEAD: &str = "<meta name=\"referrer\" content=\"same-origin\">\n";
+
+pub(in crate::manage) fn page(frame: &Frame, views: &Views<'_>) -> Response {
+    let mut main = Html::title("Jobs");
+    main.push(&Html::paragraph(&Html::fixed(INTRO)));
+    for view in views {
+        main.push(&view.as_ref().map_or_else(|it| Html::paragraph(&Html::text(it)), View::html));
+    }
+    let headers = [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)];
+    with_headers(headers, frame.html("jobs", HEAD, &main, ""))
+}
+
+fn encoded(text: &str) -> String {
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
+}
+
+fn button(action: &str, label: &str) -> Html {
+    let button = Html::element("button", [], &Html::text(label));
+    Html::element("form", [("method", &"post"), ("action", &action)], &button)
+}
+
+/// Renders content that a click on `summary` reveals.
+fn folded(summary: &Html, content: &Html) -> Html {
+    let mut both = Html::element("summary", [], summary);
+    both.push(content);
+    Html::element("details", [], &both)
+}
+
+/// Renders the buttons for `jobs/{target}/…`. Cancelling takes a second click.
+fn actions(target: &str, query: &str, [retry, cancel]: [&str; 2]) -> Html {
+    let action = |name| format!("jobs/{target}/{name}{query}");
+    let mut html = if retry.is_empty() { Html::default() } else { button(&action("retry"), retry) };
+    html.push(&folded(&Html::text(cancel), &button(&action("cancel"), "Delete for good")));
+    Html::element("div", [("class", &"actions")], &html)
+}
+
+impl View<'_> {
+    fn html(&self) -> Html {
+        let columns = ["Job", "Due", "Oldest due", "Delayed", "Running", "Failed", "Actions"];
+        let mut html = Html::table(columns, self.counts.iter().map(|count| self.kind(count)));
+        let schedules = self.queue.worker.schedules(self.now).map(|([kind, cron, zone], next)| {
+            let next = next.map_or_else(|| Html::faint("none"), |next| self.time(next));
+            [Html::code(kind), Html::code(cron), Html::text(zone), next]
+        });
+        let schedules: Vec<_> = schedules.collect();
+        if !schedules.is_empty() {
+            html.push(&Html::heading("Schedules"));
+            html.push(&Html::table(["Job", "Schedule", "Time zone", "Next tick"], schedules));
+        }
+        for ((state, name), jobs) in STATES.iter().zip(&self.lists) {
+            html.push(&Html::heading(name[..1].to_uppercase() + &name[1..]));
+            let time = if *state == State::Waiting { "Due" } else { "Stored" };
+            let columns = ["Job", "Arguments", time, "Attempts", "Errors", "Actions"];
+            html.push(&match jobs.len() {
+                0 => Html::paragraph(&Html::text("None.")),
+                _ => Html::table(columns, jobs.iter().map(|job| self.job(job, *state))),
+            });
+            if jobs.len() == LISTED as usize {
+                html.push(&Html::paragraph(&Html::text(format_args!("Only {LISTED} are listed."))));
+            }
+        }
+        html
+    }
+
+    fn time(&self, time: i64) -> Html {
+        let text = match time - self.now {
+            ahead @ 1.. => format!("in {}", Span(duration(ahead))),
+            behind => format!("{} ago", Span(duration(-behind))),
+        };
+        let (exact, title) = (format!("{:#}", utc(time)), format!("{} UTC", utc(time)));
+        Html::element("time", [("datetime", &exact), ("title", &title)], &Html::text(text))
+    }
+
+    fn kind(&self, count: &Count) -> [Html; 7] {
+        let query = format!("?kind={}", encoded(&count.kind));
+        let name = Html::link(&format!("jobs{query}"), &Html::code(&count.kind));
+        let elsewhere = (!self.queue.runs(&count.kind)).then(|| Html::faint("doesn’t run here"));
+        let (failed, actions) = match count.failed {
+            0 => (Html::text(0), Html::default()),
+            failed => (
+                Html::badge("bad", failed),
+                actions("failed", &query, ["Retry the failed", "Cancel the failed"]),
+            ),
+        };
+        [
+            Html::words([name].into_iter().chain(elsewhere)),
+            Html::text(count.due),
+            if count.due > 0 { Html::text(Span(duration(count.oldest))) } else { Html::default() },
+            Html::text(count.delayed),
+            Html::text(count.running),
+            failed,
+            actions,
+        ]
+    }
+
+    fn job(&self, job: &Listed, state: State) -> [Html; 6] {
+        let line = |content| Html::element("div", [], &content);
+        let request = job.request_id.iter().map(|id| Html::faint(format_args!("request {id}")));
+        let name = [Html::code(&job.kind), Html::faint(&job.id)].into_iter().chain(request);
+        let errors = job.notes.last().map(|last| {
+            let all = job.notes.iter().map(|note| {
+                let label =
+                    Html::faint(format_args!("attempt {}, {} UTC:", note.attempt, utc(note.at)));
+                line(Html::words([label, Html::text(&note.error)]))
+            });
+            folded(&Html::text(&last.error), &Html::words(all))
+        });
+        let retry = match state {
+            State::Failed => "Retry",
+            State::Waiting if job.due_at > Some(self.now) => "Run now",
+            _ => "",
+        };
+        [
+            Html::words(name.map(line)),
+            self.arguments(job).map_or_else(|| Html::faint("not shown"), Html::code),
+            self.time(job.due_at.filter(|_| state == State::Waiting).unwrap_or(job.created_at)),
+            Html::text(job.attempts),
+            errors.unwrap_or_default(),
+            actions(&encoded(&job.id), "", [retry, "Cancel"]),
+        ]
+    }
+}

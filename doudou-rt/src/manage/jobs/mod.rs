@@ -1,0 +1,125 @@
+//! The page of the stored jobs and the schedules.
+
+mod actions;
+mod html;
+
+use std::time::{Duration, SystemTime};
+
+use doudou_jobs::{Count, Listed, State};
+use http::request::Parts;
+use serde_json::{Value, json};
+
+pub(super) use self::actions::act;
+pub(super) use self::html::page;
+use super::times::Utc;
+use crate::jobs::Queue;
+
+/// The most jobs that are listed per state.
+const LISTED: u32 = 50;
+/// The most bytes of a job's arguments that are shown.
+const SHOWN: usize = 1000;
+
+const STATES: [(State, &str); 3] =
+    [(State::Failed, "failed"), (State::Running, "running"), (State::Waiting, "waiting")];
+
+/// The jobs of one database.
+pub(super) struct View<'a> {
+    queue: &'a Queue,
+    /// The database's time.
+    now: i64,
+    counts: Vec<Count>,
+    /// Some jobs in each of [`STATES`].
+    lists: Vec<Vec<Listed>>,
+}
+
+pub(super) type Views<'a> = Vec<doudou_db::Result<View<'a>>>;
+
+/// Returns the value of `kind` in the query.
+fn kind(head: &Parts) -> Option<String> {
+    let mut pairs = form_urlencoded::parse(head.uri.query()?.as_bytes());
+    pairs.find(|(name, _)| name == "kind").map(|(_, kind)| kind.into_owned())
+}
+
+/// Reads the databases. The query of the request may select the listed kind.
+pub(super) async fn read<'a>(queues: &'a [Queue], head: &Parts) -> Views<'a> {
+    let (kind, mut views) = (kind(head), Vec::new());
+    for queue in queues {
+        views.push(View::read(queue, kind.as_deref()).await);
+    }
+    views
+}
+
+pub(super) fn json(views: &Views<'_>) -> Value {
+    let databases = views.iter().map(|view| match view {
+        Ok(view) => view.json(),
+        Err(error) => json!({ "error": error.to_string() }),
+    });
+    json!({ "databases": Value::from_iter(databases) })
+}
+
+fn duration(millis: i64) -> Duration {
+    Duration::from_millis(millis.try_into().unwrap_or(0))
+}
+
+fn utc(millis: i64) -> Utc {
+    Utc(SystemTime::UNIX_EPOCH + duration(millis))
+}
+
+impl<'a> View<'a> {
+    async fn read(queue: &'a Queue, kind: Option<&str>) -> doudou_db::Result<Self> {
+        let mut lists = Vec::new();
+        for (state, _) in STATES {
+            lists.push(queue.store.list(state, kind, LISTED).await?);
+        }
+        Ok(Self { queue, now: queue.store.time().await?, counts: queue.counts().await?, lists })
+    }
+
+    /// Returns the start of a job's redacted arguments.
+    fn arguments(&self, job: &Listed) -> Option<String> {
+        let mut text = self.queue.shown(&job.kind, &job.payload)?;
+        if text.len() > SHOWN {
+            text.replace_range(text.floor_char_boundary(SHOWN).., "…");
+        }
+        Some(text)
+    }
+
+    fn json(&self) -> Value {
+        let time = |millis| format!("{:#}", utc(millis));
+        let kinds = self.counts.iter().map(|it| {
+            json!({
+                "kind": it.kind,
+                "runsHere": self.queue.runs(&it.kind),
+                "due": it.due,
+                "delayed": it.delayed,
+                "running": it.running,
+                "failed": it.failed,
+                "oldestDueSeconds": duration(it.oldest).as_secs(),
+            })
+        });
+        let schedules = self.queue.worker.schedules(self.now).map(|([kind, cron, zone], next)| {
+            json!({ "kind": kind, "cron": cron, "zone": zone, "nextTick": next.map(time) })
+        });
+        let mut all =
+            json!({ "kinds": Value::from_iter(kinds), "schedules": Value::from_iter(schedules) });
+        for ((state, name), jobs) in STATES.iter().zip(&self.lists) {
+            let job = |job: &Listed| {
+                let errors = job.notes.iter();
+                let errors = errors.map(
+                    |it| json!({ "attempt": it.attempt, "at": time(it.at), "error": it.error }),
+                );
+                json!({
+                    "id": job.id,
+                    "kind": job.kind,
+                    "arguments": self.arguments(job),
+                    "requestId": job.request_id,
+                    "storedAt": time(job.created_at),
+                    "dueAt": job.due_at.filter(|_| *state == State::Waiting).map(time),
+                    "attempts": job.attempts,
+                    "errors": Value::from_iter(errors),
+                })
+            };
+            all[name] = jobs.iter().map(job).collect();
+        }
+        all
+    }
+}

@@ -1,0 +1,62 @@
+//! Runs the workers of a server.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use doudou_db::Db;
+use doudou_jobs::{Running, Store, Worker};
+use tokio::task::JoinSet;
+
+use super::ServeError;
+use crate::Config;
+use crate::config::Overrides;
+use crate::context::secrets::SecretNames;
+use crate::jobs::Queue;
+
+/// The workers of a server, one per pool.
+#[derive(Default)]
+pub(super) struct Jobs {
+    added: Vec<(Worker, Db)>,
+    running: Vec<Running>,
+    pub(super) queues: Vec<Queue>,
+}
+
+impl Jobs {
+    pub(super) fn add(&mut self, worker: Worker, db: Db) {
+        let store = Store::of(&db);
+        match self.added.iter_mut().find(|(_, db)| Store::of(db).shares_pool_with(&store)) {
+            Some((others, _)) => *others = std::mem::take(others).and(worker),
+            None => self.added.push((worker, db)),
+        }
+    }
+
+    /// Checks the workers and their tables. No job runs yet.
+    pub(super) async fn prepare(
+        &mut self,
+        config: &Config,
+        overrides: &Overrides,
+    ) -> Result<(), ServeError> {
+        for (mut worker, db) in std::mem::take(&mut self.added) {
+            if let Some(lease) = overrides.job_lease()? {
+                worker = worker.lease(lease);
+            }
+            let names = Arc::new(SecretNames::new(&config.log_redact, &[]));
+            let queue = Queue::new(worker, Store::of(&db), &names);
+            let running = Running::prepare(queue.worker.clone(), &db).await;
+            self.running.push(running.map_err(|error| ServeError::Jobs(error.into()))?);
+            self.queues.push(queue);
+        }
+        Ok(())
+    }
+
+    /// Runs jobs until `stop` completes, and then gives the running ones `grace` to finish.
+    pub(super) async fn run(mut self, stop: impl Future<Output = ()>, grace: Duration) {
+        self.running.iter_mut().for_each(Running::begin);
+        stop.await;
+        let stopping: JoinSet<_> = self.running.into_iter().map(|it| it.stop(grace)).collect();
+        let jobs: usize = stopping.join_all().await.into_iter().sum();
+        if jobs > 0 {
+            tracing::warn!(jobs, "aborted jobs after GDD_GRACE_TIMEOUT; they will run again");
+        }
+    }
+}

@@ -1,0 +1,18 @@
+//! The stand-in for `jobs` without the feature of that name.
+
+use std::time::Duration;
+
+use super::ServeError;
+use crate::Config;
+use crate::config::Overrides;
+
+#[derive(Default)]
+pub(super) struct Jobs {}
+
+impl Jobs {
+    pub(super) async fn prepare(&mut self, _: &Config, _: &Overrides) -> Result<(), ServeError> {
+        Ok(())
+    }
+
+    pub(super) async fn run(self, _: impl Future<Output = ()>, _: Duration) {}
+}

@@ -1,0 +1,92 @@
+//! The management page and the metrics.
+
+use std::future::pending;
+use std::time::Duration;
+
+use doudou_rt::Server;
+use doudou_rt::jobs::Job;
+use serde_json::Value;
+
+use crate::{App, ChoresJobs, ChoresWorker, HOUR, Nothing, config, database};
+
+struct Pages(reqwest::Client, String);
+
+impl Pages {
+    async fn text(&self, path: &str) -> String {
+        self.0.get(format!("{}{path}", self.1)).send().await.unwrap().text().await.unwrap()
+    }
+
+    async fn post(&self, path: &str, headers: &[(&str, &str)]) -> u16 {
+        let request = self.0.post(format!("{}jobs/{path}", self.1));
+        let request =
+            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        request.send().await.unwrap().status().as_u16()
+    }
+
+    /// Waits until the value at a pointer into the JSON page has this text, and returns the page.
+    async fn until(&self, pointer: &str, expected: &str) -> Value {
+        for _ in 0..6000 {
+            let page =
+                self.text("jobs.json").await.parse::<Value>().unwrap()["databases"][0].take();
+            if page.pointer(pointer).unwrap_or(&Value::Null).to_string() == expected {
+                return page;
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        panic!("{pointer} is not {expected}: {}", self.text("jobs.json").await);
+    }
+}
+
+#[tokio::test]
+async fn an_operator_sees_retries_and_cancels_jobs() {
+    let db = database().await;
+    let server = Server::new(Nothing).config(config(HOUR));
+    let server = server.jobs(ChoresWorker::new(App::default()), db.clone()).bind().await.unwrap();
+    let origin = format!("http://{}", server.local_addr());
+    let client = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());
+    let pages = Pages(client.build().unwrap(), format!("{origin}/go-doudou/"));
+    tokio::spawn(server.serve(pending()));
+
+    let id = ChoresJobs::sign_in("ada".into(), "hunter2".into()).later(&db).await.unwrap().unwrap();
+    pages.until("/waiting/0/errors/0/attempt", "1").await;
+    let (retry, cancel) = (format!("{id}/retry"), format!("{id}/cancel"));
+    assert_eq!(pages.post(&retry, &[("origin", &origin), ("accept", "text/html")]).await, 303);
+    pages.until("/failed/0/attempts", "2").await;
+    let foreign = Job::new("other.job", &"its own secret").later(&db);
+    foreign.at(std::time::SystemTime::now() - HOUR).await.unwrap();
+    ChoresJobs::slow().later(&db).await.unwrap();
+    let page = pages.until("/running/0/kind", "\"shop.slow\"").await;
+    assert_eq!(page["failed"][0]["arguments"], r#"{"password":"***","user":"ada"}"#);
+    assert_eq!(page["failed"][0]["errors"][1]["error"], "<b>ada</b> can't use ***");
+    assert!(page["schedules"][0]["nextTick"].as_str().unwrap().ends_with("T19:00:00Z"), "{page}");
+    let html = pages.text("jobs").await;
+    assert!(html.contains("&lt;b&gt;ada") && html.contains("other.job"), "{html}");
+    assert!(!html.contains("hunter2") && !html.contains("own secret"), "{html}");
+    assert!(!pages.text("jobs?kind=shop.slow").await.contains(&id));
+    assert!(pages.text("").await.contains("href=\"jobs\""));
+
+    let metrics = pages.text("prometheus").await;
+    let value = |series: &str| {
+        let line = metrics.lines().find_map(|line| line.strip_prefix(series));
+        line.unwrap_or_else(|| panic!("{series} in {metrics}")).trim().parse::<f64>().unwrap()
+    };
+    assert_eq!(value(r#"job_stored{kind="shop.log_in",state="failed"}"#), 1.0);
+    assert_eq!(value(r#"job_stored{kind="shop.mail",state="due"}"#), 0.0);
+    assert!(value(r#"job_oldest_due_seconds{kind="other.job"}"#) > 3000.0);
+    assert!(value(r#"job_attempts_total{kind="shop.log_in",outcome="failed"}"#) >= 1.0);
+
+    for header in
+        [("sec-fetch-site", "cross-site"), ("origin", "null"), ("origin", "http://a.test")]
+    {
+        assert_eq!(pages.post(&cancel, &[header]).await, 403);
+    }
+    assert!(pages.text(&format!("jobs/{cancel}")).await.contains("405"));
+    assert_eq!(pages.post("failed/retry?kind=shop.log_in", &[]).await, 200);
+    pages.until("/failed/0", "null").await;
+    assert_eq!((pages.post(&cancel, &[]).await, pages.post(&cancel, &[]).await), (200, 404));
+
+    ChoresJobs::mail().later(&db).await.unwrap();
+    pages.until("/failed/0/kind", "\"shop.mail\"").await;
+    assert_eq!(pages.post("failed/cancel?kind=shop.mail", &[]).await, 200);
+    pages.until("/failed/0", "null").await;
+}

@@ -17,7 +17,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Value};
+use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Transaction, Value};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::claims::{Change, Claimed, Lease};
@@ -170,14 +170,16 @@ impl Store {
     }
 
     /// Runs `work` in a transaction whose writes see the latest rows and lock no gaps.
-    pub(crate) async fn transaction<T, E, F>(&self, work: impl FnOnce(Self) -> F) -> Result<T, E>
+    pub(crate) async fn transaction<T, E, F>(
+        &self,
+        work: impl FnOnce(Self) -> F + Clone,
+    ) -> Result<T, E>
     where
         F: Future<Output = Result<T, E>>,
         E: From<doudou_db::Error>,
     {
-        self.db
-            .transaction_at(Isolation::ReadCommitted, |db| work(Self { db, ..self.clone() }))
-            .await
+        let settings = Transaction::new().isolation(Isolation::ReadCommitted);
+        settings.run(&self.db, move |db| work(Self { db, ..self.clone() })).await
     }
 }
 

@@ -1,7 +1,7 @@
 fn main() {
     for service in [
-        "svc", "accounts", "catalog", "covers", "greeter", "orders", "quotes", "sales", "stock",
-        "visits", "wishes",
+        "svc", "accounts", "catalog", "chores", "covers", "greeter", "orders", "quotes", "sales",
+        "stock", "visits", "wishes",
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }

@@ -4,6 +4,7 @@
 
 pub mod accounts;
 pub mod catalog;
+pub mod chores;
 pub mod covers;
 pub mod domain;
 pub mod greeter;

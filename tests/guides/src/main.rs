@@ -1,7 +1,7 @@
 //! Serves the services of all guides.
 
 use bookshop::{
-    App, accounts, api, catalog, covers, dao, greeter, orders, quotes, sales, stock, visits,
+    App, accounts, api, catalog, chores, covers, dao, greeter, orders, quotes, sales, stock, visits,
 };
 use doudou_rt::{Jwt, Server, db::Db};
 
@@ -19,7 +19,9 @@ async fn serve() -> doudou_rt::Result<()> {
         (catalog::server(db.clone()), greeter::server()),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
         (quotes::server()?, sales::server(), stock::server(), visits::server()?),
+        chores::server(db.clone()),
     ));
+    let server = server.jobs(chores::ChoresWorker::new(chores::App { db: db.clone() }), db.clone());
     server.ready_check("database", db.ready()).run().await?;
     db.close().await;
     Ok(())

@@ -10,13 +10,14 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-const PAGES: [&str; 12] = [
+const PAGES: [&str; 13] = [
     "docs/guides/accounts.md",
     "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
     "docs/guides/errors.md",
     "docs/guides/events.md",
     "docs/guides/files.md",
+    "docs/guides/jobs.md",
     "docs/guides/metrics.md",
     "docs/guides/paging.md",
     "docs/guides/provider.md",

@@ -9,6 +9,7 @@ mod database;
 mod dockerfile;
 mod generate;
 mod import;
+mod jobs;
 mod kubernetes;
 mod link;
 mod manual;

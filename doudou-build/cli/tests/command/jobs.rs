@@ -1,0 +1,70 @@
+//! The commands on a project with jobs.
+
+use crate::support::{Folder, assert_has};
+
+const BEFORE: &str = r#"
+use doudou_rt::{Result, db::Db};
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct Mail { pub to: String }
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub enum Tone { Plain, Warm }
+
+#[doudou_rt::jobs]
+pub trait Chores {
+    async fn welcome(&self, id: u32, mail: Mail, tone: Tone) -> Result<()>;
+    async fn odd(&self, value: other::Thing) -> Result<()>;
+    #[schedule("0 3 * * *")]
+    async fn clean(&self) -> Result<()>;
+}
+"#;
+
+#[test]
+fn diff_reports_what_stored_jobs_would_not_survive() {
+    let folder = Folder::project("shop");
+    folder.write("src/lib.rs", &(folder.read("src/lib.rs") + "mod chores;\n"));
+    folder.write("src/chores.rs", BEFORE);
+    folder.run(0, "git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a");
+
+    let safe = BEFORE
+        .replace("id: u32", "db: Db, id: u64, language: Option<String>")
+        .replace("Warm }", "Warm, Cold }")
+        .replace("Chores", "Tasks")
+        .replace("async fn clean", "#[job(name = \"clean\")] async fn tidy");
+    folder.write("src/chores.rs", &safe);
+    folder.expect(0, "doudou diff", &["0 breaking", "`value` of the job `shop.odd` isn't fully"]);
+
+    let breaking = BEFORE
+        .replace("id: u32", "id: String, extra: u8")
+        .replace("to: String", "to: String, pub from: String")
+        .replace(", Warm", "")
+        .replace("fn clean", "fn tidy");
+    folder.write("src/chores.rs", &breaking);
+    let output = folder.run(1, "doudou diff");
+    let start = "src/chores.rs:12:14: stored jobs of `shop.welcome` would fail";
+    assert_has(&output, &[start, "id`", "extra`", "from`", "Warm", "`shop.clean` was removed"]);
+    assert_has(&output, &["5 breaking"]);
+}
+
+#[test]
+fn ddl_creates_the_tables_of_jobs_and_never_prunes_them() {
+    let folder = Folder::project("shop");
+    let ddl =
+        |command| format!("DB_PREFIX=a_ DATABASE_URL='sqlite:a.db?mode=rwc' doudou ddl {command}");
+    assert!(!folder.run(0, &ddl("sync")).contains("doudou_jobs"));
+    let manifest = folder.read("Cargo.toml");
+    folder.write(
+        "Cargo.toml",
+        &manifest.replacen("features = [\"db", "features = [\"jobs\", \"db", 1),
+    );
+    folder.expect(1, &ddl("check"), &["create the table a_doudou_jobs"]);
+    folder.expect(
+        0,
+        &ddl("plan --format sql"),
+        &["CREATE TABLE IF NOT EXISTS", "a_doudou_jobs_due"],
+    );
+    folder.expect(0, &ddl("sync"), &["created the table a_doudou_schedules"]);
+    folder.write("Cargo.toml", &manifest);
+    folder.expect(0, &ddl("sync --prune"), &["nothing to do"]);
+}

@@ -92,19 +92,6 @@ impl Db {
         self.attempt(Transaction::new(), body, &mut false).await
     }
 
-    /// Runs a closure in a [`transaction`](Self::transaction) with an isolation level.
-    pub async fn transaction_at<T, E, F>(
-        &self,
-        level: Isolation,
-        body: impl FnOnce(Self) -> F,
-    ) -> Result<T, E>
-    where
-        F: Future<Output = Result<T, E>>,
-        E: From<Error>,
-    {
-        self.attempt(Transaction::new().isolation(level), body, &mut false).await
-    }
-
     /// Like [`Transaction::run`], but calls the same closure for each attempt.
     ///
     /// An `async` closure can then only read its captures. A plain one can also change them before

@@ -323,3 +323,13 @@ pub struct Login {
     #[dd(deleted)]
     pub gone: bool,
 }
+
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Account {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique(where = "deleted_at IS NULL"))]
+    pub name: String,
+    #[dd(deleted)]
+    pub deleted_at: Option<NaiveDateTime>,
+}

@@ -301,3 +301,11 @@ pub struct Login {
     #[dd(deleted)]
     pub gone: bool,
 }
+
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Account {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique)]
+    pub name: String,
+}

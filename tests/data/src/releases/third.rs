@@ -79,3 +79,14 @@ pub struct Lost {
     pub code: i64,
     pub stock: u32,
 }
+
+#[derive(Debug, Clone, PartialEq, Table)]
+pub struct Account {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(unique(where = "closed_at IS NULL"))]
+    pub name: String,
+    #[dd(deleted, rename_from = "deleted_at")]
+    pub closed_at: Option<chrono::NaiveDateTime>,
+    pub note: Option<String>,
+}

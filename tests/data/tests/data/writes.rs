@@ -130,10 +130,8 @@ async fn closures_move_and_change_their_captures(db: Db) {
     let (mut seen, first, second) = (Vec::new(), named("a"), named("b"));
     let plain = db.transaction(async |db| db.insert(first).await.map(|row| seen.push(row.id)));
     plain.await.unwrap();
-    let level = Isolation::Serializable;
-    let isolated =
-        db.transaction_at(level, async |db| db.insert(second).await.map(|it| seen.push(it.id)));
-    isolated.await.unwrap();
+    let isolated = Transaction::new().isolation(Isolation::Serializable);
+    seen.push(isolated.run(&db, async |db| db.insert(second).await).await.unwrap().id);
     assert_eq!(seen, [1, 2]);
     let (mut rows, suffix) = (vec![named("c")], &String::from("d"));
     let deadlock = match db.backend() {

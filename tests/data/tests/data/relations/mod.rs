@@ -152,3 +152,18 @@ async fn queries_that_cannot_run_say_why() {
     db.delete_where(country::CODE.eq("de")).await.unwrap();
     fails!(db.load_one(city, parent(city::COUNTRY)), Error::NotFound { table: "city", .. });
 }
+
+#[tokio::test]
+async fn sums_of_decimals_compare_as_numbers() {
+    use crate::dao::sale::{self, PAID, PRICE};
+    for db in databases(crate::dao::TABLES).await {
+        let (at, token) =
+            (chrono::DateTime::from_timestamp(1 << 30, 0).unwrap(), uuid::Uuid::nil());
+        let sale = |(paid, price): (bool, u8)| sale::New { at, price: price.into(), token, paid };
+        db.insert_many([(false, 4), (false, 6), (true, 9)].map(sale)).await.unwrap();
+        let sorted = sale::all().sort(PRICE.sum().asc()).select(PAID).distinct();
+        assert_eq!(db.list(sorted.clone()).await.unwrap(), [true, false]);
+        let large = sorted.having(PRICE.sum().gt("9.5".parse::<rust_decimal::Decimal>().unwrap()));
+        assert_eq!(db.list(large).await.unwrap(), [false]);
+    }
+}

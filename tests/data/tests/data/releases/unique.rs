@@ -1,7 +1,7 @@
 //! A unique index that ignores deleted rows.
 
 use doudou_data_tests::releases::after_dao::login::{self, unique::NAME_IDX};
-use doudou_data_tests::releases::{after, before};
+use doudou_data_tests::releases::{after, before, third};
 use doudou_db::{Db, Error};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::mysql::model::Mapping;
@@ -95,5 +95,40 @@ async fn it_is_described_with_its_condition() {
             assert!(connection.plan(&tables, &options).await.unwrap().is_empty());
         }
         assert!(!connection.definitions("").await.unwrap().0.contains("doudou_where"));
+    }
+}
+
+#[tokio::test]
+async fn it_comes_with_its_marker_and_follows_a_rename_of_that() {
+    for is_release in [false, true] {
+        let (urls, _guard) = all_urls().await;
+        for url in &urls {
+            let db = connect(url, &[]).await;
+            let start = async |version, tables, previous: Option<&str>| {
+                if !is_release {
+                    return db.sync(tables).await.unwrap();
+                }
+                release(url, version, tables).await.unwrap();
+                let Some(previous) = previous else { return };
+                let again = before::Account { id: 0, name: "a".into() };
+                fails!(db.insert(&again), Error::Duplicate(_));
+                expire(&db, previous).await;
+                release(url, version, tables).await.unwrap();
+            };
+            start("1.0.0", tables![before::Account], None).await;
+            db.insert(&before::Account { id: 0, name: "a".into() }).await.unwrap();
+
+            start("2.0.0", tables![after::Account], Some("1.0.0")).await;
+            db.delete::<after::Account>(1).await.unwrap();
+            let row = after::Account { id: 0, name: "a".into(), deleted_at: None };
+            let id = db.insert(&row).await.unwrap().id;
+
+            start("3.0.0", tables![third::Account], Some("2.0.0")).await;
+            let row = third::Account { id: 0, name: "a".into(), closed_at: None, note: None };
+            fails!(db.insert(&row), Error::Duplicate(_));
+            db.delete::<third::Account>(id).await.unwrap();
+            db.insert(&row).await.unwrap();
+            assert_eq!(db.query::<u8>("SELECT count(*) FROM account", ()).await.unwrap(), [3]);
+        }
     }
 }

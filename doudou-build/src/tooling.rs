@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use crate::compat::Change;
 pub use crate::compat::summarise;
 use crate::diagnostics::Diagnostic;
-pub use crate::document::{DocumentError, read_document, read_value, yaml_documents, yaml_events};
+pub use crate::document::{
+    DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents, yaml_events,
+};
 use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};

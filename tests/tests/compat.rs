@@ -246,9 +246,9 @@ fn errors_say_which_document_is_invalid() {
     assert!(error("{", &good).starts_with("the old document isn't JSON: "));
     assert!(error(&good, "[").starts_with("the new document isn't JSON: "));
     assert!(error("[]", &good).contains("the old document has no member `openapi`"));
-    for version in ["2.0", "3.2.0", "31", "3"] {
+    for version in ["2.0", "3.3.0", "31", "3"] {
         let other = document(version, &json!({}), &json!({}));
-        assert!(error(&good, &other).contains("write it as 3.0 or 3.1"), "{version}");
+        assert!(error(&good, &other).contains("write it as 3.0, 3.1 or 3.2"), "{version}");
     }
     assert!(error(&good, &"[".repeat(100_000)).contains("isn't JSON"));
 }

@@ -36,7 +36,7 @@ impl<'a> Alternatives<'_, 'a> {
         // A keyword matters only for the types that it applies to.
         let types = old.types.and(new.types);
         let [sender, receiver] = self.context.direction.order([old, new]);
-        if old.types != new.types {
+        if old.types != new.types && !self.is_any_text() {
             self.outcome.findings.push(type_change(old.types, new.types, self.context));
             if types == Types::NONE || old.is_any() || new.is_any() {
                 return;
@@ -69,6 +69,14 @@ impl<'a> Alternatives<'_, 'a> {
         }
         self.keywords();
         self.unions();
+    }
+
+    /// Whether one side has no type and the other is a string, in a place where all values are text.
+    fn is_any_text(&self) -> bool {
+        let types = [self.old.types, self.new.types];
+        self.context.medium == Medium::Text
+            && types.contains(&Types::ALL)
+            && types.contains(&Types::STRING)
     }
 
     pub(super) fn report(&mut self, kind: ChangeKind, effect: Effect, text: &str) {
@@ -179,6 +187,8 @@ impl<'a> Alternatives<'_, 'a> {
             // A custom format counts only if another custom one replaces it.
             let replaced = other.formats.iter().any(|format| !is_standard_format(format));
             let own = one.formats.difference(&other.formats).copied();
+            // A part without a type is a file.
+            let own = own.filter(|format| *format != "binary" || !self.is_any_text());
             own.filter(|format| replaced || is_standard_format(format)).collect()
         });
         for (kind, [gone, added]) in

@@ -57,8 +57,11 @@ fn schemas<'a>(
 ) {
     let Some((a, b)) = old.get("schema").zip(new.get("schema")) else { return };
     if media_type == "text/event-stream" {
-        let data = [event_data(&comparison.old, a), event_data(&comparison.new, b)];
-        comparison.enqueue(data, direction, Medium::Json);
+        // As for other formats, raw bytes can be anything that the other side describes.
+        if !is_bytes(&comparison.old, old) && !is_bytes(&comparison.new, new) {
+            let data = [event_data(&comparison.old, a), event_data(&comparison.new, b)];
+            comparison.enqueue(data, direction, Medium::Json);
+        }
     } else if media_type.ends_with("form-urlencoded") || media_type.starts_with("multipart/") {
         style::compare_form(comparison, [old, new], owner);
         comparison.enqueue([a, b], direction, Medium::Form);

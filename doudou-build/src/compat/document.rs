@@ -6,6 +6,8 @@ use std::rc::Rc;
 
 use serde_json::{Map, Value};
 
+use crate::document::percent_decoded;
+
 /// Maximum length of a chain of references. Longer chains count as unresolved.
 pub(super) const LONGEST_CHAIN: usize = 64;
 
@@ -114,7 +116,7 @@ pub(super) struct Document<'a> {
 
 impl<'a> Document<'a> {
     pub(super) fn new(value: &'a Value, budget: &'a Cell<usize>) -> Self {
-        let lists_types = value["openapi"].as_str().is_some_and(|it| it.starts_with("3.1"));
+        let lists_types = value["openapi"].as_str().is_some_and(|it| !it.starts_with("3.0"));
         Self { root: Node { value, at: Pointer("".into()) }, lists_types, budget }
     }
 
@@ -152,23 +154,4 @@ impl<'a> Document<'a> {
 /// Whether a schema has no constraints: `{}` or `true`.
 pub(super) fn is_empty(value: &Value) -> bool {
     value.as_object().map_or(value == &Value::Bool(true), Map::is_empty)
-}
-
-/// Decodes a path, or the pointer in a reference, which is a URI fragment (RFC 6901 §6).
-pub(super) fn percent_decoded(text: &str) -> String {
-    if !text.contains('%') {
-        return text.to_owned();
-    }
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, tail)) = rest.split_first() {
-        let digits = tail.first_chunk::<2>().filter(|pair| pair.iter().all(u8::is_ascii_hexdigit));
-        let digits = digits.and_then(|pair| std::str::from_utf8(pair).ok());
-        let decoded = digits.and_then(|pair| u8::from_str_radix(pair, 16).ok());
-        (rest, _) = match decoded.filter(|_| *first == b'%') {
-            Some(byte) => (&tail[2..], bytes.push(byte)),
-            None => (tail, bytes.push(*first)),
-        };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

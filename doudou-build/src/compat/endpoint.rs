@@ -1,7 +1,8 @@
 //! An operation of a document and its route.
 
-use super::document::{Node, percent_decoded};
+use super::document::Node;
 use super::words;
+use crate::document::percent_decoded;
 
 /// An operation and its location in the document.
 #[derive(Debug, Clone)]

@@ -57,7 +57,7 @@ impl fmt::Display for CompatError {
             Self::Json { side, source } => write!(f, "the {side} document isn't JSON: {source}"),
             Self::Version { side, found: Some(found) } => write!(
                 f,
-                "the {side} document says it is OpenAPI {found:?}: write it as 3.0 or 3.1"
+                "the {side} document says it is OpenAPI {found:?}: write it as 3.0, 3.1 or 3.2"
             ),
             Self::Version { side, found: None } => write!(
                 f,

@@ -6,7 +6,7 @@ use super::document::{Document, Pointer};
 use super::graph::Graph;
 use super::normal::{Normal, Types, unwrap};
 use super::pair::{Context, Finding, Medium, Outcome, Pair, Usage};
-use super::{ChangeKind, Effect, constraints, variants};
+use super::{ChangeKind, Direction, Effect, constraints, variants};
 
 /// A usage with its references followed.
 struct Resolved<'a> {
@@ -81,6 +81,9 @@ pub(super) fn compare<'a>(
     context: &Context,
 ) -> Outcome {
     let is_untyped = |it: &Normal<'_>| it.alternatives.len() == 1 && it.is_any();
+    if let Some(outcome) = compare_item_or_list(graph, old, new, context) {
+        return outcome;
+    }
     match (&old.alternatives[..], &new.alternatives[..]) {
         ([old], [new]) => constraints::compare(graph, old, new, context),
         _ if (is_untyped(old) || is_untyped(new)) && old.types() != new.types()
@@ -91,6 +94,26 @@ pub(super) fn compare<'a>(
         }
         (old, new) => variants::compare(graph, [old, new], context),
     }
+}
+
+/// Compares a parameter or part that was one value or a list with one that is a list. As text, one
+/// value is a list with one item.
+fn compare_item_or_list<'a>(
+    graph: &mut Graph<'a>,
+    old: &Normal<'a>,
+    new: &Normal<'a>,
+    context: &Context,
+) -> Option<Outcome> {
+    let ([one, other], [new]) = (&old.alternatives[..], &new.alternatives[..]) else { return None };
+    let (list, single) = if one.types == Types::ARRAY { (one, other) } else { (other, one) };
+    let is_text = context.medium == Medium::Text && context.direction == Direction::Request;
+    if !is_text || [list.types, new.types] != [Types::ARRAY; 2] || single.types.has(Types::ARRAY) {
+        return None;
+    }
+    let [item] = Normal::of(&graph.new, &new.items, &[]).alternatives.try_into().ok()?;
+    let pairs = [[list.clone(), new.clone()], [single.clone(), item]];
+    let children = pairs.map(|pair| graph.add(Pair::Alternatives(pair), context.clone())).into();
+    Some(Outcome { children, ..Outcome::default() })
 }
 
 pub(super) fn type_change(old: Types, new: Types, context: &Context) -> Finding {

@@ -1,5 +1,6 @@
 //! Reads OpenAPI documents: JSON or YAML, in UTF-8 or UTF-16. Swagger 2 becomes OpenAPI 3.0.
 
+mod sections;
 mod swagger;
 #[cfg(test)]
 mod tests;
@@ -10,6 +11,8 @@ use std::fmt;
 use doudou_text::encoding;
 use serde_json::Value;
 
+pub(crate) use sections::percent_decoded;
+pub use sections::schema_name;
 pub use yaml::{yaml_documents, yaml_events};
 
 /// The reason why a text can't be read as an OpenAPI document.
@@ -25,7 +28,7 @@ pub enum DocumentError {
 
 impl fmt::Display for DocumentError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const SUPPORTED: &str = "only OpenAPI 3.0, 3.1 and Swagger 2.0 are supported";
+        const SUPPORTED: &str = "only OpenAPI 3.0 to 3.2 and Swagger 2.0 are supported";
         match self {
             Self::Json(error) => write!(f, "invalid JSON: {error}"),
             Self::Unreadable(reason) => f.write_str(reason),
@@ -37,21 +40,30 @@ impl fmt::Display for DocumentError {
 
 impl std::error::Error for DocumentError {}
 
-/// Parses a document and returns it as OpenAPI 3.0 or 3.1. `openapi` and `info.version` are strings
+/// Parses a document and returns it as OpenAPI 3. `openapi` and `info.version` are strings
 /// in the result. References to other files are not followed.
 ///
 /// # Errors
 /// The encoding or the syntax is invalid, or the version is unsupported.
 pub fn read_document(bytes: &[u8]) -> Result<Value, DocumentError> {
-    let mut document = read_value(bytes)?;
+    to_openapi(read_value(bytes)?)
+}
+
+/// Converts a parsed document as [`read_document`] does.
+///
+/// # Errors
+/// The version is unsupported.
+pub fn to_openapi(mut document: Value) -> Result<Value, DocumentError> {
+    sections::inline(&mut document);
     // YAML reads an unquoted version as a number.
     for pointer in ["/openapi", "/swagger", "/info/version"] {
         if let Some(version) = document.pointer_mut(pointer).filter(|it| it.is_number()) {
             *version = version.to_string().into();
         }
     }
-    let is_supported =
-        |version: &str| matches!(version.split('.').collect::<Vec<_>>()[..], ["3", "0" | "1", ..]);
+    let is_supported = |version: &str| {
+        matches!(version.split('.').collect::<Vec<_>>()[..], ["3", "0" | "1" | "2", ..])
+    };
     match (document["openapi"].as_str(), document["swagger"].as_str()) {
         (Some(version), _) if is_supported(version) => Ok(document),
         (None, Some("2" | "2.0" | "2.0.0")) => Ok(swagger::convert(&document)),

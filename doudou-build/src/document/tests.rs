@@ -68,3 +68,30 @@ fn swagger_2_becomes_openapi_3() {
     let converted = read_document(include_bytes!("swagger/example.v2.yaml")).unwrap();
     assert_eq!(converted, yaml(include_str!("swagger/example.v3.yaml")));
 }
+
+#[test]
+fn the_values_of_a_string_schema_keep_their_text() {
+    let read =
+        yaml("[&v [1.10, 010, true, ~], {enum: *v, type: string, default: 1e3}, {enum: *v}]");
+    assert_eq!(
+        read[1],
+        json!({ "type": "string", "enum": ["1.10", "010", "true", null], "default": "1e3" })
+    );
+    assert_eq!(read[2]["enum"], json!([1.1, 10, true, null]));
+}
+
+#[test]
+fn yaml_has_the_characters_of_json() {
+    assert_eq!(yaml("[\"\\uD83D\\uDE00\\u00e4\", a\u{2028}b]"), json!(["😀ä", "a\u{2028}b"]));
+}
+
+#[test]
+fn a_reference_may_stand_for_a_section() {
+    let text = "{openapi: 3.2.0, paths: {$ref: '#/x-p'}, x-r: {200: {content: {$ref: '#/x-c'}}},
+        x-p: {/a: {get: {responses: {$ref: '#/x-r'}}}}, x-c: {text/plain: {schema: {$ref: '#/x-c'}}}}";
+    let response =
+        &read_document(text.as_bytes()).unwrap()["paths"]["/a"]["get"]["responses"]["200"];
+    assert_eq!(response["content"], json!({ "text/plain": { "schema": { "$ref": "#/x-c" } } }));
+    let endless = "{openapi: 3.0.0, paths: {$ref: '#/paths'}}";
+    assert!(read_document(endless.as_bytes()).is_ok());
+}

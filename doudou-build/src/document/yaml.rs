@@ -15,12 +15,37 @@ const MAX_EXPANSION: usize = 32;
 /// Number of bytes that anchors and aliases may copy in a text of any size.
 const FREE_COPIES: usize = 8 << 20;
 
+/// The characters that only YAML 1.1 reads as line breaks, each with a noncharacter that stands in
+/// for it during the parse.
+const BREAKS: [(&str, &str); 3] =
+    [("\u{85}", "\u{fdd0}"), ("\u{2028}", "\u{fdd1}"), ("\u{2029}", "\u{fdd2}")];
+
+/// The keywords that hold values of a schema's type.
+const VALUES: [&str; 5] = ["const", "default", "enum", "example", "examples"];
+
 /// Parses all documents of a YAML text. Empty documents are `null`.
 ///
 /// # Errors
 /// The syntax is invalid, a key has two values, or the nesting or the aliases exceed their limits.
 pub fn yaml_documents(text: &str) -> Result<Vec<Value>, String> {
-    guarded(text, load)
+    // JSON writes a character beyond U+FFFF as two escapes, which libyaml refuses.
+    guarded(text, load).or_else(|error| guarded(&join_surrogates(text), load).map_err(|_| error))
+}
+
+fn join_surrogates(text: &str) -> String {
+    let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
+    let pair = |text: &str| {
+        let decoded = char::decode_utf16([unit(text)?, unit(text.get(6..)?)?]).next()?.ok();
+        decoded.filter(|it| it.len_utf16() == 2)
+    };
+    let (mut joined, mut rest) = (String::new(), text);
+    while let Some(at) = rest.find("\\u") {
+        let found = pair(&rest[at..]);
+        joined.push_str(&rest[..if found.is_some() { at } else { at + 2 }]);
+        joined.extend(found);
+        rest = &rest[at + if found.is_some() { 12 } else { 2 }..];
+    }
+    joined + rest
 }
 
 /// Parses a YAML text into its events, whose marks have byte offsets.
@@ -53,9 +78,14 @@ fn next_event(parser: &mut Parser<&[u8]>) -> Result<Event, String> {
 }
 
 fn load(text: &str) -> Result<Vec<Value>, String> {
+    let hidden =
+        Vec::from_iter(BREAKS.into_iter().filter(|it| text.contains(it.0) && !text.contains(it.1)));
+    let text = hidden.iter().fold(text.to_owned(), |text, it| text.replace(it.0, it.1));
     let mut loader = Loader {
         parser: Parser::new(),
         anchors: HashMap::new(),
+        hidden,
+        spelled: Value::Null,
         budget: text.len().saturating_mul(MAX_EXPANSION).saturating_add(FREE_COPIES),
     };
     loader.parser.set_input(text.as_bytes());
@@ -71,7 +101,13 @@ fn load(text: &str) -> Result<Vec<Value>, String> {
 
 struct Loader<'a> {
     parser: Parser<&'a [u8]>,
-    anchors: HashMap<String, Value>,
+    /// The value of each anchor, and its spelling.
+    anchors: HashMap<String, (Value, Value)>,
+    /// The entries of [`BREAKS`] that were replaced in the text.
+    hidden: Vec<(&'static str, &'static str)>,
+    /// The last value with its numbers and booleans as they were written, if it is a scalar or a list
+    /// and has any. Otherwise `null`.
+    spelled: Value,
     /// Number of bytes that may still be copied.
     budget: usize,
 }
@@ -91,16 +127,32 @@ impl Loader<'_> {
                 let is_typed = tag.map_or(style == ScalarStyle::Plain, |tag| {
                     matches!(tag.rsplit(':').next(), Some("int" | "float" | "bool" | "null"))
                 });
-                (is_typed.then(|| typed(&value)).flatten().unwrap_or(value.into()), anchor)
+                let text = self.hidden.iter().fold(value, |text, it| text.replace(it.1, it.0));
+                let typed = is_typed.then(|| typed(&text)).flatten();
+                let is_converted = typed.as_ref().is_some_and(|it| !it.is_null());
+                self.spelled = is_converted.then_some(&*text).into();
+                (typed.unwrap_or(text.into()), anchor)
             }
             EventData::SequenceStart { anchor, .. } => {
-                let items = std::iter::from_fn(|| self.next_value(depth + 1).transpose());
-                (items.collect::<Result<_, _>>()?, anchor)
+                let (mut items, mut spellings) = (Vec::new(), Vec::new());
+                while let Some(item) = self.next_value(depth + 1)? {
+                    items.push(item);
+                    spellings.push(self.spelled.take());
+                }
+                if spellings.iter().any(Value::is_string) {
+                    let spelled = spellings.iter().zip(&items);
+                    self.spelled = spelled
+                        .map(|(text, item)| if text.is_string() { text } else { item })
+                        .cloned()
+                        .collect();
+                }
+                (items.into(), anchor)
             }
             EventData::MappingStart { anchor, .. } => (self.mapping(depth + 1)?, anchor),
             EventData::Alias { anchor } => {
                 let unknown = || format!("{at}: `*{anchor}` is an unknown or recursive alias");
-                let value = self.anchors.get(&anchor).ok_or_else(unknown)?;
+                let (value, spelled) = self.anchors.get(&anchor).ok_or_else(unknown)?;
+                self.spelled = spelled.clone();
                 charge(&mut self.budget, value, depth, at)?;
                 return Ok(Some(value.clone()));
             }
@@ -108,13 +160,13 @@ impl Loader<'_> {
         };
         if let Some(anchor) = anchor {
             charge(&mut self.budget, &value, depth, at)?;
-            self.anchors.insert(anchor, value.clone());
+            self.anchors.insert(anchor, (value.clone(), self.spelled.clone()));
         }
         Ok(Some(value))
     }
 
     fn mapping(&mut self, depth: usize) -> Result<Value, String> {
-        let (mut members, mut merged) = (Map::new(), Vec::new());
+        let (mut members, mut merged, mut spellings) = (Map::new(), Vec::new(), Vec::new());
         loop {
             let event = next_event(&mut self.parser)?;
             let at = event.start_mark;
@@ -125,6 +177,7 @@ impl Loader<'_> {
             };
             let Some(key) = self.value(event, depth)? else { break };
             let value = self.next_value(depth)?.unwrap_or_default();
+            let spelled = self.spelled.take();
             let key = match (plain, key) {
                 (Some(text), _) if text == "<<" => {
                     let sources = if let Value::Array(all) = value { all } else { vec![value] };
@@ -136,7 +189,7 @@ impl Loader<'_> {
                     }
                     continue;
                 }
-                (Some(text), _) | (_, Value::String(text)) => text,
+                (_, Value::String(text)) | (Some(text), _) => text,
                 (_, Value::Array(_) | Value::Object(_)) => {
                     return Err(format!("{at}: a key must be a scalar; quote the text"));
                 }
@@ -145,11 +198,25 @@ impl Loader<'_> {
             if members.get(&key).is_some_and(|known| *known != value) {
                 return Err(format!("{at}: the key `{key}` has a second value; remove one"));
             }
+            spellings.extend((!spelled.is_null()).then(|| (key.clone(), spelled)));
             members.insert(key, value);
         }
         for (key, value) in merged {
             members.entry(key).or_insert(value);
         }
+        // The values of a string schema, and the version of an API, are text: `1.10` isn't `1.1`.
+        let types = members
+            .get("type")
+            .map(|it| it.as_array().map_or(std::slice::from_ref(it), Vec::as_slice));
+        let is_text = types.is_some_and(|all| {
+            all.iter().any(|it| it == "string")
+                && all.iter().all(|it| it == "string" || it == "null" || it.is_null())
+        });
+        let is_info = members.contains_key("title");
+        spellings
+            .retain(|(key, _)| is_text && VALUES.contains(&&**key) || is_info && key == "version");
+        members.extend(spellings);
+        self.spelled = Value::Null;
         Ok(members.into())
     }
 }

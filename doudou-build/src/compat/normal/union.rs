@@ -22,7 +22,7 @@ pub(super) struct Union<'a> {
     nullable: bool,
     /// The name of the discriminator field.
     discriminator: Option<&'a str>,
-    /// The discriminator's values for each schema name.
+    /// The discriminator's values for each schema name or reference.
     mapping: BTreeMap<&'a str, Vec<&'a str>>,
 }
 
@@ -37,8 +37,7 @@ impl<'a> Union<'a> {
         let declared = &owner.value["discriminator"];
         let mut mapping: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (value, target) in declared["mapping"].as_object().into_iter().flatten() {
-            let name = target.as_str().and_then(|target| target.rsplit('/').next());
-            mapping.entry(name.unwrap_or_default()).or_default().push(&**value);
+            mapping.entry(target.as_str().unwrap_or_default()).or_default().push(&**value);
         }
         let discriminator = declared["propertyName"].as_str();
         Self { list: list.clone(), variants, nullable, discriminator, mapping }
@@ -56,8 +55,20 @@ impl<'a> Union<'a> {
         );
         // Without a mapping, the name of the schema is the value.
         let name = variant.text("$ref").and_then(|target| target.rsplit('/').next());
-        let mapped = name.and_then(|name| self.mapping.get(name));
-        let values = mapped.map_or(name.as_slice(), Vec::as_slice).iter();
+        // A mapping may also reach the schema through another reference.
+        let place = |node| Some(document.resolve(node)?.at);
+        let by_target = || {
+            let own = place(variant.clone())?;
+            let is_own =
+                |target: &str| document.find(target).and_then(place).is_some_and(|it| it == own);
+            self.mapping.iter().find(|it| is_own(it.0))
+        };
+        let by_name = self.mapping.iter().filter(|it| it.0.rsplit('/').next() == name);
+        let mut mapped = Vec::from_iter(by_name.flat_map(|it| it.1).copied());
+        if mapped.is_empty() {
+            mapped = by_target().map_or_else(|| Vec::from_iter(name), |it| it.1.clone());
+        }
+        let values = mapped.iter();
         let mut values: Vec<Value> = values.map(|value| (*value).into()).collect();
         if let Some(own) = own.values {
             values.retain(|value| own.contains_key(&value_text(value)));

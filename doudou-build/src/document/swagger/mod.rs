@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 
 pub(super) fn convert(root: &Value) -> Value {
     let mut document = pick(root, &["info", "tags", "externalDocs", "security"]);
+    // The schemas of other files have been moved to `definitions`.
+    document.as_object_mut().map(|it| it.remove("x-files"));
     document["openapi"] = "3.0.3".into();
     if let Some(servers) = servers(root) {
         document["servers"] = servers;
@@ -34,8 +36,10 @@ fn servers(root: &Value) -> Option<Value> {
     };
     let base = base.unwrap_or_default().trim_end_matches('/');
     let server = |scheme: &str| json!({ "url": format!("{scheme}//{host}{base}") });
-    let schemes = items(&root["schemes"]).filter_map(Value::as_str);
-    let servers: Vec<Value> = schemes.map(|scheme| server(&format!("{scheme}:"))).collect();
+    let mut schemes = Vec::from_iter(items(&root["schemes"]).filter_map(Value::as_str));
+    // Swagger's list has no order, but clients take the first server.
+    schemes.sort_by_key(|scheme| ["https", "http"].map(|it| *scheme != it));
+    let servers: Vec<Value> = schemes.iter().map(|scheme| server(&format!("{scheme}:"))).collect();
     Some(if servers.is_empty() { json!([server("")]) } else { servers.into() })
 }
 

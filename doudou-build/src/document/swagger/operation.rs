@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use serde_json::{Value, json};
 
 use super::{items, map, members, pick, reference, schema};
+use crate::document::percent_decoded;
 
 const VERBS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "patch"];
 const UNCHANGED: [&str; 7] =
@@ -58,7 +59,7 @@ fn operation(root: &Value, item: &Value, old: &Value) -> Value {
 /// Follows a reference. Returns the value itself if it is no reference or has no target.
 fn resolve<'a>(root: &'a Value, value: &'a Value) -> &'a Value {
     let pointer = value["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
-    pointer.and_then(|pointer| root.pointer(pointer)).unwrap_or(value)
+    pointer.and_then(|pointer| root.pointer(&percent_decoded(pointer))).unwrap_or(value)
 }
 
 pub(super) fn is_in_body(parameter: &Value) -> bool {
@@ -83,7 +84,9 @@ pub(super) fn parameter(old: &Value) -> Value {
     }
     let mut new = pick(old, &["name", "in", "description", "required", "deprecated"]);
     new["schema"] = schema::of_parameter(old);
-    if old["in"] == "query" && old["type"] == "array" {
+    let is_simple =
+        old["collectionFormat"].as_str().is_none_or(|it| ["csv", "multi"].contains(&it));
+    if old["type"] == "array" && (old["in"] == "query" || !is_simple) {
         set_list_style(old, &mut new);
     }
     new

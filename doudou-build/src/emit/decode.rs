@@ -76,7 +76,9 @@ pub(super) fn push_bindings(
     if !form.is_empty() {
         let parts = parts(service, &form);
         let arguments = format!("&parts.headers, ::std::mem::take(body), &[{parts}]");
-        lines!(code, "let form = ::doudou_rt::codec::multipart({arguments}).await?;");
+        let read =
+            if form.iter().any(|it| it.is_multipart) { "optional_multipart" } else { "multipart" };
+        lines!(code, "let form = ::doudou_rt::codec::{read}({arguments}).await?;");
         lines!(code, "let {} = multipart_{name}(form)?;", pattern(true));
     }
     variables

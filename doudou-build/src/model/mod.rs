@@ -307,6 +307,8 @@ pub struct Param {
     pub limit: Option<u64>,
     /// The character between the items of a list. `None` if each item repeats the key.
     pub separator: Option<char>,
+    /// Whether it has `#[form(multipart)]`, which makes a multipart body that may be absent.
+    pub is_multipart: bool,
     /// The value of `#[default]`.
     pub default: Option<serde_json::Value>,
     /// The accepted media types and ranges of a body; empty for the default of its kind.

@@ -43,6 +43,8 @@ pub(crate) struct PlaceSyntax {
     /// The name on the wire, when one is given.
     pub(crate) name: Option<(String, Span)>,
     pub(crate) separator: Option<char>,
+    /// Whether the attribute is `#[form(multipart)]`.
+    pub(crate) is_multipart: bool,
     pub(crate) media_types: Vec<String>,
 }
 
@@ -50,12 +52,20 @@ impl PlaceSyntax {
     fn read(kind: &'static str, attribute: &Attribute) -> Result<Self, Finding> {
         if kind == "body" {
             let body::BodySyntax { kind, media_types } = body::read(attribute)?;
-            return Ok(Self { kind, name: None, separator: None, media_types });
+            return Ok(Self {
+                kind,
+                name: None,
+                separator: None,
+                is_multipart: false,
+                media_types,
+            });
         }
         let mut attribute = attribute.clone();
         let separator = separator::take(&mut attribute)?;
+        let is_multipart =
+            kind == "form" && separator.is_none() && separator::take_multipart(&mut attribute);
         let name = attributes::wire_name(&attribute)?;
-        Ok(Self { kind, name, separator, media_types: Vec::new() })
+        Ok(Self { kind, name, separator, is_multipart, media_types: Vec::new() })
     }
 }
 

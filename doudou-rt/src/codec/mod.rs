@@ -19,7 +19,7 @@ mod lookup;
 mod media_type;
 mod multipart;
 mod parameter;
-mod pointer;
+pub(crate) mod pointer;
 mod rejection;
 mod reply;
 mod respond;
@@ -64,7 +64,7 @@ pub use lookup::Lookup;
 #[doc(hidden)]
 pub use media_type::{check_media_type, check_text_type};
 #[doc(hidden)]
-pub use multipart::{Multipart, Part, PartKind, multipart};
+pub use multipart::{Multipart, Part, PartKind, multipart, optional_multipart};
 #[doc(hidden)]
 pub use parameter::{
     Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,

@@ -8,7 +8,7 @@ const MAX_KEY: usize = 256;
 
 /// Appends a key or an index to a pointer. A long key is shortened, because every finding below it
 /// repeats it.
-pub(super) fn push(pointer: &mut String, segment: &str) {
+pub(crate) fn push(pointer: &mut String, segment: &str) {
     pointer.push('/');
     for letter in shorten::text(segment, MAX_KEY).chars() {
         match letter {
@@ -16,6 +16,16 @@ pub(super) fn push(pointer: &mut String, segment: &str) {
             '/' => pointer.push_str("~1"),
             letter => pointer.push(letter),
         }
+    }
+}
+
+/// Puts a pointer before a message. serde's errors are only text, so the message of a nested value
+/// may start with a pointer already, which is then continued.
+pub(crate) fn prefix(pointer: &str, message: &str) -> String {
+    match message.strip_prefix("at `") {
+        Some(rest) => format!("at `{pointer}{rest}"),
+        None if pointer.is_empty() => message.to_owned(),
+        None => format!("at `{pointer}`: {message}"),
     }
 }
 

@@ -87,8 +87,9 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
     if !encoding.is_empty() {
         content.set("encoding", Node::Object(encoding));
     }
-    // A multipart body needs at least one part (RFC 2046 §5.1.1).
-    let needed = needed || place == Place::Part;
+    // A multipart body needs at least one part (RFC 2046 §5.1.1). With `#[form(multipart)]`, the
+    // body may be absent instead.
+    let needed = needed || place == Place::Part && !method.params.iter().any(|it| it.is_multipart);
     Some(object().with("content", object().with(media_type, content)).with("required", needed))
 }
 

@@ -58,6 +58,7 @@ pub(crate) fn place_params(
             is_checkable,
             limit: param.limit,
             separator: param.place.as_ref().and_then(|place| place.separator),
+            is_multipart: param.place.as_ref().is_some_and(|place| place.is_multipart),
             default: param.default.clone(),
             media_types: param.place.iter().flat_map(|place| place.media_types.clone()).collect(),
             example: types.read_example(module, param.attrs),
@@ -137,14 +138,17 @@ impl Body {
         params: &[(&ParamSyntax<'_>, TypeRef)],
         defs: &[TypeDef],
     ) -> Self {
-        let has_file = params.iter().any(|(_, ty)| encoding(&ty.ty, defs) == Encoding::File);
-        if !(verb.has_body() || verb == Verb::Delete && has_file) {
+        let has_parts = params.iter().any(|(param, ty)| {
+            encoding(&ty.ty, defs) == Encoding::File
+                || param.place.as_ref().is_some_and(|it| it.is_multipart)
+        });
+        if !(verb.has_body() || verb == Verb::Delete && has_parts) {
             return Self::None;
         }
         let free = |param: &ParamSyntax<'_>| {
             param.place.is_none() && !path.params().any(|name| name == param.path_name())
         };
-        if has_file {
+        if has_parts {
             return Self::Multipart;
         }
         let is_body = |(param, ty): &(&ParamSyntax<'_>, TypeRef)| match param.location() {

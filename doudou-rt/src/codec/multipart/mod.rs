@@ -95,6 +95,22 @@ pub fn multipart(
     read(headers, body, parts)
 }
 
+/// Like [`multipart`], but a request without a body and a content type has no parts.
+///
+/// # Errors
+///
+/// As for [`multipart`].
+pub async fn optional_multipart(
+    headers: &HeaderMap,
+    body: Body,
+    parts: &'static [Part],
+) -> Result<Multipart, Rejection> {
+    if http_body::Body::is_end_stream(&body) && !headers.contains_key(CONTENT_TYPE) {
+        return Ok(Multipart { parts: Vec::new() });
+    }
+    read(headers, body, parts).await
+}
+
 async fn read(
     headers: &HeaderMap,
     body: Body,

@@ -72,6 +72,12 @@ impl<T, E> Call<T, E> {
         self.change(|request| request.idempotent(idempotent))
     }
 
+    /// Returns the response without decoding it. An error response is a
+    /// [`Problem`](ClientError::Problem), which has the headers and the body.
+    pub fn raw(self) -> Call<Answer, crate::Error> {
+        Call { state: self.state, shape: None, read: Ok }
+    }
+
     /// Decodes the response under the work limit. For generated code.
     #[doc(hidden)]
     pub fn limit_work(self, shape: &'static Shape) -> Self {

@@ -50,6 +50,7 @@ mod retry;
 mod spec;
 mod timeouts;
 mod transport;
+mod undecoded;
 
 pub use balance::Balance;
 #[doc(hidden)]

@@ -5,6 +5,7 @@ use super::answer::{has_html_type, media_type};
 use super::balance::Pick;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
+use super::undecoded::{self, Undecoded};
 use crate::body::shape;
 use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
@@ -99,7 +100,7 @@ impl Answer {
         text.ok_or_else(|| self.wrong(Error::custom("the body isn't UTF-8")))
     }
 
-    /// Returns the body.
+    /// Returns the body. That of a download or an event stream is in [`download`](Self::download).
     pub fn into_bytes(self) -> Bytes {
         match self.content {
             Content::Whole(bytes) => bytes,
@@ -115,13 +116,22 @@ impl Answer {
         self
     }
 
-    /// Decodes the body as JSON.
+    /// Decodes the body as JSON. A body of `null` is also an empty list or map, as Go writes them.
     ///
     /// # Errors
     ///
     /// [`Decode`](ClientError::Decode) if the body is not a valid `T`.
     pub fn json<T: DeserializeOwned, E>(&self) -> Result<T, ClientError<E>> {
-        shape::decode(self.bytes(), self.shape).map_err(|source| self.wrong(self.explain(source)))
+        let mut json = self.bytes();
+        loop {
+            match shape::decode(json, self.shape) {
+                Ok(value) => return Ok(value),
+                Err(error) => match empty_container(json, &error) {
+                    Some(empty) => json = empty,
+                    None => return Err(self.wrong(self.explain(&error))),
+                },
+            }
+        }
     }
 
     /// Checks a response whose body is not decoded.
@@ -164,11 +174,12 @@ impl Answer {
     /// Replaces the parser's error if the body is not JSON at all. Damaged JSON is not quoted,
     /// because it may contain secrets.
     #[cold]
-    fn explain(&self, error: serde_json::Error) -> serde_json::Error {
+    fn explain(&self, error: &serde_json::Error) -> serde_json::Error {
+        let located = || Error::custom(undecoded::locate(error, shape::without_bom(self.bytes())));
         match self.bytes().iter().find(|byte| byte.is_ascii_graphic()) {
             _ if self.bytes().is_empty() => Error::custom("the body is empty, not JSON"),
-            Some(b'{' | b'[' | b'"') => error,
-            _ if serde_json::from_slice::<IgnoredAny>(self.bytes()).is_ok() => error,
+            Some(b'{' | b'[' | b'"') => located(),
+            _ if serde_json::from_slice::<IgnoredAny>(self.bytes()).is_ok() => located(),
             _ => self.unexpected("JSON"),
         }
     }
@@ -206,8 +217,7 @@ impl Answer {
         })
     }
 
-    /// Converts the response to a download.
-    #[doc(hidden)]
+    /// Converts the response to a download, which streams the body if it hasn't arrived yet.
     pub fn download(self) -> Download {
         let body = match self.content {
             Content::Whole(bytes) => bytes.into(),
@@ -238,6 +248,22 @@ impl Answer {
     }
 
     fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {
-        ClientError::Decode { status: self.status, source }
+        ClientError::Decode { status: self.status, source: self.attach(source) }
     }
+
+    #[cold]
+    #[expect(clippy::needless_pass_by_value, reason = "the callers are compiled for each type")]
+    fn attach(&self, error: serde_json::Error) -> serde_json::Error {
+        let body =
+            if let Content::Whole(bytes) = &self.content { Some(bytes.clone()) } else { None };
+        Undecoded { message: error.to_string(), headers: self.headers.clone(), body }.into_error()
+    }
+}
+
+/// Returns the JSON of the empty list or map that was expected in place of a body of `null`.
+#[cold]
+fn empty_container(json: &[u8], error: &serde_json::Error) -> Option<&'static [u8]> {
+    let message = (json.trim_ascii() == b"null").then(|| error.to_string())?;
+    let containers = [("expected a sequence", b"[]"), ("expected a map", b"{}")];
+    containers.into_iter().find(|it| message.contains(it.0)).map(|it| &it.1[..])
 }

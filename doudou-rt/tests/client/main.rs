@@ -7,6 +7,7 @@ mod discovery;
 mod gateways;
 mod hedges;
 mod http2;
+mod imported;
 mod metrics;
 mod node;
 mod retries;

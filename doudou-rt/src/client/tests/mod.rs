@@ -238,6 +238,7 @@ async fn a_key_does_not_follow_a_redirect_to_another_host() {
 #[tokio::test]
 async fn a_success_is_read_as_json() {
     assert_eq!(call::<Error>(response("200 OK", "[1,2]")).await.unwrap(), [1, 2]);
+    assert!(call::<Error>(response("200 OK", "null\n")).await.unwrap().is_empty());
     assert!(call::<Error>(response("201 Created", "[]")).await.unwrap().is_empty());
     let (client, server) = answer("HTTP/1.1 204 No Content\r\n\r\n");
     client.request(Method::GET).literal("/").send_empty::<Error>().await.unwrap();
@@ -249,7 +250,9 @@ async fn a_success_of_another_type_says_where_it_differs() {
     let error = call::<Error>(response("200 OK", "[1,\"2\"]")).await.unwrap_err();
     assert_eq!(error.status().unwrap(), 200);
     let cause = std::error::Error::source(&error).unwrap().to_string();
-    assert_eq!(cause, "invalid type: string \"2\", expected u8 at line 1 column 6");
+    assert_eq!(cause, "body at `/1`: invalid type: string \"2\", expected u8 at line 1 column 6");
+    assert_eq!(error.body().unwrap(), "[1,\"2\"]");
+    assert!(error.headers().unwrap().contains_key("content-length"));
     let message = format!("couldn't decode the response with status 200: {cause}");
     assert_eq!(error.to_string(), message);
     assert_eq!(format!("{:?}", Error::from(error)), message);

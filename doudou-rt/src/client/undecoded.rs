@@ -1,0 +1,138 @@
+//! Says where a response couldn't be decoded, and keeps that response in the error.
+
+use std::error::Error;
+use std::{fmt, io};
+
+use bytes::Bytes;
+use http::HeaderMap;
+
+use crate::codec::pointer;
+
+/// The response of a [`Decode`](super::ClientError::Decode) error.
+#[derive(thiserror::Error)]
+#[error("{message}")]
+pub(super) struct Undecoded {
+    pub(super) message: String,
+    pub(super) headers: HeaderMap,
+    /// `None` for a streamed body.
+    pub(super) body: Option<Bytes>,
+}
+
+impl Undecoded {
+    /// Returns an error that carries the response. The variant `Decode` can't get
+    /// another field, and only an I/O error of `serde_json` has room for a value.
+    pub(super) fn into_error(self) -> serde_json::Error {
+        serde_json::Error::io(io::Error::new(io::ErrorKind::InvalidData, Carrier(self)))
+    }
+
+    pub(super) fn of(error: &serde_json::Error) -> Option<&Self> {
+        error.source()?.downcast_ref()
+    }
+}
+
+/// Omits the content, which may have secrets.
+impl fmt::Debug for Undecoded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
+
+/// `serde_json` exposes only the source of an I/O error's value, so the response is that source.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Carrier(#[source] Undecoded);
+
+/// Returns the message of an error in `json`, after the pointer to the value that it concerns.
+pub(super) fn locate(error: &serde_json::Error, json: &[u8]) -> String {
+    let message = error.to_string();
+    if !error.is_data() {
+        return message;
+    }
+    let lines = json.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
+    let end = lines.map(<[u8]>::len).sum::<usize>() + error.column();
+    // serde_json reports an unwanted list or object before it, and all else after the value.
+    let is_ahead = ["map", "sequence"].iter().any(|it| message.contains(&format!("type: {it},")));
+    let at = pointer_at(&json[..end.min(json.len())], is_ahead);
+    // chrono's text for a date-time without an offset reads like a broken connection.
+    let message =
+        message.replace("premature end of input", "the date, time or offset is incomplete");
+    match pointer::prefix(&at, &message) {
+        located if located.starts_with("at `") => format!("body {located}"),
+        message => message,
+    }
+}
+
+/// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
+fn pointer_at(start: &[u8], is_ahead: bool) -> String {
+    enum Step<'a> {
+        Index(usize),
+        Key(Option<&'a [u8]>),
+    }
+    let start = start.trim_ascii_end();
+    let start = start.strip_suffix(b",").filter(|_| !is_ahead).unwrap_or(start);
+    let (mut steps, mut at) = (Vec::new(), 0);
+    while let Some(byte) = start.get(at) {
+        match (byte, steps.last_mut()) {
+            (b'[', _) => steps.push(Step::Index(0)),
+            (b'{', _) => steps.push(Step::Key(None)),
+            (b']' | b'}', _) => drop(steps.pop()),
+            (b',', Some(Step::Index(index))) => *index += 1,
+            (b',', Some(Step::Key(key))) => *key = None,
+            (b'"', step) => {
+                let first = at;
+                at += 1;
+                while start.get(at).is_some_and(|it| *it != b'"') {
+                    at += if start[at] == b'\\' { 2 } else { 1 };
+                }
+                if let Some(Step::Key(key @ None)) = step {
+                    *key = start.get(first..=at);
+                }
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    let mut found = String::new();
+    for step in steps {
+        let segment = match step {
+            Step::Index(index) => Some(index.to_string()),
+            Step::Key(key) => key.and_then(|it| serde_json::from_slice(it).ok()),
+        };
+        segment.iter().for_each(|it| pointer::push(&mut found, it));
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    #[derive(Debug, serde::Deserialize)]
+    struct Job {
+        #[expect(dead_code)]
+        tries: u8,
+    }
+
+    #[test]
+    fn an_error_names_the_value() {
+        for (json, expected) in [
+            (
+                r#"{"a": [{"tries": 1}, {"x": "\"[", "tries": "2"}]}"#,
+                "body at `/a/1/tries`: invalid type",
+            ),
+            (
+                "{\"a/b\": [\n{\"tries\": 1},\n{\"tries\": 256}\n]}",
+                "body at `/a~1b/1/tries`: invalid value",
+            ),
+            (r#"{"a": [{"tries": 1}, {}, {}]}"#, "body at `/a/1`: missing field `tries`"),
+            (r#"{"a": [{"tries": []}]}"#, "body at `/a/0/tries`: invalid type: sequence"),
+            (r#"{"a": [], "b": {}}"#, "body at `/b`: invalid type: map"),
+            ("[]", "invalid type: sequence"),
+            (r#"{"a": ["#, "EOF while parsing"),
+        ] {
+            let error = serde_json::from_str::<BTreeMap<String, Vec<Job>>>(json).unwrap_err();
+            let message = super::locate(&error, json.as_bytes());
+            assert!(message.starts_with(expected), "{json}: {message}");
+        }
+    }
+}

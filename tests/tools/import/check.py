@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Compiles and runs the code that `doudou client` and `doudou new --from` write.
 
-usage: cargo build --message-format json ... | check.py
+usage: cargo build --message-format json ... | check.py [DOCUMENT...]
+
+With documents, it only checks that their examples survive in a client. DOUDOU_SEED and DOUDOU_SCHEMAS
+select the generated schemas.
 
 The crates are compiled with rustc against the libraries of that build. cargo would select other
 features and compile all dependencies again.
@@ -17,10 +20,13 @@ import tempfile
 import threading
 import tomllib
 from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
 
 import uvicorn
 
+import values
 from compare import Comparison
 from server import app
 
@@ -65,6 +71,11 @@ class Build:
         self.libraries[name] = f"lib{name}.rlib"
         return arguments
 
+    def client(self, name, document, emit):
+        """Imports a client and compiles it."""
+        run(self.doudou, "client", document, "--name", name)
+        return self.library(f"{name}-client", emit)
+
     def service(self, name, document, emit):
         """Imports a service, runs its build script and compiles its library."""
         run(self.doudou, "new", name, "--from", document)
@@ -80,8 +91,7 @@ class Build:
 
 def a_client_calls_fastapi(build):
     Path("shelter.json").write_text(json.dumps(app.openapi()))
-    run(build.doudou, "client", "shelter.json")
-    build.library("shelter-client", "link")
+    build.client("shelter", "shelter.json", "link")
     build.compile(HERE / "calls.rs", "calls", ["shelter-client", "tokio"])
     called = set()
 
@@ -98,6 +108,41 @@ def a_client_calls_fastapi(build):
     run("./calls", f"http://127.0.0.1:{listener.getsockname()[1]}")
     server.should_exit = True
     assert called == {it["operationId"] for path in app.openapi()["paths"].values() for it in path.values()}
+
+
+class Echo(BaseHTTPRequestHandler):
+    """Answers `?echo=STATUS BODY` with that response, and any other request with its own body."""
+
+    def do_GET(self):
+        received = self.rfile.read(int(self.headers.get("content-length", 0))).decode()
+        status, body = parse_qs(urlsplit(self.path).query).get("echo", [f"200 {received}"])[0].split(" ", 1)
+        self.send_response_only(int(status))
+        self.send_header("content-type", "text/plain" if received else "application/json")
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    do_POST = do_PUT = do_GET
+
+
+def a_client_tolerates_a_newer_server(build):
+    build.client("newer", HERE / "newer.yaml", "link")
+    build.compile(HERE / "newer.rs", "newer", ["newer-client", "serde_json", "tokio"])
+    server = ThreadingHTTPServer(("127.0.0.1", 0), Echo)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    run("./newer", f"http://127.0.0.1:{server.server_port}")
+    server.shutdown()
+
+
+def generated_values_survive(build):
+    seed, count = (int(os.environ.get(*it)) for it in [("DOUDOU_SEED", 1), ("DOUDOU_SCHEMAS", 20)])
+    total, changes = values.check(build, "generated", *values.generated(seed, count), is_exact=True)
+    assert total > count and not changes, f"{len(changes)} of {total} values:\n" + "\n".join(sorted(changes, key=len)[:10])
+
+
+def examples_survive(build, number, document):
+    total, changes = values.check(build, f"real{number}", *values.examples(document), is_exact=False, sides=["client"])
+    print(*changes, f"{document.name}: {total - len(changes)} of {total} values are kept", sep="\n", flush=True)
+    return not changes
 
 
 def an_imported_service_runs(build):
@@ -139,17 +184,25 @@ def an_imported_service_runs(build):
 
 def awkward_documents_compile_without_doctests(build):
     build.service("awkward", DATA / "awkward.yaml", "metadata")
-    run(build.doudou, "client", DATA / "awkward.yaml")
-    listed = build.compile(*build.library("awkward-client", "metadata"), "--test", "--test-args=--list", tool="rustdoc")
+    listed = build.compile(*build.client("awkward", DATA / "awkward.yaml", "metadata"), "--test", "--test-args=--list", tool="rustdoc")
     assert ": test" not in listed, listed
 
 
 def main():
     build = Build(sys.stdin)
     os.environ |= {"no_proxy": "*", "RUST_BACKTRACE": "0"}
+    documents = [Path(it).resolve() for it in sys.argv[1:]]
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        for test in (a_client_calls_fastapi, an_imported_service_runs, awkward_documents_compile_without_doctests):
+        if documents:
+            sys.exit(not all([examples_survive(build, *it) for it in enumerate(documents)]))
+        for test in (
+            a_client_calls_fastapi,
+            a_client_tolerates_a_newer_server,
+            generated_values_survive,
+            an_imported_service_runs,
+            awkward_documents_compile_without_doctests,
+        ):
             test(build)
             print(f"{test.__name__}: ok", flush=True)
 

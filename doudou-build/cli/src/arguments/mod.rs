@@ -104,6 +104,9 @@ pub(crate) struct New {
     /// OpenAPI or Swagger document (JSON or YAML) whose API the service declares
     #[arg(long, value_name = "FILE", conflicts_with = "database")]
     pub(crate) from: Option<PathBuf>,
+    /// Tags or operation ids to import, separated by commas [default: all]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "from")]
+    pub(crate) only: Vec<String>,
     /// Checkout or git repository of the doudou crates [default: the source of this command]
     #[arg(long, value_name = "PATH|URL")]
     pub(crate) doudou: Option<String>,
@@ -141,8 +144,11 @@ pub(crate) struct Source {
   doudou client openapi.json
   doudou client swagger.yaml --name docker --out crates/docker-client")]
 pub(crate) struct Client {
-    /// OpenAPI 3.0, OpenAPI 3.1 or Swagger 2 document, as JSON or YAML
+    /// OpenAPI 3 or Swagger 2 document, as JSON or YAML; - reads the standard input
     pub(crate) file: PathBuf,
+    /// Tags or operation ids to import, separated by commas [default: all]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(crate) only: Vec<String>,
     /// Name of the API; the crate is NAME-client [default: from the document's title]
     #[arg(long)]
     pub(crate) name: Option<String>,

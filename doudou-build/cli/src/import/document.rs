@@ -1,63 +1,148 @@
 //! Loads a document and the local files that it refers to. URLs are never fetched.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::{env, fs, io};
 
-use doudou_build::tooling::{read_document, read_value};
+use doudou_build::tooling::{read_value, schema_name, to_openapi};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
-use crate::files;
 use crate::outcome::{Context, Result, failure};
+use crate::{files, output};
 
 /// The member of the document that holds the referenced files, by relative path.
 const FILES: &str = "x-files";
 
+/// The member of the document that says why the file of a reference wasn't read.
+const UNREAD: &str = "x-unread-files";
+
 /// Maximum length of a chain of references. It ends cycles.
 const MAX_REFERENCES: usize = 32;
 
-/// Returns the document as OpenAPI 3, including the referenced files in and below its folder.
+/// Other formats: a text near the start of such a file, their name, and a way to get a document.
+#[rustfmt::skip]
+const OTHER_FORMATS: &[(&str, &str, &str)] = &[
+    ("getpostman.com", "a Postman collection", "convert it with `npx postman-to-openapi FILE -f openapi.yaml`"),
+    ("_postman_", "a Postman export", "convert a collection with `npx postman-to-openapi FILE -f openapi.yaml`"),
+    ("insomnia", "an Insomnia export", "export the OpenAPI document of the design instead"),
+    ("asyncapi", "an AsyncAPI document", "it describes messages; use the OpenAPI document of the HTTP API"),
+    ("#%raml", "a RAML document", "convert it to OpenAPI first"),
+    ("format: 1a", "an API Blueprint", "convert it to OpenAPI first"),
+    ("discovery#restdescription", "a Google discovery document", "convert it to OpenAPI first"),
+    ("swaggerversion", "a Swagger 1 document", "convert it to OpenAPI first"),
+    ("\"starteddatetime\"", "a recording of requests (HAR)", "convert it to OpenAPI first"),
+    ("schemas.xmlsoap.org", "a WSDL document", "SOAP services can't be imported"),
+    ("syntax = \"proto", "a protobuf file", "use the OpenAPI document of its HTTP gateway"),
+    ("type query", "a GraphQL schema", "GraphQL services can't be imported"),
+    ("json-schema.org", "a JSON Schema", "use the OpenAPI document that refers to it"),
+    ("<html", "a web page", "save the JSON or YAML file that the page loads, often /openapi.json"),
+];
+
+/// Returns the document as OpenAPI 3, including the files that it refers to. `-` is standard input.
 pub(super) fn load(path: &Path) -> Result<Value> {
     if path.to_string_lossy().contains("://") {
         return Err(failure!("doudou doesn't download documents")
-            .help("save it to a file first, for example with `curl -o openapi.json URL`"));
+            .help("pipe it in, as in `curl URL | doudou client -`"));
     }
-    let action = format!("can't read {}", files::shown(path));
-    let mut document = read_document(&fs::read(path).context(&action)?).context(&action)?;
-    // A pipe has no folder.
-    let Ok(main) = path.canonicalize() else { return Ok(document) };
-    let mut bundle = Bundle { main: &main, seen: BTreeSet::new(), pending: Vec::new() };
-    bundle.rewrite(&mut document, &main);
-    let mut included = document[FILES].as_object().cloned().unwrap_or_default();
-    while let Some((name, file)) = bundle.pending.pop() {
-        let contents = fs::read(&file).ok().and_then(|bytes| read_value(&bytes).ok());
-        if let Some(mut contents) = contents {
-            bundle.rewrite(&mut contents, &file);
-            included.insert(name, contents);
+    let (is_piped, mut bytes) = (path == Path::new("-"), Vec::new());
+    let name = if is_piped { "the standard input".to_owned() } else { files::shown(path) };
+    let action = format!("can't read {name}");
+    match is_piped {
+        true => io::stdin().read_to_end(&mut bytes),
+        false => fs::File::open(path).and_then(|mut it| it.read_to_end(&mut bytes)),
+    }
+    .context(&action)?;
+    let parsed = read_value(&bytes);
+    if !parsed.as_ref().is_ok_and(|it| it.get("openapi").or(it.get("swagger")).is_some()) {
+        let start = String::from_utf8_lossy(&bytes[..bytes.len().min(4096)]).to_lowercase();
+        let is_damaged = parsed.is_err()
+            && ["openapi:", "swagger:", "\"openapi\":", "\"swagger\":"]
+                .iter()
+                .any(|it| start.contains(it))
+            && !start.contains("<html");
+        if let Some((_, format, help)) =
+            OTHER_FORMATS.iter().find(|it| start.contains(it.0) && !is_damaged)
+        {
+            return Err(failure!("{name} is {format}, not an OpenAPI document").help(*help));
         }
     }
-    if !included.is_empty() {
-        document[FILES] = included.into();
+    let mut document = parsed.context(&action)?;
+    // A pipe has no folder, so its references start in the current one.
+    let current =
+        env::current_dir().and_then(fs::canonicalize).context("can't read the current folder")?;
+    let main = path.canonicalize().ok().filter(|it| !is_piped && it.is_file());
+    if document.is_object() {
+        Bundle::new(main.unwrap_or_else(|| current.join("-")), &current).include(&mut document);
     }
-    Ok(document)
+    to_openapi(document).context(&action)
 }
 
-struct Bundle<'a> {
-    main: &'a Path,
+struct Bundle {
+    main: PathBuf,
+    /// The folder whose files may be read. A third party's document must not copy arbitrary files
+    /// into the project.
+    root: PathBuf,
     seen: BTreeSet<String>,
     pending: Vec<(String, PathBuf)>,
+    unread: serde_json::Map<String, Value>,
 }
 
-impl Bundle<'_> {
+impl Bundle {
+    fn new(main: PathBuf, current: &Path) -> Self {
+        let home = env::home_dir().and_then(|it| it.canonicalize().ok()).unwrap_or_default();
+        let folder = main.parent().unwrap_or(&main);
+        let repository = folder.ancestors().find(|it| it.join(".git").exists());
+        let wider = [Some(current), repository].into_iter().flatten();
+        let wider = wider
+            .filter(|it| folder.starts_with(it) && it.parent().is_some() && !home.starts_with(it));
+        let root = wider.min().unwrap_or(folder).to_owned();
+        Self {
+            main,
+            root,
+            seen: BTreeSet::new(),
+            pending: Vec::new(),
+            unread: serde_json::Map::new(),
+        }
+    }
+
+    fn include(mut self, document: &mut Value) {
+        self.rewrite(document, &self.main.clone());
+        let mut included = document[FILES].as_object().cloned().unwrap_or_default();
+        while let Some((name, file)) = self.pending.pop() {
+            let bytes = fs::read(&file).map_err(|error| error.to_string());
+            match bytes.and_then(|it| read_value(&it).map_err(|error| error.to_string())) {
+                Ok(mut contents) => {
+                    if name.starts_with("../") {
+                        output::line(format_args!("Read {}", files::shown(&file)));
+                    }
+                    self.rewrite(&mut contents, &file);
+                    included.insert(name, contents);
+                }
+                Err(error) => {
+                    _ = self.unread.insert(name, format!("can't be read: {error}").into())
+                }
+            }
+        }
+        for (name, members) in [(FILES, included), (UNREAD, self.unread)] {
+            if !members.is_empty() {
+                document[name] = members.into();
+            }
+        }
+    }
+
     /// Makes the references in a part of `file` point into the bundled document.
     fn rewrite(&mut self, value: &mut Value, file: &Path) {
-        if let Some(target) = value["$ref"].as_str().and_then(|it| self.target(it, file)) {
-            value["$ref"] = target.into();
+        if let Some(reference) = value["$ref"].as_str() {
+            match self.target(reference, file) {
+                Ok(target) => value["$ref"] = target.into(),
+                Err(reason) => _ = self.unread.insert(file_of(reference), reason.into()),
+            }
         }
         let mapping = value.get_mut("discriminator").and_then(|it| it.get_mut("mapping"));
         for (_, mapped) in mapping.and_then(Value::as_object_mut).into_iter().flatten() {
-            if let Some(target) = mapped.as_str().and_then(|it| self.target(it, file)) {
+            if let Some(target) = mapped.as_str().and_then(|it| self.target(it, file).ok()) {
                 *mapped = target.into();
             }
         }
@@ -68,30 +153,50 @@ impl Bundle<'_> {
         }
     }
 
-    fn target(&mut self, reference: &str, from: &Path) -> Option<String> {
-        let (relative, pointer) = reference.split_once('#').unwrap_or((reference, ""));
-        let relative = percent_decode_str(relative).decode_utf8_lossy();
-        let file = match &*relative {
-            "" => from.to_owned(),
-            remote if remote.contains(':') || remote.starts_with(['/', '\\']) => return None,
-            relative => from.with_file_name(relative).canonicalize().ok()?,
+    /// Returns a reference into the bundled document, or the reason why the file isn't read.
+    fn target(&mut self, reference: &str, from: &Path) -> Result<String, &'static str> {
+        let pointer = reference.split_once('#').unwrap_or_default().1;
+        let file = match &*file_of(reference) {
+            _ if reference.starts_with('#') || reference.is_empty() => from.to_owned(),
+            remote if remote.contains(':') || remote.starts_with(['/', '\\']) => {
+                return Err(
+                    "is a URL or an absolute path; save the file beside the document, and refer to it by a relative path",
+                );
+            }
+            relative => {
+                from.with_file_name(relative).canonicalize().or(Err("names a missing file"))?
+            }
         };
         if file == self.main {
-            return Some(format!("#{pointer}"));
+            return Ok(format!("#{pointer}"));
         }
-        // A third party's document must not copy arbitrary files into the project.
-        let folder = self.main.parent().filter(|folder| file.starts_with(folder))?;
-        let name = files::relative(&file, folder);
+        let Ok(below) = file.strip_prefix(&self.root) else {
+            return Err(
+                "leaves the document's folder; run the command in a folder that contains both files, other than your home folder",
+            );
+        };
+        let name = files::relative(&file, self.main.parent().unwrap_or(below));
         if !files::has_extension(&file, &["json", "yaml", "yml"])
-            || name.split('/').any(|part| part.starts_with('.'))
+            || name.split('/').any(|part| part.starts_with('.') && part != "..")
         {
-            return None;
+            return Err("names a hidden file, or one that doesn't end in .json, .yaml or .yml");
         }
         let escaped = name.replace('%', "%25").replace('~', "~0").replace('/', "~1");
         if self.seen.insert(name.clone()) {
             self.pending.push((name, file));
         }
-        Some(format!("#/{FILES}/{escaped}{pointer}"))
+        Ok(format!("#/{FILES}/{escaped}{pointer}"))
+    }
+}
+
+/// Returns the path or URL of a reference's file; empty within the main document.
+fn file_of(reference: &str) -> String {
+    let decoded = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+    match reference.strip_prefix(&format!("#/{FILES}/")) {
+        Some(rest) => {
+            decoded(rest.split('/').next().unwrap_or(rest)).replace("~1", "/").replace("~0", "~")
+        }
+        None => decoded(reference.split('#').next().unwrap_or(reference)),
     }
 }
 
@@ -104,20 +209,28 @@ pub(super) fn find<'a>(document: &'a Value, reference: &str) -> Option<&'a Value
 pub(super) fn resolve<'a>(document: &'a Value, mut value: &'a Value) -> Result<&'a Value, String> {
     for _ in 0..MAX_REFERENCES {
         let Some(reference) = value["$ref"].as_str() else { return Ok(value) };
-        value = find(document, reference).ok_or_else(|| unresolved(reference))?;
+        value = find(document, reference).ok_or_else(|| unresolved(document, reference))?;
     }
-    Err(unresolved(text(&value["$ref"])))
+    Err(unresolved(document, text(&value["$ref"])))
 }
 
-pub(super) fn unresolved(reference: &str) -> String {
-    format!("the reference `{reference}` is remote, missing or circular")
+/// Returns the note for a reference that can't be followed.
+pub(super) fn unresolved(document: &Value, reference: &str) -> String {
+    let reason = match document[UNREAD][file_of(reference)].as_str() {
+        _ if find(document, reference).is_some() => "is circular",
+        Some(reason) => reason,
+        None => "has no target",
+    };
+    let written = match reference.strip_prefix(&format!("#/{FILES}/")) {
+        Some(rest) => rest.replacen('/', "#/", 1).replace("~1", "/"),
+        None => reference.to_owned(),
+    };
+    format!("the reference `{written}` {reason}")
 }
 
-/// Returns the last part of a reference: the name of a component or of a file.
+/// Returns the name of the component or file that a reference names.
 pub(super) fn reference_name(reference: &str) -> String {
-    let decoded = percent_decode_str(reference).decode_utf8_lossy().replace("~1", "/");
-    let last = decoded.rsplit('/').next().unwrap_or_default();
-    [".json", ".yaml", ".yml"].iter().find_map(|it| last.strip_suffix(it)).unwrap_or(last).into()
+    schema_name(&percent_decode_str(reference).decode_utf8_lossy())
 }
 
 /// Returns the first server's URL, with the defaults of its variables and without a final slash.

@@ -1,18 +1,23 @@
 //! Imports an OpenAPI document, for `doudou new --from` and `doudou client`.
 //!
-//! `document` loads it, `read` translates it to the `model`, `names` assigns identifiers, `write`
-//! produces the source, and `verify` simplifies what the generator refuses.
+//! `document` loads it, `read` translates it to the `model`, `overlap` completes unions, `names`
+//! assigns identifiers, `write` produces the source, and `verify` simplifies what the generator refuses.
 
 mod client;
+mod client_forms;
 mod document;
 mod model;
 mod names;
+mod overlap;
 mod project;
 mod read;
 mod report;
+mod selection;
 mod usage;
 mod verify;
 mod write;
+
+use std::path::Path;
 
 use doudou_build::Builder;
 use serde_json::Value;
@@ -27,6 +32,7 @@ use write::mentions;
 
 /// Crates that the code may need, each with the text that shows a use.
 const DEPENDENCIES: &[(&str, &str)] = &[
+    ("bytes::", r#"bytes = "1""#),
     (
         "chrono::",
         r#"chrono = { version = "0.4", default-features = false, features = ["now", "serde"] }"#,
@@ -40,6 +46,13 @@ const DEPENDENCIES: &[(&str, &str)] = &[
 
 const REGEX: &str = r#"regex = "1""#;
 
+/// Loads a document, with only the operations that `only` names, if it names any.
+fn load(path: &Path, only: &[String]) -> Result<Value> {
+    let mut document = document::load(path)?;
+    selection::select(&mut document, only)?;
+    Ok(document)
+}
+
 /// Translates a document to a trait called `name`. The product is the generated document for a
 /// service, and the generated code for a client.
 fn import(
@@ -49,6 +62,7 @@ fn import(
     builder: Builder,
 ) -> Result<(Api, Verified)> {
     let mut api = read::api(document, &names::service(name), target);
+    overlap::keep_values(&mut api);
     let used = Usage::of(&api).used;
     names::assign(&mut api, &used);
     usage::add_boxes(&mut api.types);

@@ -7,7 +7,11 @@ use serde_json::Value;
 pub(super) const ANY: &str = "serde_json::Value";
 pub(super) const STRING: &str = "String";
 pub(super) const UPLOAD: &str = "doudou_rt::Upload";
+pub(super) const BYTES: &str = "bytes::Bytes";
 pub(super) const DOWNLOAD: &str = "doudou_rt::Download";
+
+/// Number of query parameters or form fields from which a method takes them as one struct.
+pub(super) const GROUP_FROM: usize = 4;
 
 /// The purpose of the code. A client has no rules or defaults, and accepts unknown fields.
 #[derive(Clone, Copy, PartialEq)]
@@ -125,6 +129,10 @@ pub(super) struct Field {
     pub(super) default: Option<Value>,
     pub(super) example: Option<Value>,
     pub(super) boxed: bool,
+    /// The only value of a boolean.
+    pub(super) constant: Option<bool>,
+    /// The arguments of `#[schema(…)]`, for constraints that are documented but not checked.
+    pub(super) schema: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -137,6 +145,8 @@ pub(super) enum Place {
     QueryField,
     /// A named value: `path`, `query`, `header`, `cookie` or `form`, and the separator of a list.
     Text(&'static str, Option<char>),
+    /// A part of a multipart form that has no file, or that may be absent.
+    Part,
     /// A value with this attribute, such as `body(text)`.
     Whole(String),
 }
@@ -154,6 +164,8 @@ impl Field {
             default: None,
             example: None,
             boxed: false,
+            constant: None,
+            schema: Vec::new(),
         }
     }
 
@@ -192,7 +204,10 @@ pub(super) enum Kind {
     Numbers,
     /// An enum whose variant is named by this property.
     Tagged(String),
-    Untagged,
+    /// An enum whose variant follows from the value. In an inclusive one, a value may fit several.
+    Untagged {
+        inclusive: bool,
+    },
     /// A struct of response headers and a body.
     Reply,
     /// An enum of successful responses.
@@ -214,6 +229,16 @@ pub(super) struct Variant {
     pub(super) wire: String,
     pub(super) docs: String,
     pub(super) fields: Vec<Field>,
+}
+
+impl Variant {
+    /// Adds the field for all other properties. Returns whether it was missing.
+    pub(super) fn add_extra(&mut self) -> bool {
+        let is_missing = !self.fields.iter().any(|it| it.place == Place::Flattened);
+        let ty = Base::Map(Type::plain(ANY).into()).into();
+        self.fields.extend(is_missing.then(|| Field::new("extra", Place::Flattened, ty)));
+        is_missing
+    }
 }
 
 impl Definition {

@@ -31,10 +31,15 @@ pub(crate) struct Project {
 }
 
 /// Imports a document and prints a summary. `module` is the name of the library.
-pub(crate) fn project(path: &Path, module: &str, source: &Source) -> Result<Project> {
-    let document = document::load(path)?;
-    let is_3_1 = text(&document["openapi"]).starts_with("3.1");
-    let version = if is_3_1 { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 };
+pub(crate) fn project(
+    path: &Path,
+    only: &[String],
+    module: &str,
+    source: &Source,
+) -> Result<Project> {
+    let document = super::load(path, only)?;
+    let is_3_0 = text(&document["openapi"]).starts_with("3.0");
+    let version = if is_3_0 { OpenApiVersion::V3_0 } else { OpenApiVersion::V3_1 };
     let builder = doudou_build::configure().openapi_version(version);
     let (mut api, code) = super::import(&document, module, Target::Service, builder)?;
     if let Some(id) = api.envelope {

@@ -1,6 +1,9 @@
 //! Reports what an import approximated or left out.
 
-use super::model::{Api, Notes};
+use std::collections::BTreeSet;
+
+use super::model::{Api, Base, Field, Kind, Notes, Place};
+use super::usage::Usage;
 use crate::output;
 
 /// The name of the full report.
@@ -8,6 +11,49 @@ pub(crate) const REPORT: &str = "IMPORT.md";
 
 /// Maximum number of notes on the terminal.
 const MAX_SHOWN: usize = 12;
+
+/// The types that don't keep a value's text, by a part of their names.
+const REWRITTEN: &[(&str, &str)] = &[
+    (
+        "DateTime<",
+        "A `date-time` keeps its instant and its offset. Its fraction gets 0, 3, 6 or 9 digits, and `+00:00` becomes `Z`.",
+    ),
+    ("Naive", "A date or time without an offset gets its usual spelling."),
+    ("Uuid", "A `uuid` is written in lower case, with hyphens."),
+    ("::net::", "An IP address is written in its shortest form."),
+    ("f32", "A number with `format: float` keeps about 7 digits."),
+    ("f64", "A `number` keeps about 15 digits, and `1` becomes `1.0`."),
+];
+
+/// Returns the section that lists how values of this API change between reading and writing.
+fn rewritten_values(api: &Api) -> String {
+    let types = Vec::from_iter(Usage::of(api).used.into_iter().map(|id| &api.types[id]));
+    let fields = || types.iter().flat_map(|it| it.fields());
+    let parameters = api.methods.iter().flat_map(|it| &it.parameters);
+    let outputs = api.methods.iter().filter_map(|it| it.output.as_ref());
+    let mut plain = BTreeSet::new();
+    for mut ty in fields().chain(parameters).map(|it| &it.ty).chain(outputs) {
+        while let Base::List(item) | Base::Map(item) | Base::Events(item) = &ty.base {
+            ty = item;
+        }
+        plain.extend(if let Base::Plain(name) = ty.base { Some(name) } else { None });
+    }
+    let used = REWRITTEN.iter().filter(|(part, _)| plain.iter().any(|it| it.contains(part)));
+    let is_optional_null = |it: &Field| it.place == Place::Json && !it.required && it.ty.nullable;
+    let structural = [
+        types.iter().any(|it| matches!(it.kind, Kind::Struct { .. } | Kind::Tagged(_))).then_some(
+            "A property that the document doesn't name is dropped, unless its struct has the field `extra`.",
+        ),
+        fields().any(is_optional_null).then_some(
+            "An optional property that is `null` is then left out, unless its type is a `Maybe`.",
+        ),
+    ];
+    let lines = used.map(|it| it.1).chain(structural.into_iter().flatten());
+    match String::from_iter(lines.flat_map(|line| ["- ", line, "\n"])) {
+        none if none.is_empty() => none,
+        lines => format!("\n## Values that are read and written again\n\n{lines}"),
+    }
+}
 
 /// Removes line breaks and terminal control codes from text of the document.
 pub(super) fn one_line(text: &str) -> String {
@@ -36,6 +82,7 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
         }
     }
     text.extend(notes.is_empty().then_some("Nothing.\n"));
+    text += &rewritten_values(api);
     if let Some(differences) = differences {
         output::line(format_args!(
             "{} against the document",

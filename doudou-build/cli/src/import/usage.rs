@@ -43,7 +43,7 @@ impl Usage {
             untagged: used
                 .iter()
                 .copied()
-                .filter(|id| api.types[*id].kind == Kind::Untagged)
+                .filter(|id| matches!(api.types[*id].kind, Kind::Untagged { .. }))
                 .flat_map(parts)
                 .collect(),
             used,

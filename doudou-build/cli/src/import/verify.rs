@@ -117,8 +117,9 @@ fn simplify_field(
     let origin =
         if field.wire.is_empty() { owner.to_owned() } else { format!("{owner} > {}", field.wire) };
     let is_json = field.place == Place::Json || field.place == Place::Whole("body".into());
-    let is_text = matches!(field.place, Place::Text(..) | Place::QueryField);
-    let change = if field.example.take().is_some() {
+    let is_text = matches!(field.place, Place::Text(..) | Place::QueryField | Place::Part);
+    let change = if field.example.take().is_some() || !std::mem::take(&mut field.schema).is_empty()
+    {
         return true;
     } else if field.default.take().is_some() {
         "default left out"

@@ -79,10 +79,15 @@ pub(super) fn books(names: &Names) -> Application {
 }
 
 /// Returns the application that declares the API of an OpenAPI document.
-pub(super) fn imported(document: &Path, names: &Names, place: &Place) -> Result<Application> {
+pub(super) fn imported(
+    document: &Path,
+    only: &[String],
+    names: &Names,
+    place: &Place,
+) -> Result<Application> {
     names.check_for_import()?;
     let import::Project { mut files, dependencies, root } =
-        import::project(document, &names.module, &place.source)?;
+        import::project(document, only, &names.module, &place.source)?;
     let settings = match &*root {
         "" => String::new(),
         root => format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n"),

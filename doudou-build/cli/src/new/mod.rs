@@ -50,7 +50,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
             return Err(failure!("the folder already has code or settings")
                 .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
         }
-        (None, Some(document)) => contents::imported(document, &names, &place)?,
+        (None, Some(document)) => contents::imported(document, &arguments.only, &names, &place)?,
         (Some(_), _)
             if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
         {

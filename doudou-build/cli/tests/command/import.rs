@@ -75,7 +75,7 @@ fn approximations_and_omissions_are_named() {
         ("same route", "GET /same/{b}"),
         ("`application/xml` as a second format", "POST /things"),
         ("the status `999`", "POST /things"),
-        ("parameters/Missing` is remote, missing or circular", "POST /things"),
+        ("parameters/Missing` has no target", "POST /things"),
         ("OAuth scopes", "POST /things"),
         ("several required credentials", "POST /things"),
         ("unsupported scheme", "POST /things"),
@@ -120,7 +120,7 @@ fn approximations_and_omissions_are_named() {
 }
 
 #[test]
-fn only_references_to_files_below_the_document_are_followed() {
+fn only_references_to_files_in_the_current_folder_are_followed() {
     let (folder, listener) = (Folder::empty(), TcpListener::bind("127.0.0.1:0").unwrap());
     listener.set_nonblocking(true).unwrap();
     let url = format!("http://{}/pet.json", listener.local_addr().unwrap());
@@ -135,9 +135,12 @@ fn only_references_to_files_below_the_document_are_followed() {
     folder.write("spec/models/pet.yaml", "properties: {owner: {$ref: 'people.yaml#/Owner'}}");
     folder.write("spec/models/people.yaml", "Owner: {properties: {pet: {$ref: pet.yaml}}}");
     folder.write("private.yaml", "properties: {secret: {}}");
-    folder.expect(0, "doudou client spec/api.json", &["../private.yaml", &url]);
+    folder.expect(0, "cd spec && doudou client api.json", &["`../private.yaml` leaves the", &url]);
     let fields = ["near: Option<Pet>", "owner: Option<Owner>", "above: Option<serde_json::Value>"];
-    assert_code(&folder, "api-client/src/types.rs", &fields);
+    assert_code(&folder, "spec/api-client/src/types.rs", &fields);
+    folder.expect(0, "doudou client spec/api.json", &["Read private.yaml"]);
+    assert_code(&folder, "api-client/src/types.rs", &["above: Option<Private>"]);
+    folder.expect(0, "HOME=$PWD doudou client spec/api.json", &["leaves the"]);
     folder.expect(2, &format!("doudou client {url}"), &["doesn't download"]);
     assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
 }
@@ -174,4 +177,106 @@ fn a_client_replaces_only_its_own_files() {
         folder.expect(2, &format!("doudou {command}"), &[message]);
     }
     assert!(!folder.has("none"));
+}
+
+#[test]
+fn swagger_2_may_be_split_over_files() {
+    let folder = with_document(
+        "swagger: '2.0'\nhost: pets.example\nschemes: [http, https]\n\
+         paths: {$ref: paths.yaml}\ndefinitions: {Tag: {properties: {label: {type: string}}}}",
+    );
+    let again = "{$ref: 'pets.yaml#/get/responses/200/schema'}";
+    folder.write(
+        "paths.yaml",
+        &format!("/pets: {{$ref: pets.yaml, put: {{responses: {{200: {{schema: {again}}}}}}}}}"),
+    );
+    folder.write(
+        "pets.yaml",
+        "get:\n  parameters: [$ref: 'parts.yaml#/limit', $ref: 'parts.yaml#/ids']\n  \
+         responses: {200: {schema: {$ref: pet/index.yaml}}}",
+    );
+    folder.write(
+        "parts.yaml",
+        "limit: {name: limit, in: query, type: integer}\n\
+         ids: {name: ids, in: header, type: array, collectionFormat: pipes, items: {type: integer}}",
+    );
+    folder.write("pet/index.yaml", "properties: {tag: {$ref: '../api.yaml#/definitions/Tag'}}");
+    folder.expect(
+        0,
+        "doudou client api.yaml",
+        &["2 operations", "https://pets", "`pipeDelimited`"],
+    );
+    assert_code(&folder, "api-client/src/lib.rs", &["limit: Option<i64>"]);
+    assert_eq!(folder.read("api-client/src/lib.rs").matches("Call<crate::types::Pet,").count(), 2);
+    assert_code(&folder, "api-client/src/types.rs", &["pub struct Pet {", "tag: Option<Tag>"]);
+    assert!(!folder.read("api-client/src/types.rs").contains("Pet2"));
+}
+
+#[test]
+fn what_is_the_same_on_the_wire_is_not_reported() {
+    let folder = with_document(include_str!("../data/exact.yaml"));
+    folder.write("cat.yaml", "{required: [kind], properties: {kind: {type: string}}}");
+    folder.write(
+        "dog/schema.yaml",
+        "{required: [kind], properties: {kind: {type: string}, age: {}}}",
+    );
+    folder.expect(0, "doudou new exact --from - < api.yaml", &["\n0 breaking changes"]);
+    let report = folder.read("exact/IMPORT.md");
+    let notes = report.split("\n## ").nth(1).unwrap();
+    assert_eq!(notes.matches("\n- ").count(), 1, "{report}");
+    assert_has(notes, &["also the body of the runtime's own errors"]);
+    assert_code(
+        &folder,
+        "exact/src/svc.rs",
+        &[
+            "#[errors(ErrorReply)]",
+            "ErrorReply(message.to_owned())",
+            r#"#[delete("/pets/{name}")] async fn delete_pets_by_name(&self, name: String"#,
+            r#"#[body(media_type = "application/json; version=2")]"#,
+            r#"#[form("photos", multipart)] photos: Vec<doudou_rt::Upload>"#,
+            r#"#[form("scan", multipart)] scan: Option<doudou_rt::Upload>"#,
+            r#"#[form("title", multipart)] title: String"#,
+            "#[query] limit: Option<i64>",
+        ],
+    );
+    assert_code(
+        &folder,
+        "exact/src/types.rs",
+        &[
+            r#"#[serde(rename_all = "snake_case", tag = "kind")] pub enum Pet { Cat, Dog("#,
+            r#"#[serde(rename = "1.10")]"#,
+            "chrono::DateTime<chrono::FixedOffset>",
+            r#"Events(#[body] doudou_rt::EventStream<Pet>)"#,
+        ],
+    );
+}
+
+#[test]
+fn a_part_of_a_document_can_be_chosen() {
+    let folder =
+        with_document(&LIBRARY.replace("    delete:\n", "    delete:\n      tags: [Old Books]\n"));
+    folder.expect(0, "doudou client api.yaml --only listBooks,old-books", &["2 operations"]);
+    assert!(!folder.read("library-client/src/types.rs").contains("BookInput"));
+    folder.expect(
+        0,
+        "doudou new shelf --from api.yaml --only books_add",
+        &["1 operation", "\n0 breaking"],
+    );
+    folder.expect(
+        2,
+        "doudou client api.yaml --only loans",
+        &["no tag or operation `loans`", "`Old Books`"],
+    );
+}
+
+#[test]
+fn other_formats_get_a_hint() {
+    for (text, hint) in [
+        (r#"{"info": {"_postman_id": "1"}, "item": []}"#, "postman-to-openapi"),
+        ("asyncapi: 3.0.0", "an AsyncAPI document"),
+        ("<!doctype html><html><title>Swagger: UI</title>", "a web page"),
+        ("openapi: 3.1.0\ninfo: [type query", "invalid YAML"),
+    ] {
+        with_document(text).expect(2, "doudou client api.yaml", &[hint]);
+    }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::merged::Merged;
+use super::merged::{Merged, PROBLEMS};
 use super::objects::property_names;
 use super::operations::Operation;
 use super::parameters::Parameter;
@@ -12,6 +12,7 @@ use crate::import::document::{members, text};
 use crate::import::model::{Base, Field, Method, Place, STRING, Type, UPLOAD};
 
 pub(super) const JSON: &str = "application/json";
+pub(super) const EVENTS: &str = "text/event-stream";
 
 /// The representation of a body. Of several, the first in this list is chosen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +29,8 @@ pub(super) struct Content<'a> {
     pub(super) encoding: Encoding,
     /// The media types that have this encoding, without parameters. There is at least one.
     pub(super) media_types: Vec<String>,
+    /// The parameters of the first media type other than `charset`, each after a semicolon.
+    parameters: String,
     pub(super) merged: Merged,
     /// The media type object of the first media type.
     node: &'a Value,
@@ -37,6 +40,9 @@ impl Content<'_> {
     /// Returns the place with the `body` attribute for these media types.
     pub(super) fn place(&self, kind: &str, default: &str) -> Place {
         let media_types = match &self.media_types[..] {
+            [only] if !self.parameters.is_empty() && !only.contains('*') => {
+                format!("media_type = {:?}", format!("{only}{}", self.parameters))
+            }
             [only] if only == default => String::new(),
             [only] => format!("media_type = {only:?}"),
             several => format!("media_type = {several:?}"),
@@ -73,12 +79,32 @@ impl Site {
 }
 
 impl<'a> Reader<'a> {
-    /// Chooses the representation of a request body or response, and notes the others.
-    pub(super) fn content(&mut self, body: &'a Value, site: &Site) -> Option<Content<'a>> {
+    /// Chooses the representation of a request body or response among the media types that `offers`
+    /// accepts, and notes the others.
+    pub(super) fn content(
+        &mut self,
+        body: &'a Value,
+        site: &Site,
+        offers: fn(&str) -> bool,
+    ) -> Option<Content<'a>> {
         let mut all = Vec::new();
         for (written, node) in members(&body["content"]) {
             let mut name = written.split(';').next().unwrap_or_default().trim().to_lowercase();
-            let merged = self.merger.of(&node["schema"]);
+            if !offers(&name) {
+                continue;
+            }
+            let parameters = written.split(';').skip(1).map(str::trim);
+            let parameters = parameters
+                .filter(|it| it.contains('=') && !it.to_lowercase().starts_with("charset"));
+            let parameters = parameters.flat_map(|it| ["; ", it]).collect();
+            let mut merged = self.merger.of(&node["schema"]);
+            // OpenAPI 3.2 describes each item of a stream, and for events their framing.
+            if let Some(item) = node.get("itemSchema") {
+                merged = self.merger.of(item);
+                if let Some(data) = merged["properties"]["data"].get("contentSchema") {
+                    merged = self.merger.of(data);
+                }
+            }
             let is_structured = !["string", "any"].contains(&merged.kind());
             if name == "application/*+json" || name == "*/*" && is_structured {
                 name = JSON.to_owned();
@@ -88,17 +114,12 @@ impl<'a> Reader<'a> {
             let encoding = match &*name {
                 _ if merged.is_binary() => Encoding::Bytes,
                 _ if name.ends_with("/json") || name.ends_with("+json") => Encoding::Json,
-                "multipart/form-data"
-                    if has_fields
-                        && members(&merged["properties"]).any(|it| self.upload(it.1).is_some()) =>
-                {
-                    Encoding::Multipart
-                }
+                "multipart/form-data" if has_fields => Encoding::Multipart,
                 "application/x-www-form-urlencoded" if has_fields => Encoding::Form,
                 "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => {
                     Encoding::Json
                 }
-                "text/event-stream" => Encoding::Bytes,
+                EVENTS => Encoding::Bytes,
                 _ if name.starts_with("text/")
                     || name.ends_with("xml")
                     || name.ends_with("yaml") =>
@@ -107,14 +128,26 @@ impl<'a> Reader<'a> {
                 }
                 _ => Encoding::Bytes,
             };
-            all.push(Content { encoding, media_types: vec![name], merged, node });
+            all.push(Content { encoding, media_types: vec![name], parameters, merged, node });
         }
         // Beside a file, a JSON string is only a placeholder for its contents.
         if all.iter().any(|it| it.merged.is_binary()) {
             let strings = all.iter_mut().filter(|it| it.merged.kind() == "string");
             strings.for_each(|it| it.encoding = Encoding::Bytes);
         }
-        all.sort_by_key(|it| (it.encoding, it.media_types != [JSON]));
+        let has_files = all.iter().any(|it| {
+            it.encoding == Encoding::Multipart
+                && property_names(&it.merged).iter().any(|name| self.upload(it, name).is_some())
+        });
+        all.sort_by_key(|it| {
+            // Without a file, a urlencoded form is the simpler one.
+            let is_plain = it.encoding == Encoding::Multipart && !has_files;
+            (
+                if is_plain { Encoding::Form } else { it.encoding },
+                is_plain,
+                it.media_types != [JSON],
+            )
+        });
         let mut all = all.into_iter();
         let mut chosen = all.next()?;
         for mut other in all {
@@ -122,6 +155,9 @@ impl<'a> Reader<'a> {
             let is_same_json =
                 other.encoding == Encoding::Json && other.merged.keywords == chosen.merged.keywords;
             if chosen.media_types.contains(&name) {
+                if other.merged.keywords != chosen.merged.keywords {
+                    self.note(site, format!("media type left out: `{name}{}`", other.parameters));
+                }
                 continue;
             }
             if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
@@ -148,19 +184,17 @@ impl<'a> Reader<'a> {
     pub(super) fn request_body(&mut self, operation: &Operation<'a>, method: &mut Method) {
         let site = &operation.site.body(&operation.node["requestBody"], "Request");
         let Some(body) = self.resolve(&operation.node["requestBody"], site) else { return };
-        let Some(content) = self.content(body, site) else { return };
+        let Some(content) = self.content(body, site, |_| true) else { return };
         if ["get", "head"].contains(&operation.verb) {
             return self.note(site, "body left out: GET and HEAD requests have none");
         }
         let required = body["required"] == true;
         let (place, ty) = match content.encoding {
             Encoding::Form | Encoding::Multipart => {
-                if !required
-                    && (content.encoding == Encoding::Multipart || content.merged.has("required"))
-                {
-                    self.note(site, "the optional form is required");
+                if !required && content.merged.has("required") {
+                    self.unchecked(site, "the required fields of an optional form");
                 }
-                return self.form(&content, method, &operation.site);
+                return self.form(&content, required, method, &operation.site);
             }
             Encoding::Json => {
                 let ty = self.merged_type(&content.merged, site);
@@ -183,11 +217,13 @@ impl<'a> Reader<'a> {
         method.parameters.push(Field { required, docs, ..Field::new("body", place, ty) });
     }
 
-    fn form(&mut self, content: &Content<'_>, method: &mut Method, site: &Site) {
-        let is_multipart = content.encoding == Encoding::Multipart;
+    fn form(&mut self, content: &Content<'_>, is_required: bool, method: &mut Method, site: &Site) {
+        let (is_multipart, start) =
+            (content.encoding == Encoding::Multipart, method.parameters.len());
+        let mut has_files = false;
         for name in property_names(&content.merged) {
             let (schema, required) =
-                (&content.merged["properties"][name], content.merged.requires(name));
+                (&content.merged["properties"][name], is_required && content.merged.requires(name));
             let merged = self.merger.of(schema);
             if merged["readOnly"] == true {
                 continue;
@@ -197,8 +233,13 @@ impl<'a> Reader<'a> {
             } else {
                 merged.clone()
             };
-            let is_json = is_multipart && value.kind() != "any" && !self.is_scalar(&value, 0);
-            let upload = self.upload(schema).filter(|_| is_multipart);
+            let upload = self.upload(content, name).filter(|_| is_multipart);
+            let is_json = is_multipart
+                && upload.is_none()
+                && value.kind() != "any"
+                && !self.is_scalar(&value, 0);
+            has_files |= upload.is_some();
+            let options = &content.node["encoding"][name];
             if let Some(ty) =
                 upload.or_else(|| is_json.then(|| self.merged_type(&merged, &site.member(name))))
             {
@@ -206,21 +247,50 @@ impl<'a> Reader<'a> {
                     (text(&merged["description"]).to_owned(), Place::Text("form", None));
                 let ty = Type { nullable: !required && is_json, ..ty };
                 method.parameters.push(Field { required, docs, ..Field::new(name, place, ty) });
+            } else if is_multipart && merged.kind() == "array" && options["explode"] == false {
+                self.note(
+                    &site.member(name),
+                    "one unparsed text instead of a list with separators in one part",
+                );
+                let field = Field::new(name, Place::Text("form", None), Type::plain(STRING));
+                method.parameters.push(Field { required, ..field });
             } else {
-                let options =
-                    if is_multipart { &Value::Null } else { &content.node["encoding"][name] };
+                let options = if is_multipart { &Value::Null } else { options };
                 let parameter = Parameter { name, place: "form", schema, required, options };
                 method.parameters.extend(self.text_fields(parameter, site));
             }
         }
+        if is_multipart && !(has_files && is_required) {
+            method.parameters[start..].iter_mut().for_each(|it| it.place = Place::Part);
+        }
     }
 
-    /// Returns the type of a part that is a file or a list of files.
-    fn upload(&mut self, schema: &Value) -> Option<Type> {
-        let (merged, upload) = (self.merger.of(schema), Type::plain(UPLOAD));
-        if merged.is_binary() || merged.kind() == "file" {
-            return Some(upload);
+    /// Returns the type of a part that is a file or a list of files, also as a variant of a union.
+    fn upload(&mut self, form: &Content<'_>, name: &str) -> Option<Type> {
+        let declared = text(&form.node["encoding"][name]["contentType"]);
+        let is_raw = !declared.is_empty()
+            && !declared.contains("json")
+            && !declared.starts_with("text/plain");
+        // From OpenAPI 3.1 on, a part without a type is binary.
+        let is_untyped_raw =
+            is_raw || declared.is_empty() && !text(&self.document["openapi"]).starts_with("3.0");
+        let is_file = |it: &Merged| match it.kind() {
+            "any" => is_untyped_raw && !it.has(PROBLEMS),
+            kind => {
+                it.is_binary()
+                    || kind == "file"
+                    || kind == "string" && is_raw && it.keywords.len() == 1
+            }
+        };
+        let merged = self.merger.of(form.merged["properties"].get(name)?);
+        let variants = match merged.kind() {
+            "union" => self.alternatives(&merged).into_iter().map(|it| it.merged).collect(),
+            _ => vec![merged],
+        };
+        if variants.iter().any(|it| it.kind() == "array" && is_file(&self.merger.of(&it["items"])))
+        {
+            return Some(Base::List(Type::plain(UPLOAD).into()).into());
         }
-        self.merger.of(&merged["items"]).is_binary().then(|| Base::List(upload.into()).into())
+        variants.iter().any(is_file).then(|| Type::plain(UPLOAD))
     }
 }

@@ -41,6 +41,9 @@ pub(super) const LABELS: &str = "x-labels";
 /// The keyword that lists notes about parts that couldn't be merged.
 pub(super) const PROBLEMS: &str = "x-problems";
 
+/// The keyword that marks a union in which a value may fit several variants.
+pub(super) const INCLUSIVE: &str = "x-inclusive";
+
 /// Maximum number of references that are being followed at once.
 const MAX_DEPTH: usize = 64;
 
@@ -196,6 +199,16 @@ impl<'a> Merger<'a> {
         if let Some(exact) = schema.get("x-exact-schema").or_else(|| schema["not"].get("not")) {
             return self.of(exact);
         }
+        let is_ignored =
+            |name: &str| CONSTRAINTS.contains(&name) && name != "properties" || name == "required";
+        // OpenAPI 3.0 ignores the siblings of a reference. Those that only add meaning are kept.
+        if schema["$ref"].is_string()
+            && text(&self.document["openapi"]).starts_with("3.0")
+            && members(schema).any(|it| is_ignored(it.0))
+        {
+            let kept = members(schema).filter(|it| !is_ignored(it.0));
+            return self.of(&kept.map(|(name, value)| (name, value.clone())).collect());
+        }
         let mut merged = schema["$ref"].as_str().map(|it| self.referenced(it)).unwrap_or_default();
         for part in items(&schema["allOf"]) {
             merged.merge(self.of(part));
@@ -211,7 +224,7 @@ impl<'a> Merger<'a> {
                 [only] if !self.is_open(only) && schema["discriminator"].is_null() => {
                     merged.merge(self.of(only));
                 }
-                _ => merged.merge(union(&variants)),
+                _ => merged.merge(union(&variants, keyword == "anyOf")),
             }
         }
         merged.merge(own);
@@ -230,7 +243,7 @@ impl<'a> Merger<'a> {
         if let Some(known) = self.known.get(reference) {
             return known.clone();
         }
-        let broken = own(&json!({ PROBLEMS: [unresolved(reference)] }));
+        let broken = own(&json!({ PROBLEMS: [unresolved(self.document, reference)] }));
         let Some(target) = find(self.document, reference).filter(|_| self.depth < MAX_DEPTH) else {
             return broken;
         };
@@ -242,6 +255,7 @@ impl<'a> Merger<'a> {
         if target["allOf"].is_array() {
             if items(&merged["oneOf"]).iter().any(|it| it["$ref"] == reference) {
                 merged.edit().remove("oneOf");
+                merged.edit().remove(INCLUSIVE);
                 merged.reference = None;
             }
             if !merged.has("oneOf") && merged.has("discriminator") {
@@ -261,7 +275,7 @@ fn own(schema: &Value) -> Merged {
         let picked = members(schema).filter(|it| lists.iter().any(|list| list.contains(&&**it.0)));
         picked.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
-    let mut keywords = pick(&[CONSTRAINTS, UNCHECKED, &[LABELS, PROBLEMS]]);
+    let mut keywords = pick(&[CONSTRAINTS, UNCHECKED, &[INCLUSIVE, LABELS, PROBLEMS]]);
     let mut set = |name: &str, value: Value| keywords.insert(name.to_owned(), value);
     let listed = schema.get("const").map_or(items(&schema["enum"]), std::slice::from_ref);
     let values: Vec<_> = listed.iter().filter(|it| !it.is_null()).collect();
@@ -309,7 +323,7 @@ fn own(schema: &Value) -> Merged {
 }
 
 /// Merges a union. Its variants that only list values become one enum.
-fn union(variants: &[&Value]) -> Merged {
+fn union(variants: &[&Value], is_inclusive: bool) -> Merged {
     let (listed, mut others): (Vec<&Value>, Vec<&Value>) =
         variants.iter().partition(|it| it.get("const").is_some() || it["enum"].is_array());
     let (mut values, mut labels) = (Vec::new(), Map::new());
@@ -327,6 +341,7 @@ fn union(variants: &[&Value]) -> Merged {
     others.extend((!values.is_empty()).then_some(&joined));
     let mut merged = Merged::default();
     merged.edit().insert("oneOf".to_owned(), json!(others));
+    merged.edit().extend(is_inclusive.then(|| (INCLUSIVE.to_owned(), true.into())));
     merged
 }
 

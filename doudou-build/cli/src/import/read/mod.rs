@@ -2,6 +2,7 @@
 
 mod bodies;
 mod direction;
+mod errors;
 mod merged;
 mod objects;
 mod operations;
@@ -22,6 +23,7 @@ use super::model::{Api, Definition, Notes, Target};
 use super::names::pascal;
 use direction::OneWay;
 use merged::{Merged, Merger};
+pub(super) use operations::{VERBS, method_name};
 
 /// Returns the API of a document. `name` is the name of the trait.
 pub(super) fn api(document: &Value, name: &str, target: Target) -> Api {

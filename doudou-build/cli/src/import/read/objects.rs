@@ -36,6 +36,9 @@ impl Reader<'_> {
             let is_shared =
                 is_one_way || property["readOnly"] != true && property["writeOnly"] != true;
             field.required = merged.requires(name) && is_shared;
+            if let [Value::Bool(only)] = items(&property["enum"]) {
+                field.constant = (field.required && !field.ty.nullable).then_some(*only);
+            }
             let title = Some(text(&schema["title"])).filter(|it| it.len() > 2 * name.len());
             let inherited =
                 property["description"].as_str().filter(|_| property.reference.is_none());

@@ -7,7 +7,8 @@ use crate::import::document::{items, members, text};
 use crate::import::model::Method;
 use crate::import::names::{pascal, snake};
 
-const VERBS: [&str; 8] = ["get", "head", "post", "put", "patch", "delete", "options", "trace"];
+pub(in crate::import) const VERBS: [&str; 8] =
+    ["get", "head", "post", "put", "patch", "delete", "options", "trace"];
 
 /// An operation and its place in the document.
 pub(super) struct Operation<'a> {
@@ -24,6 +25,11 @@ impl<'a> Reader<'a> {
         for (path, item) in members(&self.document["paths"]).filter(|it| !it.0.starts_with("x-")) {
             let site = Site::new(String::new(), path, true);
             let Some(item) = self.resolve(item, &site) else { continue };
+            let others = members(&item["additionalOperations"]).map(|it| &**it.0);
+            for verb in others.chain(item.get("query").map(|_| "QUERY")) {
+                let note = "operation left out: a service can't declare this HTTP method";
+                self.api.notes.add(&format!("{verb} {path}"), note);
+            }
             for verb in VERBS.into_iter().filter(|verb| item[verb].is_object()) {
                 let Some(node) = self.resolve(&item[verb], &site) else { continue };
                 let name = method_name(text(&node["operationId"]), verb, path);
@@ -77,7 +83,7 @@ impl<'a> Reader<'a> {
 }
 
 /// Returns the operation's id in snake case, or a name such as `get_pets_by_id`.
-fn method_name(id: &str, verb: &str, path: &str) -> String {
+pub(in crate::import) fn method_name(id: &str, verb: &str, path: &str) -> String {
     if !id.contains(char::is_alphanumeric) {
         return snake(&format!("{verb} {}", path.replace('{', " by ")));
     }

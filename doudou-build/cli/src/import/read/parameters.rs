@@ -9,10 +9,7 @@ use super::objects::property_names;
 use super::operations::Operation;
 use super::{Reader, Site, paragraphs};
 use crate::import::document::{items, text};
-use crate::import::model::{Base, Field, Kind, Method, Place};
-
-/// Number of query parameters from which a method takes them as one struct.
-const GROUP_FROM: usize = 4;
+use crate::import::model::{Base, Field, GROUP_FROM, Kind, Method, Place, STRING, Type};
 
 /// Maximum nesting of the objects and unions in a parameter.
 const MAX_DEPTH: usize = 4;
@@ -82,7 +79,22 @@ impl<'a> Reader<'a> {
         all.sort_by_key(|it| it["required"] != true);
         for node in all {
             let name = text(&node["name"]);
+            let is_header =
+                |wanted: &str| node["in"] == "header" && name.eq_ignore_ascii_case(wanted);
             match location(node).filter(|it| *it != "path") {
+                // OpenAPI ignores these parameters. A body says its type by itself.
+                Some(_) if is_header("content-type") => {}
+                Some(place) if is_header("accept") || is_header("authorization") => {
+                    let parameter =
+                        Parameter { required: false, ..Parameter::new(name, place, node) };
+                    if node["required"] == true {
+                        self.note(
+                            &site.member(name),
+                            "optional, because OpenAPI ignores this header as a parameter",
+                        );
+                    }
+                    method.parameters.extend(self.text_fields(parameter, site));
+                }
                 Some(place) => method
                     .parameters
                     .extend(self.text_fields(Parameter::new(name, place, node), site)),
@@ -90,8 +102,34 @@ impl<'a> Reader<'a> {
                     .note(&site.member(name), "parameter left out: it has no place in the request"),
             }
         }
+        self.merge_repeated(method, site);
         self.group_query(method, site);
         path
+    }
+
+    /// Keeps one of the query parameters with one name, as when an object's property repeats one.
+    fn merge_repeated(&mut self, method: &mut Method, site: &Site) {
+        let is_query = |field: &Field| matches!(field.place, Place::Text("query", _));
+        for field in std::mem::take(&mut method.parameters) {
+            let is_same =
+                |it: &&mut Field| is_query(it) && is_query(&field) && it.wire == field.wire;
+            let Some(first) = method.parameters.iter_mut().find(is_same) else {
+                method.parameters.push(field);
+                continue;
+            };
+            first.required |= field.required;
+            if first.ty != field.ty {
+                let mut text = Type::plain(STRING);
+                if first.ty.is_list() || field.ty.is_list() {
+                    text = Base::List(text.into()).into();
+                }
+                (first.ty, first.default, first.example) = (text, None, None);
+                self.note(
+                    &site.member(&field.wire),
+                    "unparsed text, because the name has two types",
+                );
+            }
+        }
     }
 
     /// Returns the field for a parameter, or one field for each property of an object.
@@ -104,7 +142,12 @@ impl<'a> Reader<'a> {
             let mut variants = self.alternatives(&merged).into_iter().map(|it| it.merged);
             if let Some(variant) = variants.find(|it| it.kind() == "array" || it.has("properties"))
             {
-                self.note(site, "a parameter with several types takes only its list or object");
+                // One value is a list with one item.
+                let item = self.merger.of(&variant["items"]).keywords;
+                let all = self.alternatives(&merged);
+                if all.iter().any(|it| ![&item, &variant.keywords].contains(&&it.merged.keywords)) {
+                    self.note(site, "a parameter with several types takes only its list or object");
+                }
                 merged = variant;
             }
         }
@@ -114,7 +157,7 @@ impl<'a> Reader<'a> {
             return self.property_fields(parameter, &merged, site);
         }
         let item = self.merger.of(&merged["items"]);
-        let is_list = merged.kind() == "array" && !["path", "cookie"].contains(&place);
+        let mut is_list = merged.kind() == "array" && !["path", "cookie"].contains(&place);
         let value = if is_list { &item } else { &merged };
         let is_styled = ["label", "matrix"].contains(&text(&options["style"]));
         if is_styled || !self.is_scalar(value, 0) {
@@ -133,6 +176,15 @@ impl<'a> Reader<'a> {
             }
             merged.edit().insert("minItems".into(), (minimum * u64::from(required)).into());
             merged.reference = None;
+        }
+        let style = text(&options["style"]);
+        if is_list
+            && style.ends_with("Delimited")
+            && options["explode"] != true
+            && !matches!(parameter.separator(), Some(' ' | '|'))
+        {
+            self.note(site, format!("one unparsed text instead of a list in the style `{style}`"));
+            (merged, is_list) = (self.merger.of(&json!({"type": "string"})), false);
         }
         let wire = if is_list && is_deep { format!("{name}[]") } else { name.to_owned() };
         let place = Place::Text(place, parameter.separator().filter(|_| is_list));
@@ -187,8 +239,10 @@ impl<'a> Reader<'a> {
     fn group_query(&mut self, method: &mut Method, site: &Site) {
         self.define_pending();
         let fits = |field: &Field| {
-            let is_union =
-                field.ty.declared().is_some_and(|id| self.api.types[id].kind == Kind::Untagged);
+            let is_union = field
+                .ty
+                .declared()
+                .is_some_and(|id| matches!(self.api.types[id].kind, Kind::Untagged { .. }));
             field.place == Place::Text("query", None) && !is_union
         };
         if method.parameters.iter().filter(|it| fits(it)).count() < GROUP_FROM {

@@ -3,18 +3,15 @@
 use doudou_rt::http::StatusCode;
 use serde_json::Value;
 
-use super::bodies::{Encoding, JSON};
+use super::bodies::{Content, EVENTS, Encoding, JSON};
 use super::operations::Operation;
 use super::parameters::Parameter;
 use super::{Reader, Site};
-use crate::import::document::{members, text};
+use crate::import::document::{members, resolve, text};
 use crate::import::model::{
-    Base, DOWNLOAD, Field, Kind, Method, Place, STRING, Type, Variant, most_frequent,
+    BYTES, Base, DOWNLOAD, Field, Kind, Method, Place, STRING, Type, Variant,
 };
 use crate::import::names::pascal;
-
-/// The responses that describe errors of the runtime too, such as an invalid parameter.
-const RUNTIME_STATUSES: [&str; 6] = ["400", "401", "500", "4XX", "5XX", "default"];
 
 /// Returns the name of the variant for a status, or `None` if a service can't return it.
 fn status_name(status: &str) -> Option<String> {
@@ -56,24 +53,55 @@ impl<'a> Reader<'a> {
             let has_download =
                 variants.iter().flat_map(|it| &it.fields).any(|it| it.ty.is(DOWNLOAD));
             if !(has_download && ["206", "304"].contains(&&**status)) {
-                variants.push(self.response(status, node, operation, variants.is_empty()));
+                let content = &resolve(self.document, node).unwrap_or(node)["content"];
+                let offers =
+                    |part: &str| members(content).any(|it| it.0.to_lowercase().contains(part));
+                if offers(EVENTS) && offers("json") {
+                    let is_main = variants.is_empty();
+                    variants
+                        .push(self.response(status, node, operation, is_main, |it| it != EVENTS));
+                    let events = self.response(status, node, operation, false, |it| it == EVENTS);
+                    variants.push(Variant { name: "Events".to_owned(), ..events });
+                } else {
+                    variants.push(self.response(
+                        status,
+                        node,
+                        operation,
+                        variants.is_empty(),
+                        |_| true,
+                    ));
+                }
             }
         }
+        variants.extend(self.other_success(&variants));
         self.result(variants, method, &site.part("Reply"));
         if !errors.is_empty() {
-            let variants: Vec<_> =
-                errors.iter().map(|it| self.response(&it.0, it.1, operation, false)).collect();
-            let (id, is_new) = self.declare(format!("{variants:?}"), &site.part("Error"));
-            let ty = &mut self.api.types[id];
-            // A shared enum is named after its statuses instead of its first operation.
-            if !is_new && ty.second_name.is_none() && variants.len() <= 3 {
-                let names = variants.iter().map(|it| it.name.trim_end_matches("Error"));
-                let name = Vec::from_iter(names).join("Or") + "Error";
-                ty.second_name = Some(std::mem::replace(&mut ty.name, name));
-            }
-            (ty.kind, ty.variants) = (Kind::Errors, variants);
-            method.error = Some(id);
+            let variants =
+                errors.iter().map(|it| self.response(&it.0, it.1, operation, false, |_| true));
+            let variants = variants.collect();
+            method.error = Some(self.errors(variants, site));
         }
+    }
+
+    /// Returns the variant of a client's result for the statuses that a newer server may send.
+    fn other_success(&self, variants: &[Variant]) -> Option<Variant> {
+        let mut fields = variants.iter().flat_map(|it| &it.fields);
+        let is_wanted = !self.is_service()
+            && variants.len() > 1
+            && variants.iter().any(|it| it.wire.starts_with('2'))
+            && !variants.iter().any(|it| it.wire == "2XX")
+            && !fields.any(|it| it.ty.is(DOWNLOAD));
+        // The media type goes into `accept`, where a range would invite other formats.
+        let body = Place::Whole(format!("body(bytes, media_type = {JSON:?})"));
+        is_wanted.then(|| Variant {
+            name: "Undocumented".to_owned(),
+            wire: "2XX".to_owned(),
+            docs: "A success that the document doesn't list.".to_owned(),
+            fields: vec![
+                Field::new("status", Place::Whole("status".into()), Type::plain("u16")),
+                Field::new("body", body, Type::plain(BYTES)),
+            ],
+        })
     }
 
     fn result(&mut self, variants: Vec<Variant>, method: &mut Method, site: &Site) {
@@ -106,6 +134,7 @@ impl<'a> Reader<'a> {
         node: &'a Value,
         operation: &Operation<'a>,
         is_main: bool,
+        offers: fn(&str) -> bool,
     ) -> Variant {
         let name = status_name(status).unwrap_or_default();
         let mut site = operation.site.part(if is_main { "" } else { &name }).body(node, "Response");
@@ -140,7 +169,16 @@ impl<'a> Reader<'a> {
             fields.push(Field { required: false, ..location });
         }
         if operation.verb != "head" && !["204", "205", "304"].contains(&status) {
-            self.response_body(node, is_error, &mut fields, &site);
+            if let Some(content) = self.content(node, &site, offers) {
+                self.response_body(content, is_error, &mut fields, &site);
+            } else if is_error && !self.is_service() {
+                // Servers explain their errors, whether or not the document says how.
+                fields.push(Field::new(
+                    "body",
+                    Place::Whole("body(bytes)".into()),
+                    Type::plain(BYTES),
+                ));
+            }
         }
         if let [only] = &mut fields[..]
             && only.is_body()
@@ -157,12 +195,11 @@ impl<'a> Reader<'a> {
 
     fn response_body(
         &mut self,
-        node: &'a Value,
+        mut content: Content<'a>,
         is_error: bool,
         fields: &mut Vec<Field>,
         site: &Site,
     ) {
-        let Some(mut content) = self.content(node, site) else { return };
         // Swagger 2 gives errors the media types of the download that failed.
         let is_json = |name: &String| {
             !["xml", "yaml", "html", "cbor", "proto", "msgpack"].iter().any(|it| name.contains(it))
@@ -182,24 +219,32 @@ impl<'a> Reader<'a> {
             (content.encoding, content.media_types) = (Encoding::Bytes, vec!["*/*".to_owned()]);
         }
         // Some documents describe the framing of an event, others only its data.
-        let is_event = content.media_types == ["text/event-stream"]
+        let is_event = content.media_types == [EVENTS]
             && ["object", "union"].contains(&content.merged.kind())
             && content.merged["properties"]["data"].is_null();
         let (place, ty) = if content.encoding == Encoding::Json || is_event && !is_error {
             let ty = self.merged_type(&content.merged, site);
-            let ty = self.without_rules(ty, site);
+            let mut ty = self.without_rules(ty, site);
+            // No field could read `null` as empty in these places.
+            let mut inner = &mut ty;
+            while let Base::List(item) | Base::Map(item) = &mut inner.base {
+                item.nullable |=
+                    !self.is_service() && matches!(item.base, Base::List(_) | Base::Map(_));
+                inner = item;
+            }
             match is_event {
-                true => (content.place("", "text/event-stream"), Base::Events(ty.into()).into()),
+                true => (content.place("", EVENTS), Base::Events(ty.into()).into()),
                 false => (content.place("", JSON), ty),
             }
         } else {
             self.note_unparsed(&content, site);
             // Images and text need neither streaming nor the range responses of a download.
             let name = &content.media_types[0];
-            let is_small = name.starts_with("image/")
-                || name.starts_with("text/") && name != "text/event-stream";
+            let is_small =
+                name.starts_with("image/") || name.starts_with("text/") && name != EVENTS;
             let (kind, default, ty) = match content.encoding {
                 Encoding::Text => ("text", "text/plain", STRING),
+                _ if is_error && !self.is_service() => ("bytes", "application/octet-stream", BYTES),
                 _ if is_error || is_small => ("bytes", "application/octet-stream", "Vec<u8>"),
                 _ => ("", "*/*", DOWNLOAD),
             };
@@ -207,32 +252,5 @@ impl<'a> Reader<'a> {
             (content.place(kind, default), Type::plain(ty))
         };
         fields.push(Field::new("body", place, ty));
-    }
-
-    /// Names the most common error enum `ApiError`, and chooses the body for the runtime's errors.
-    pub(super) fn share_errors(&mut self) {
-        let errors = Vec::from_iter(self.api.methods.iter().filter_map(|it| it.error));
-        if let Some((id, 2..)) = most_frequent(errors.iter()) {
-            let ty = &mut self.api.types[*id];
-            (ty.name, ty.second_name) = ("ApiError".into(), Some("CommonError".into()));
-        }
-        let variants = errors.iter().flat_map(|id| &self.api.types[*id].variants);
-        let fields =
-            variants.filter(|it| RUNTIME_STATUSES.contains(&&*it.wire)).flat_map(|it| &it.fields);
-        let bodies = fields.filter_map(|field| match (&field.place, &field.ty.base) {
-            (Place::Whole(attribute), Base::Named(id)) => Some((*id, attribute.clone())),
-            _ => None,
-        });
-        let Some(((mut id, attribute), _)) = most_frequent(bodies).filter(|_| self.is_service())
-        else {
-            return;
-        };
-        if attribute != "body" {
-            let body = Field::new("", Place::Whole(attribute), Base::Named(id).into());
-            let site = Site::new("ErrorReply".into(), &self.api.types[id].origin, false);
-            (id, _) = self.declare("envelope".into(), &site);
-            self.api.types[id].set_fields(Kind::Reply, vec![body]);
-        }
-        self.api.envelope = Some(id);
     }
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::merged::Merged;
 use super::{Reader, Site, pattern};
 use crate::import::document::text;
-use crate::import::model::{ANY, STRING, Type};
+use crate::import::model::{ANY, Base, Field, Kind, Place, STRING, Type};
 
 /// Formats of JSON Schema that have neither a type nor a rule.
 #[rustfmt::skip]
@@ -32,7 +32,7 @@ impl Reader<'_> {
         match merged.kind() {
             "boolean" => Type::plain("bool"),
             "integer" => integer(merged),
-            "number" => float(merged),
+            "number" => float(merged, self.is_service() && merged["format"] == "float"),
             "string" => self.string(merged, site),
             "any" => {
                 if merged.has("items") {
@@ -58,26 +58,39 @@ impl Reader<'_> {
         if merged["contentEncoding"] == "base64" {
             self.unchecked(site, "`contentEncoding`");
         }
+        let mut documented = Vec::new();
         match text(&merged["format"]) {
             "email" => rules.push("email".to_owned()),
             "uri" | "url" => rules.push("url".to_owned()),
             format if UNCHECKED_FORMATS.contains(&format) => {
                 self.unchecked(site, &format!("the format `{format}`"));
+                documented.push(format!("format = {format:?}"));
             }
             _ => {}
         }
         match merged["pattern"].as_str().filter(|_| self.is_service()).map(pattern::literal) {
             Some(Some(literal)) => rules.push(format!("pattern({literal})")),
-            Some(None) => self.unchecked(site, "a pattern that the `regex` crate doesn't support"),
+            Some(None) => {
+                self.unchecked(site, "a pattern that the `regex` crate doesn't support");
+                documented.push(format!("pattern = {:?}", text(&merged["pattern"])));
+            }
             None => {}
         }
-        Type { rules, ..Type::plain(STRING) }
+        let ty = Type { rules, ..Type::plain(STRING) };
+        if documented.is_empty() || !self.is_service() {
+            return ty;
+        }
+        // A type of its own keeps these constraints in the service's document.
+        let (id, _) = self.declare(format!("{} {ty:?} {documented:?}", site.last), site);
+        documented.insert(0, "type = \"string\"".to_owned());
+        let field = Field { schema: documented, ..Field::new("", Place::Json, ty) };
+        self.api.types[id].set_fields(Kind::Newtype, vec![field]);
+        Base::Named(id).into()
     }
 }
 
-fn float(merged: &Merged) -> Type {
-    let (name, limit) =
-        if merged["format"] == "float" { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
+fn float(merged: &Merged, is_single: bool) -> Type {
+    let (name, limit) = if is_single { ("f32", 3.4e38) } else { ("f64", f64::MAX) };
     let ends = [("Minimum", 1.0), ("Maximum", -1.0)].map(|(end, sign)| {
         // garde's ranges are inclusive, so an exclusive bound becomes the next float.
         let inclusive =
@@ -107,7 +120,7 @@ pub(super) fn formatted(merged: &Merged) -> Option<&'static str> {
     let name = bare(format);
     let name = find(&FORMAT_ALIASES, &name).map_or(name, bare);
     match &*name {
-        "datetime" => Some("chrono::DateTime<chrono::Utc>"),
+        "datetime" => Some("chrono::DateTime<chrono::FixedOffset>"),
         "ip" => Some("std::net::IpAddr"),
         // `Url` would rewrite the text.
         "uri" => None,

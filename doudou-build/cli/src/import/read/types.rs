@@ -175,9 +175,10 @@ impl Reader<'_> {
             let (kind, variants) = match merged.kind() {
                 "union" => self.union(&merged, &site),
                 "object" => self.object(&merged, &site),
-                "null" => {
-                    (Kind::Untagged, vec![Variant { name: "Null".into(), ..Variant::default() }])
-                }
+                "null" => (
+                    Kind::Untagged { inclusive: false },
+                    vec![Variant { name: "Null".into(), ..Variant::default() }],
+                ),
                 "string" => (Kind::Strings, values(&merged)),
                 _ => (Kind::Numbers, values(&merged)),
             };

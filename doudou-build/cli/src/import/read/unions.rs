@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::merged::{Merged, all_of, type_of};
+use super::merged::{INCLUSIVE, Merged, all_of, type_of};
 use super::objects::property_names;
 use super::types::{is_struct, type_name};
 use super::{Reader, Site, scalars};
-use crate::import::document::{items, members, reference_name, spelled, text};
+use crate::import::document::{find, items, members, reference_name, resolve, spelled, text};
 use crate::import::model::{Field, Kind, Place, Variant};
 
 /// A variant of a union, including the constraints that all variants share.
@@ -24,6 +24,7 @@ impl Reader<'_> {
     pub(super) fn alternatives(&mut self, union: &Merged) -> Vec<Alternative> {
         let mut shared = union.clone();
         shared.edit().remove("discriminator");
+        shared.edit().remove(INCLUSIVE);
         let Some(listed) = shared.edit().remove("oneOf") else {
             let of_type = |name: &Value| {
                 let mut schema = shared.schema();
@@ -64,6 +65,7 @@ impl Reader<'_> {
         {
             self.unchecked(site, "alternative sets of required properties");
             simple.edit().remove("oneOf");
+            simple.edit().remove(INCLUSIVE);
             return simple;
         }
         let variants = self.distinct_alternatives(merged, site);
@@ -82,8 +84,13 @@ impl Reader<'_> {
     fn distinct_alternatives(&mut self, union: &Merged, site: &Site) -> Vec<Alternative> {
         let mut variants = self.alternatives(union);
         for kind in ["string", "integer", "number"] {
+            // Beside any text, a formatted type would only change the spelling of some values.
+            let takes_all =
+                variants.iter().any(|it| it.merged.kind() == kind && it.merged.keywords.len() == 1);
             let is_plain = |Alternative { merged, .. }: &Alternative| {
-                merged.kind() == kind && !merged.has("enum") && scalars::formatted(merged).is_none()
+                merged.kind() == kind
+                    && !merged.has("enum")
+                    && (takes_all || scalars::formatted(merged).is_none())
             };
             let plain: Vec<_> =
                 variants.iter().filter(|it| is_plain(it)).map(|it| &it.merged).collect();
@@ -125,7 +132,7 @@ impl Reader<'_> {
                 return (Kind::Tagged(tag.to_owned()), variants.collect());
             }
         }
-        (Kind::Untagged, self.untagged(variants, site))
+        (Kind::Untagged { inclusive: union.has(INCLUSIVE) }, self.untagged(variants, site))
     }
 
     /// Returns the values of the property `tag` that select a variant, if it can be a tag.
@@ -140,11 +147,29 @@ impl Reader<'_> {
             return (own.len() == 1 && variant.merged.requires(tag)).then_some(own);
         }
         let name = reference_name(&variant.listed);
-        let mapping = members(&union["discriminator"]["mapping"]);
-        let mapped = mapping.filter(|it| reference_name(text(it.1)) == name).map(|it| it.0.clone());
+        let mapped = self.mapped_tags(union, &variant.listed);
         let is_implicit = !name.is_empty() && (own.is_empty() || own.contains(&name));
-        let choices = [mapped.collect(), Vec::from_iter(is_implicit.then_some(name)), own];
+        let choices = [mapped, Vec::from_iter(is_implicit.then_some(name)), own];
         choices.into_iter().find(|values| !values.is_empty())
+    }
+
+    /// Returns the values that a discriminator maps to a reference, however it spells the target.
+    fn mapped_tags(&self, union: &Merged, listed: &str) -> Vec<String> {
+        let full = |target: &str| match target.contains(['#', '/']) {
+            true => target.to_owned(),
+            false => format!("#/components/schemas/{target}"),
+        };
+        let end = |reference: &str| resolve(self.document, find(self.document, reference)?).ok();
+        let is_same = |target: &str| target == listed;
+        let has_same_end = |target: &str| match (end(target), end(listed)) {
+            (Some(one), Some(other)) => std::ptr::eq(one, other),
+            _ => reference_name(target) == reference_name(listed),
+        };
+        let values = |fits: &dyn Fn(&str) -> bool| {
+            let mapping = members(&union["discriminator"]["mapping"]);
+            Vec::from_iter(mapping.filter(|it| fits(&full(text(it.1)))).map(|it| it.0.clone()))
+        };
+        Some(values(&is_same)).filter(|it| !it.is_empty()).unwrap_or_else(|| values(&has_same_end))
     }
 
     fn tagged(&mut self, merged: &Merged, tag: &str, value: &str, site: &Site) -> Variant {
@@ -186,19 +211,10 @@ impl Reader<'_> {
             (generality, Reverse(required))
         });
         let mut found = Vec::new();
-        for (index, variant) in variants.iter().enumerate() {
+        for variant in &variants {
             let name = self.variant_name(variant);
-            let (mut merged, inner) = (variant.merged.clone(), site.member(&name));
-            let ty = if variants[index + 1..].iter().any(|it| self.hides(&merged, &it.merged)) {
-                self.note(
-                    site,
-                    "variants overlap: the first match is used, with unknown properties in `extra`",
-                );
-                merged.edit().insert("additionalProperties".into(), true.into());
-                self.named(&merged, &inner.of(&merged), "*")
-            } else {
-                self.merged_type(&merged, &inner)
-            };
+            let (merged, inner) = (&variant.merged, site.member(&name));
+            let ty = self.merged_type(merged, &inner);
             let mut ty = self.without_rules(ty, &inner);
             ty.nullable = false;
             let docs = if merged.reference.is_none() { text(&merged["description"]) } else { "" };
@@ -206,26 +222,6 @@ impl Reader<'_> {
             found.push(Variant { name, docs: docs.to_owned(), fields, wire: String::new() });
         }
         found
-    }
-
-    /// Whether a value of `later` could be read as `first` and lose properties.
-    fn hides(&mut self, first: &Merged, later: &Merged) -> bool {
-        if first.kind() != "object" || !is_struct(first) || first.has("additionalProperties") {
-            return false;
-        }
-        let (own, other) = (&first["properties"], &later["properties"]);
-        let loses = members(other).any(|it| own.get(it.0).is_none())
-            || later.kind() == "object" && !is_struct(later);
-        let matches = items(&first["required"]).iter().all(|it| other.get(text(it)).is_some());
-        let differs = |name: &str| {
-            let [own, other] = [own, other].map(|it| self.merger.of(&it[name]));
-            let shares = items(&own["enum"]).iter().any(|it| items(&other["enum"]).contains(it));
-            own.has("enum") && other.has("enum") && !shares
-        };
-        let required = items(&first["required"]).iter().chain(items(&later["required"]));
-        // A tag with a default is optional, but is sent to select the variant.
-        let defaulted = members(other).filter(|it| it.1["default"].is_string()).map(|it| &**it.0);
-        loses && matches && !required.map(text).chain(defaulted).any(differs)
     }
 
     fn variant_name(&mut self, Alternative { merged, listed }: &Alternative) -> String {

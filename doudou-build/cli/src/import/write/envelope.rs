@@ -3,35 +3,54 @@
 //! A document doesn't say what its fields mean, so they are filled by their names.
 
 use super::Writer;
-use crate::import::model::{Base, Field, Kind, STRING, Type, Variant};
+use crate::import::model::{ANY, Base, Field, Kind, STRING, Type, Variant, reachable};
 
 const MESSAGE: &str = "message.to_owned()";
 
 #[rustfmt::skip]
 const MESSAGE_NAMES: &[&str] = &[
-    "description", "detail", "error", "error_description", "error_message", "errors", "message", "msg",
+    "description", "detail", "error", "error_description", "error_message", "errors", "message",
+    "messages", "msg", "reason",
 ];
 
 /// Maximum nesting of the structs in an error body.
 const MAX_DEPTH: usize = 3;
 
 impl Writer<'_> {
-    /// Returns the `From<Problem>` implementation, or `None` if no field can take the message.
+    /// Returns the `From<Problem>` implementation, or `None` if the type can't be filled.
     pub(in crate::import) fn envelope(&self) -> Option<String> {
         let id = self.api.envelope?;
-        let value = self.declared_value(id, "message", 0).filter(|it| it.contains(MESSAGE))?;
+        // If no name suggests a message, the first field that can hold one gets it.
+        let parts = |id: usize| self.api.types[id].fields().filter_map(|it| it.ty.declared());
+        let fields = reachable([id], parts).into_iter().flat_map(|id| self.api.types[id].fields());
+        let fill = |chosen| Filler { writer: self, chosen }.declared_value(id, "message", 0);
+        let mut values = ["message"].into_iter().chain(fields.map(|it| &*it.name)).filter_map(fill);
+        let value = values.find(|it| it.contains(MESSAGE)).or_else(|| fill("message"))?;
+        let message = match value.contains(MESSAGE) {
+            true => "let message = problem.detail.as_deref().unwrap_or(&problem.title);",
+            false => "let _ = &problem;",
+        };
         Some(format!(
             "\n/// The body of the runtime's own errors, such as an invalid parameter or an unknown route.\n\
              impl From<doudou_rt::Problem> for {} {{\n    \
              fn from(problem: doudou_rt::Problem) -> Self {{\n        \
-             let message = problem.detail.as_deref().unwrap_or(&problem.title);\n        \
+             {message}\n        \
              {value}\n    }}\n}}\n",
             self.api.types[id].name,
         ))
     }
+}
 
+/// Writes the expression for an error body.
+struct Filler<'a> {
+    writer: &'a Writer<'a>,
+    /// A field that gets the message, beside those of [`MESSAGE_NAMES`].
+    chosen: &'a str,
+}
+
+impl Filler<'_> {
     fn declared_value(&self, id: usize, name: &str, depth: usize) -> Option<String> {
-        let ty = Some(&self.api.types[id]).filter(|_| depth <= MAX_DEPTH)?;
+        let ty = Some(&self.writer.api.types[id]).filter(|_| depth <= MAX_DEPTH)?;
         let value = |field: &Field, name: &str| self.field_value(field, id, name, depth + 1);
         match ty.kind {
             Kind::Struct { .. } => {
@@ -46,6 +65,12 @@ impl Writer<'_> {
             Kind::Newtype | Kind::Reply => {
                 Some(format!("{}({})", ty.name, value(ty.fields().next()?, name)?))
             }
+            Kind::Untagged { .. } => {
+                let variants = ty.variants.iter().filter_map(|it| {
+                    Some(format!("{}::{}({})", ty.name, it.name, value(it.fields.first()?, name)?))
+                });
+                variants.min_by_key(|it| !it.contains(MESSAGE))
+            }
             Kind::Strings => {
                 let find = |names: &[&str]| {
                     let fits = |it: &&Variant| {
@@ -53,8 +78,9 @@ impl Writer<'_> {
                     };
                     Some(format!("{}::{}", ty.name, ty.variants.iter().find(fits)?.name))
                 };
-                let (server, client) =
-                    (find(&["Internal"])?, find(&["BadRequest", "InvalidRequest"])?);
+                let client = find(&["BadRequest", "InvalidRequest"])
+                    .or_else(|| find(&["Invalid", "Validation", "Err", "Fail"]))?;
+                let server = find(&["Internal", "Server"]).unwrap_or_else(|| client.clone());
                 let both = format!(
                     "if problem.status.is_server_error() {{ {server} }} else {{ {client} }}"
                 );
@@ -67,7 +93,7 @@ impl Writer<'_> {
     fn field_value(&self, field: &Field, owner: usize, name: &str, depth: usize) -> Option<String> {
         let value = self.value(&field.ty, name, depth).filter(|_| !field.boxed);
         let is_informative = |it: &String| it.contains(MESSAGE) || it.contains("problem.");
-        match (self.wrapper(field, Some(owner)), value) {
+        match (self.writer.wrapper(field, Some(owner)), value) {
             ("", value) => value,
             ("Option", value) => {
                 Some(value.filter(is_informative).map_or("None".into(), |it| format!("Some({it})")))
@@ -77,15 +103,23 @@ impl Writer<'_> {
     }
 
     fn value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
+        let is_message = MESSAGE_NAMES.contains(&name) || name == self.chosen;
         let expression = match (&ty.base, name) {
             (Base::Named(id), _) => return self.declared_value(*id, name, depth),
-            (Base::List(item), "errors" | "detail") if !item.nullable => {
+            (Base::Plain(ANY), _) if is_message => return Some(format!("{MESSAGE}.into()")),
+            (Base::Map(item), _) if is_message && !item.nullable && name != "extra" => {
+                let member = self.value(item, name, depth).filter(|it| it.contains(MESSAGE));
+                return Some(member.map_or("Default::default()".into(), |it| {
+                    format!("[(\"message\".to_owned(), {it})].into()")
+                }));
+            }
+            (Base::List(item), _) if is_message && !item.nullable => {
                 return Some(format!(
                     "vec![{}]",
                     self.value(item, name, depth).unwrap_or_default()
                 ));
             }
-            (Base::Plain(STRING), _) if MESSAGE_NAMES.contains(&name) => MESSAGE,
+            (Base::Plain(STRING), _) if is_message => MESSAGE,
             (Base::Plain(STRING), "title") => "problem.title.to_string()",
             (Base::Plain(STRING), "request_id") => {
                 "problem.request_id().unwrap_or_default().to_owned()"

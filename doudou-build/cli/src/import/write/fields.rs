@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Writer;
 use crate::import::document::spelled;
-use crate::import::model::{ANY, Base, Field, Kind, Place, STRING, Type};
+use crate::import::model::{ANY, Base, Field, Kind, Place, STRING, Type, UPLOAD};
 use crate::import::names::snake;
 
 /// A field or parameter as text.
@@ -58,10 +58,30 @@ impl Writer<'_> {
             Place::Json if is_optional && in_request && (field.ty.nullable || field.ty.is(ANY)) => {
                 "Maybe"
             }
-            Place::Text(..) | Place::QueryField if field.ty.is_list() && !field.ty.nullable => "",
+            Place::Text(..) | Place::QueryField | Place::Part
+                if field.ty.is_list() && !field.ty.nullable =>
+            {
+                ""
+            }
             _ if is_optional || field.ty.nullable => "Option",
             _ => "",
         }
+    }
+
+    /// Whether the type of a field or parameter implements `Default`.
+    pub(in crate::import) fn has_default(&self, field: &Field, owner: Option<usize>) -> bool {
+        let is_plain = match field.ty.base {
+            Base::Plain(name) => !name.contains("::net::") && name != UPLOAD,
+            Base::Named(_) => false,
+            _ => true,
+        };
+        is_plain || !self.wrapper(field, owner).is_empty()
+    }
+
+    /// Returns the lines of a parameter's doc comment.
+    pub(in crate::import) fn parameter_docs(&self, parameter: &Field) -> Vec<String> {
+        let lines = super::docs::lines(&self.field(parameter, None, "", "").docs);
+        lines.iter().map(|line| format!(" {line}")).collect()
     }
 
     /// Returns a field's default as an expression, if the server applies it.
@@ -128,13 +148,31 @@ impl Writer<'_> {
             Place::Text(place, separator) => {
                 written.attributes.extend(location(field, place, *separator));
             }
-            Place::Flattened => serde.push("flatten".to_owned()),
+            Place::Part => written.attributes.push(format!("form({:?}, multipart)", field.wire)),
+            Place::Flattened => {
+                serde.push("flatten".to_owned());
+                serde.extend(
+                    self.is_tolerant.then(|| {
+                        "skip_serializing_if = \"imported::is_counting_typed\"".to_owned()
+                    }),
+                );
+            }
             Place::Json | Place::QueryField => {
                 serde.extend(
                     (renamed(field, rule) != field.wire)
                         .then(|| format!("rename = {:?}", field.wire)),
                 );
                 serde.extend(absence(field, wrapper).map(str::to_owned));
+                serde.extend(self.tolerance(field, wrapper));
+                if let Some(only) = field
+                    .constant
+                    .filter(|_| owner.is_some_and(|id| self.usage.untagged.contains(&id)))
+                {
+                    serde.push(format!(
+                        "deserialize_with = \"doudou_rt::imported::constant::<{only}, _>\""
+                    ));
+                    written.attributes.push("schema(as = \"bool\")".to_owned());
+                }
             }
         }
         match (self.default(field, owner), owner, &field.default) {
@@ -161,7 +199,12 @@ impl Writer<'_> {
             }
             _ => {}
         }
+        if !field.schema.is_empty() {
+            // The generator takes these keywords only beside a custom deserializer.
+            serde.push("deserialize_with = \"Deserialize::deserialize\"".to_owned());
+        }
         written.attributes.extend(attribute("serde", &serde));
+        written.attributes.extend(attribute("schema", &field.schema));
         if self.is_service() {
             self.add_checks(field, owner, &mut written.attributes);
         }

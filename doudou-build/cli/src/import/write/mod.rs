@@ -4,6 +4,7 @@ mod docs;
 mod envelope;
 mod fields;
 mod service;
+mod tolerant;
 mod types;
 
 use super::model::{Api, Target};
@@ -60,18 +61,28 @@ impl Source {
 /// Whether a word in the code, outside of comments, starts with `pattern`.
 pub(super) fn mentions(code: &str, pattern: &str) -> bool {
     code.lines().filter(|line| !line.trim_start().starts_with("//")).any(|line| {
-        line.match_indices(pattern).any(|(at, _)| !line[..at].ends_with(char::is_alphanumeric))
+        line.match_indices(pattern).any(|(at, _)| {
+            !line[..at].ends_with(char::is_alphanumeric) && !line[..at].ends_with("doudou_rt::")
+        })
     })
 }
 
 pub(super) struct Writer<'a> {
     api: &'a Api,
     usage: Usage,
+    /// Whether the types also read what the document doesn't describe. The generator can't read
+    /// such types, so a client is generated from the plain ones.
+    is_tolerant: bool,
 }
 
 impl<'a> Writer<'a> {
     pub(super) fn new(api: &'a Api) -> Self {
-        Self { api, usage: Usage::of(api) }
+        Self { api, usage: Usage::of(api), is_tolerant: false }
+    }
+
+    /// Returns the writer of a client's final types.
+    pub(super) fn tolerant(api: &'a Api) -> Self {
+        Self { is_tolerant: true, ..Self::new(api) }
     }
 
     fn is_service(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Writes `svc.rs` and the stubs that implement it.
 
 use super::{Part, Source, Writer};
+use crate::import::client_forms::is_grouped;
 use crate::import::model::{Method, most_frequent};
 use crate::output;
 
@@ -109,7 +110,9 @@ impl Writer<'_> {
     /// Returns a method's doc comment. That of a client also lists the parameters.
     fn method_docs(&self, method: &Method) -> String {
         let mut docs = method.docs.clone() + "\n";
-        for parameter in method.parameters.iter().filter(|_| !self.is_service()) {
+        for parameter in
+            method.parameters.iter().filter(|it| !self.is_service() && !is_grouped(method, it))
+        {
             let text = self.field(parameter, None, "", "").docs.replace('\n', " ");
             docs.extend((!text.is_empty()).then(|| format!("\n- `{}`: {text}", parameter.name)));
         }

@@ -3,8 +3,8 @@
 use heck::ToSnakeCase;
 
 use super::fields::{Written, attribute, renamed};
-use super::{Part, Source, Writer};
-use crate::import::model::{Base, Definition, Field, Kind, Variant};
+use super::{Part, Source, Writer, mentions, tolerant};
+use crate::import::model::{BYTES, Definition, Field, Kind, Variant};
 
 const IMPORTS: &[(&str, &str)] = &[
     ("BTreeMap<", "std::collections::BTreeMap"),
@@ -18,7 +18,12 @@ impl Writer<'_> {
         let (mut source, mut ids) = (Source::default(), Vec::from_iter(&self.usage.used));
         ids.sort_by_key(|id| &self.api.types[**id].name);
         ids.into_iter().for_each(|id| self.definition(*id, &mut source));
-        source.finish("The types of the API's requests, responses and errors.", IMPORTS)
+        let mut imports = IMPORTS.to_vec();
+        if !mentions(&source.text, "Serialize, Deserialize") {
+            imports.push(("Serialize)", "serde::Serialize"));
+        }
+        imports.extend(self.is_tolerant.then_some(("imported::", "doudou_rt::imported")));
+        source.finish("The types of the API's requests, responses and errors.", &imports)
     }
 
     fn definition(&self, id: usize, source: &mut Source) {
@@ -30,7 +35,10 @@ impl Writer<'_> {
             return source.line(0, format!("pub type {name} = serde_json::Value;"));
         }
         let is_struct = matches!(kind, Kind::Struct { .. } | Kind::Newtype | Kind::Reply);
-        let rule = rename_rule(ty);
+        let unknown = self.unknown_variant(ty);
+        // The macro of such an enum lists the values.
+        let is_listed = unknown.is_some() && matches!(kind, Kind::Strings | Kind::Numbers);
+        let rule = if is_listed { "" } else { rename_rule(ty) };
         let write = |variant: &Variant| {
             let (name, rule) = if is_struct { ("", rule) } else { (&*variant.name, "") };
             Vec::from_iter(variant.fields.iter().map(|it| self.field(it, Some(id), name, rule)))
@@ -43,9 +51,11 @@ impl Writer<'_> {
             source.line(0, format!("pub enum {name} {{"));
             for (index, variant) in variants.iter().enumerate() {
                 source.start(Part::Variant(id, index));
-                source.head(1, &variant.docs, &variant_attributes(kind, variant, rule));
+                let attributes =
+                    if is_listed { Vec::new() } else { variant_attributes(kind, variant, rule) };
+                source.head(1, &variant.docs, &attributes);
                 match kind {
-                    Kind::Numbers => {
+                    Kind::Numbers if !is_listed => {
                         source.line(1, format!("{} = {},", variant.name, variant.wire));
                     }
                     _ if variant.fields.is_empty() => source.line(1, format!("{},", variant.name)),
@@ -60,7 +70,10 @@ impl Writer<'_> {
                 );
                 source.line(1, "Internal(#[from] doudou_rt::BoxError),");
             }
-            source.line(0, "}");
+            match unknown {
+                Some(unknown) => tolerant::finish_enum(ty, &unknown, source),
+                None => source.line(0, "}"),
+            }
         }
         written.iter().flatten().flat_map(|it| &it.function).for_each(|it| source.line(0, it));
     }
@@ -97,13 +110,17 @@ impl Writer<'_> {
     fn attributes(&self, id: usize, rule: &str, written: &[Vec<Written>]) -> Vec<String> {
         let (ty, written) = (&self.api.types[id], written.iter().flatten());
         let has_default = ty.fields().zip(written.clone()).all(|(field, written)| {
-            let is_plain =
-                !matches!(field.ty.base, Base::Named(_)) && !written.ty.contains("::net::");
-            written.function.is_none() && (is_plain || !self.wrapper(field, Some(id)).is_empty())
+            written.function.is_none()
+                && self.has_default(field, Some(id))
+                && field.constant != Some(true)
         });
+        let is_open = self.unknown_variant(ty).is_some();
         let mut derives = vec![match ty.kind {
             Kind::Errors => "Debug, thiserror::Error, doudou_rt::Problem",
             Kind::Reply | Kind::Replies => "Debug, doudou_rt::Schema",
+            Kind::Numbers if is_open => "Debug, Clone, Copy, PartialEq, Eq, Hash",
+            Kind::Strings if is_open => "Debug, Clone, PartialEq, Eq, Hash",
+            Kind::Untagged { .. } if is_open => "Debug, Clone, PartialEq, Serialize",
             Kind::Numbers => {
                 "Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize_repr, Deserialize_repr"
             }
@@ -122,15 +139,13 @@ impl Writer<'_> {
             Vec::from_iter((!rule.is_empty()).then(|| format!("rename_all = {rule:?}")));
         let mut others = Vec::new();
         match &ty.kind {
-            // A client accepts new fields, unless they decide between the variants of a union.
-            Kind::Struct { closed: true }
-                if self.is_service() || self.usage.untagged.contains(&id) =>
-            {
-                serde.push("deny_unknown_fields".into());
+            Kind::Struct { closed: true } if self.is_service() => {
+                serde.push("deny_unknown_fields".into())
             }
+            Kind::Tagged(_) if is_open => serde.push("remote = \"Self\"".into()),
             Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),
-            Kind::Untagged => serde.push("untagged".into()),
-            Kind::Numbers => {
+            Kind::Untagged { .. } => serde.push("untagged".into()),
+            Kind::Numbers if !is_open => {
                 let is_small = ty.variants.iter().all(|it| it.wire.parse::<i32>().is_ok());
                 others.push(if is_small { "repr(i32)" } else { "repr(i64)" });
             }
@@ -198,6 +213,15 @@ fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String>
                 "status {status}".to_owned()
             };
             match variant.fields.iter().find(|it| it.is_body()) {
+                Some(Field { name, ty, .. }) if ty.is(BYTES) => {
+                    let name = if name.is_empty() { "0" } else { name };
+                    vec![
+                        format!(
+                            "error(\"{reason}{{}}\", doudou_rt::imported::explanation(.{name}))"
+                        ),
+                        status,
+                    ]
+                }
                 Some(Field { name, .. }) => {
                     let name = if name.is_empty() { "0" } else { name };
                     vec![format!("error(\"{reason}: {{{name}:?}}\")"), status]

@@ -1,0 +1,297 @@
+//! Keeps the values of a union intact where its variants overlap.
+//!
+//! One variant holds the value, although it may also be valid for another one. Each struct that could
+//! then drop a documented property gets the field `extra`, at any depth.
+
+use std::collections::BTreeSet;
+
+use super::model::{ANY, Api, Base, Definition, Field, Kind, Place, STRING, Target, Type};
+
+/// One of the JSON forms that a type reads.
+#[derive(Clone)]
+enum Form {
+    Any,
+    /// A JSON type, with its values if they are listed.
+    Scalar(&'static str, Option<BTreeSet<String>>),
+    List(Type),
+    Map(Type),
+    Object(Object),
+}
+
+/// A struct, or a variant of a tagged enum.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Object {
+    id: usize,
+    variant: usize,
+    /// The name and the value of the tag.
+    tag: Option<(String, String)>,
+}
+
+pub(super) fn keep_values(api: &mut Api) {
+    for id in 0..api.types.len() {
+        let Kind::Untagged { inclusive } = api.types[id].kind else { continue };
+        let variants = Vec::from_iter(api.types[id].fields().map(|it| it.ty.clone()));
+        // A client chooses the variant that keeps the most, which may be a later one.
+        let is_client = api.target == Target::Client;
+        let mut union = Union {
+            types: &mut api.types,
+            inclusive,
+            opens: inclusive || !is_client,
+            seen: BTreeSet::new(),
+            is_open: false,
+        };
+        for (index, first) in variants.iter().enumerate() {
+            let others =
+                variants.iter().enumerate().filter(|it| it.0 > index || is_client && it.0 != index);
+            for (_, other) in others {
+                union.cover(first, other);
+            }
+        }
+        if union.is_open {
+            let note = "variants overlap: one of them has the value, with the others' properties in `extra`";
+            api.notes.add(&api.types[id].origin, note);
+        }
+    }
+}
+
+struct Union<'a> {
+    types: &'a mut [Definition],
+    /// Whether a value may be valid for several variants.
+    inclusive: bool,
+    /// Whether structs may get `extra`.
+    opens: bool,
+    seen: BTreeSet<(Object, Option<Object>)>,
+    is_open: bool,
+}
+
+impl Union<'_> {
+    fn forms(&self, ty: &Type) -> Vec<Form> {
+        let (mut forms, mut pending, mut seen) = (Vec::new(), vec![ty], BTreeSet::new());
+        while let Some(ty) = pending.pop() {
+            let id = match &ty.base {
+                Base::Named(id) if seen.insert(*id) => *id,
+                base => {
+                    forms.extend(unnamed_form(base));
+                    continue;
+                }
+            };
+            let Definition { kind, variants, .. } = &self.types[id];
+            let values = || Some(variants.iter().map(|it| it.wire.clone()).collect());
+            match kind {
+                Kind::Strings => forms.push(Form::Scalar("string", values())),
+                Kind::Numbers => forms.push(Form::Scalar("number", values())),
+                Kind::Struct { .. } => {
+                    forms.push(Form::Object(Object { id, variant: 0, tag: None }))
+                }
+                Kind::Tagged(tag) => {
+                    forms.extend(variants.iter().enumerate().map(|(variant, it)| {
+                        let tag = Some((tag.clone(), it.wire.clone()));
+                        Form::Object(match &it.fields[..] {
+                            [Field { name, ty: Type { base: Base::Named(id), .. }, .. }]
+                                if name.is_empty() =>
+                            {
+                                Object { id: *id, variant: 0, tag }
+                            }
+                            _ => Object { id, variant, tag },
+                        })
+                    }))
+                }
+                Kind::Newtype | Kind::Untagged { .. } => {
+                    pending.extend(self.types[id].fields().map(|it| &it.ty))
+                }
+                _ => forms.push(Form::Any),
+            }
+        }
+        forms
+    }
+
+    fn fields(&self, object: &Object) -> &[Field] {
+        self.types[object.id].variants.get(object.variant).map_or(&[], |it| &it.fields)
+    }
+
+    fn field(&self, object: &Object, wire: &str) -> Option<&Field> {
+        self.fields(object).iter().find(|it| it.place == Place::Json && it.wire == wire)
+    }
+
+    /// Returns the type of the values in `extra`.
+    fn extra(&self, object: &Object) -> Option<Type> {
+        let field = self.fields(object).iter().find(|it| it.place == Place::Flattened)?;
+        let Base::Map(value) = &field.ty.base else { return None };
+        Some((**value).clone())
+    }
+
+    fn is_closed(&self, object: &Object) -> bool {
+        self.types[object.id].kind == Kind::Struct { closed: true }
+    }
+
+    /// Returns the forms of a property, and whether it is required.
+    fn property(&self, object: &Object, wire: &str) -> Option<(Vec<Form>, bool)> {
+        let only = |kind, value: String| vec![Form::Scalar(kind, Some([value].into()))];
+        if let Some((_, value)) = object.tag.as_ref().filter(|it| it.0 == wire) {
+            return Some((only("string", value.clone()), true));
+        }
+        let field = self.field(object, wire)?;
+        let mut forms = field
+            .constant
+            .map_or_else(|| self.forms(&field.ty), |it| only("boolean", it.to_string()));
+        forms.extend(field.ty.nullable.then_some(Form::Scalar("null", None)));
+        Some((forms, field.required))
+    }
+
+    /// Whether `first` may read a value of `other`. Nested objects are assumed to fit.
+    fn may_read(&self, first: &Object, other: &Object) -> bool {
+        let names = [first, other].into_iter().flat_map(|it| {
+            self.fields(it).iter().map(|it| &it.wire).chain(it.tag.iter().map(|it| &it.0))
+        });
+        names.into_iter().all(|name| {
+            match (self.property(first, name), self.property(other, name)) {
+                (Some((own, is_needed)), Some((others, is_sent))) => {
+                    !is_needed && !is_sent
+                        || own.iter().any(|own| others.iter().any(|it| meet(own, it)))
+                }
+                (Some((_, true)), None) => {
+                    !self.is_closed(other) && (self.inclusive || self.extra(other).is_some())
+                }
+                (None, Some((_, true))) => !self.is_closed(first),
+                _ => true,
+            }
+        })
+    }
+
+    /// Makes `first` keep all that it reads of the values of `other`.
+    fn cover(&mut self, first: &Type, other: &Type) {
+        let others = self.forms(other);
+        for own in self.forms(first) {
+            for other in &others {
+                match (&own, other) {
+                    (Form::List(own), Form::List(other)) | (Form::Map(own), Form::Map(other)) => {
+                        if self.is_new(own, other) {
+                            self.cover(own, other);
+                        }
+                    }
+                    (Form::List(own) | Form::Map(own), Form::Any) if self.is_new(own, own) => {
+                        self.cover(own, &Type::plain(ANY));
+                    }
+                    (Form::Map(own), Form::Object(other)) => {
+                        for field in self.fields(other).to_vec() {
+                            if self.is_new(own, &field.ty) {
+                                self.cover(own, &field.ty);
+                            }
+                        }
+                    }
+                    (Form::Object(own), Form::Object(other)) => self.cover_object(own, other),
+                    (Form::Object(own), Form::Map(value)) => self.cover_members(own, value),
+                    (Form::Object(own), Form::Any) => self.cover_members(own, &Type::plain(ANY)),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Makes an object keep the members of a map.
+    fn cover_members(&mut self, first: &Object, value: &Type) {
+        if self.seen.insert((first.clone(), None)) {
+            self.open(first);
+            for index in 0..self.fields(first).len() {
+                self.cover_field(first, index, value);
+            }
+        }
+    }
+
+    fn cover_object(&mut self, first: &Object, other: &Object) {
+        if first == other
+            || !self.may_read(first, other)
+            || !self.seen.insert((first.clone(), Some(other.clone())))
+        {
+            return;
+        }
+        if other.tag.as_ref().is_some_and(|it| self.property(first, &it.0).is_none()) {
+            self.open(first);
+        }
+        for field in self.fields(other).to_vec() {
+            let is_same = |it: &Field| it.place == field.place && it.wire == field.wire;
+            match self.fields(first).iter().position(is_same) {
+                Some(index) => self.cover_field(first, index, &field.ty),
+                None if self.property(first, &field.wire).is_none() => {
+                    self.open(first);
+                    self.extra(first).iter().for_each(|own| self.cover(own, &field.ty));
+                }
+                None => {}
+            }
+        }
+    }
+
+    fn cover_field(&mut self, object: &Object, index: usize, other: &Type) {
+        let own = self.fields(object)[index].ty.clone();
+        self.cover(&own, other);
+        let is_list = |form: &Form| matches!(form, Form::List(_));
+        if self.forms(other).iter().any(is_list) {
+            // serde reads a struct from a list too, unless it has a flattened field.
+            for form in self.forms(&own) {
+                if let Form::Object(inner) = form {
+                    self.open(&inner);
+                }
+            }
+        }
+        keep_text(&mut self.types[object.id].variants[object.variant].fields[index].ty, other);
+    }
+
+    /// Whether two types meet for the first time. It ends lists that contain themselves.
+    fn is_new(&mut self, own: &Type, other: &Type) -> bool {
+        let key = |ty: &Type| {
+            Some(Object {
+                id: ty.declared()?,
+                variant: usize::MAX,
+                tag: Some((format!("{ty:?}"), String::new())),
+            })
+        };
+        key(own).is_some_and(|own| self.seen.insert((own, key(other))))
+    }
+
+    fn open(&mut self, object: &Object) {
+        if self.opens && !self.is_closed(object) {
+            let variant = self.types[object.id].variants.get_mut(object.variant);
+            self.is_open |= variant.is_some_and(|it| it.add_extra());
+        }
+    }
+}
+
+/// Replaces a formatted string, which is written in its own spelling, where `other` is any text.
+fn keep_text(own: &mut Type, other: &Type) {
+    match (&mut own.base, &other.base) {
+        (Base::List(own), Base::List(other)) | (Base::Map(own), Base::Map(other)) => {
+            keep_text(own, other)
+        }
+        (Base::Plain(name), Base::Plain(STRING | ANY)) if *name != ANY && name.contains("::") => {
+            *name = STRING
+        }
+        _ => {}
+    }
+}
+
+fn unnamed_form(base: &Base) -> Option<Form> {
+    Some(match base {
+        Base::Plain(ANY) => Form::Any,
+        Base::Plain("bool") => Form::Scalar("boolean", None),
+        Base::Plain(name) if *name == STRING || name.contains("::") => Form::Scalar("string", None),
+        Base::Plain(_) => Form::Scalar("number", None),
+        Base::List(item) => Form::List((**item).clone()),
+        Base::Map(value) => Form::Map((**value).clone()),
+        Base::Events(_) | Base::Named(_) => return None,
+    })
+}
+
+/// Whether two forms may have a value in common.
+fn meet(one: &Form, other: &Form) -> bool {
+    match (one, other) {
+        (Form::Scalar(kind, Some(values)), Form::Scalar(other, Some(others))) => {
+            kind == other && !values.is_disjoint(others)
+        }
+        (Form::Scalar(kind, _), Form::Scalar(other, _)) => kind == other,
+        (Form::Any, _)
+        | (_, Form::Any)
+        | (Form::List(_) | Form::Object(_), Form::List(_))
+        | (Form::Map(_) | Form::Object(_), Form::Map(_) | Form::Object(_)) => true,
+        _ => false,
+    }
+}

@@ -77,7 +77,7 @@ def generate(rng, depth, kinds=("scalar", "object", "list", "map", "union", "tag
         one, other = (it[1]() for it in chosen)
         if keyword == "anyOf" and kinds == ["object"] and rng.random() < 0.3:
             both = one | other
-            return both if all(jsonschema_rs.is_valid(it[0], both) for it in chosen) else one
+            return both if all(is_valid(it[0], both) for it in chosen) else one
         return one
 
     return {keyword: [it[0] for it in parts]}, make

@@ -3,7 +3,7 @@
 use serde_json::{Number, Value};
 
 use crate::diagnostics::Diagnostic;
-use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type};
+use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type, TypeKind};
 
 /// An error message and a suggested fix.
 type Mismatch = (String, &'static str);
@@ -17,7 +17,7 @@ pub(super) fn check(
     for param in &method.params {
         let error =
             |(message, help): Mismatch| Diagnostic::error(message, param.span, "").with_help(help);
-        let found = [separator(param), default(service, param), media_types(param)];
+        let found = [separator(param), default(service, param), media_types(service, param)];
         diagnostics.extend(found.into_iter().flatten().map(error));
         client_only.extend(unknown_content_type(method, param).map(error));
     }
@@ -83,13 +83,30 @@ fn violates(value: &Value, ty: &Type, rule: &Rule) -> bool {
     }
 }
 
-fn media_types(param: &Param) -> Option<Mismatch> {
+/// Whether a type is a struct whose fields can all be those of a urlencoded form.
+fn is_flat(service: &Service, ty: &Type) -> bool {
+    let Type::Named(id) = ty else { return false };
+    let TypeKind::Struct(own) = &service.type_def(*id).kind else { return false };
+    let is_text = |ty: &Type| match ty.without_option() {
+        Type::List(item, None) => service.is_text(item),
+        ty => service.is_text(ty),
+    };
+    own.fields.iter().all(|field| !field.flatten && is_text(&field.ty.ty))
+}
+
+fn media_types(service: &Service, param: &Param) -> Option<Mismatch> {
     const NOT_JSON: [&str; 5] = ["urlencoded", "form-data", "xml", "yaml", "cbor"];
     param.media_types.iter().find_map(|media_type| {
         let lower = media_type.to_ascii_lowercase();
         let (essence, options) = lower.split_once(';').unwrap_or((&lower, ""));
         let (what, help) = match param.place {
             Place::Part => ("a part of a multipart form", "remove `media_type`"),
+            Place::Body if param.takes_form() && essence.ends_with("urlencoded") => {
+                if is_flat(service, param.ty.ty.without_option()) {
+                    return None;
+                }
+                ("not a struct of scalars and lists of scalars", "remove this media type")
+            }
             Place::Body if NOT_JSON.iter().any(|end| essence.trim_end().ends_with(end)) => {
                 ("JSON", "use `#[form]` parameters, or decode a `#[body(bytes)]` in the handler")
             }

@@ -97,9 +97,6 @@ impl Found {
         let (mut found, mut seen) = (Self::default(), HashSet::new());
         let mut pending = vec![(String::new(), document, Role::Root)];
         while let Some((pointer, value, role)) = pending.pop() {
-            if !seen.insert((std::ptr::from_ref(value), role)) {
-                continue;
-            }
             if let Some((to, target)) = target(document, value) {
                 let is_in =
                     |section: &str| to.strip_prefix(section).is_some_and(|it| !it.contains('/'));
@@ -122,7 +119,9 @@ impl Found {
                 if is_swagger && role == Role::Schema && !to.starts_with("/definitions/") {
                     found.schemas.entry(to.clone()).or_default().push(pointer.clone());
                 }
-                pending.push((to, target, role));
+                if seen.insert((std::ptr::from_ref(target), role)) {
+                    pending.push((to, target, role));
+                }
             }
             for (key, member) in members(value) {
                 let role = role.of_member(key);
@@ -206,7 +205,10 @@ pub fn schema_name(pointer: &str) -> String {
 }
 
 fn escaped(key: &str) -> String {
-    key.replace('~', "~0").replace('/', "~1")
+    match key.bytes().any(|byte| byte == b'~' || byte == b'/') {
+        true => key.replace('~', "~0").replace('/', "~1"),
+        false => key.to_owned(),
+    }
 }
 
 fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {

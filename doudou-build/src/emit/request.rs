@@ -72,6 +72,14 @@ pub(super) fn push_body_decoder(
         }
         _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
     };
+    let value = match (param.takes_form(), param.is_optional_body()) {
+        (false, _) => value,
+        (true, is_optional) => {
+            let form = format!("{CODEC}::from_form(&{bytes})?");
+            let form = if is_optional { format!("Some({form})") } else { form };
+            format!("if {CODEC}::is_form(&{parts}.headers) {{\n{form}\n}} else {{\n{value}\n}}")
+        }
+    };
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
 }
 

@@ -18,6 +18,14 @@ impl Param {
     pub(crate) fn sent_media_type(&self) -> Option<&str> {
         self.media_types.iter().map(String::as_str).find(|media_type| !media_type.contains("/*"))
     }
+
+    /// Whether this is a JSON body that the server also takes as a urlencoded form.
+    pub(crate) fn takes_form(&self) -> bool {
+        let is_form = |it: &String| it.eq_ignore_ascii_case("application/x-www-form-urlencoded");
+        self.place == Place::Body
+            && self.sent_media_type().is_some_and(|it| it.contains("json"))
+            && self.media_types.iter().any(is_form)
+    }
 }
 
 /// Whether the type is an untagged enum with one scalar in each variant.

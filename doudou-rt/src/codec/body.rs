@@ -90,6 +90,7 @@ pub fn read(
         check_encoding(headers)?;
         let bytes = collect(body, kind.limit).await?;
         match kind.content {
+            Content::AnyJson if is_form(headers) => input::keep_fields(Fields::Form, &bytes),
             Content::Json | Content::OptionalJson | Content::AnyJson => {
                 input::keep_fields(Fields::Json, &bytes);
             }
@@ -179,7 +180,8 @@ pub fn form_pairs(form: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, st
     form_urlencoded::parse(form)
 }
 
-fn is_form(headers: &HeaderMap) -> bool {
+/// Whether the content type is that of a urlencoded form.
+pub fn is_form(headers: &HeaderMap) -> bool {
     content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(FORM))
 }
 

@@ -47,7 +47,7 @@ pub use ::bytes::Bytes;
 pub use authenticate::{admit, authenticate, known};
 #[doc(hidden)]
 pub use body::{
-    BodyKind, form_pairs, from_json, from_json_checked, from_json_limited, from_text,
+    BodyKind, form_pairs, from_json, from_json_checked, from_json_limited, from_text, is_form,
     optional_json, read,
 };
 #[doc(hidden)]
@@ -67,8 +67,8 @@ pub use media_type::{check_media_type, check_text_type};
 pub use multipart::{Multipart, Part, PartKind, multipart, optional_multipart};
 #[doc(hidden)]
 pub use parameter::{
-    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,
-    query_without, required,
+    Place, cookie, from_form, header, headers, items, list, optional, pairs, path, path_rest,
+    query, query_without, required,
 };
 pub use rejection::Rejection;
 #[doc(hidden)]

@@ -161,6 +161,7 @@ pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_,
 ///
 /// 400 when a field is missing or has a wrong value.
 pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
+    let query = query.unwrap_or_default().as_bytes();
     let (field, detail) = match read_query(query, &|_| false) {
         Ok(value) => return Ok(value),
         Err(TextError::Missing(field)) => return Err(missing(Place::Query, &field)),
@@ -173,6 +174,21 @@ pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
     Err(match field {
         Some(field) => invalid(Place::Query, &field, &detail),
         None => Problem::new(400).with_detail(format_args!("query: {detail}")).into(),
+    })
+}
+
+/// Decodes a urlencoded form as a struct.
+///
+/// # Errors
+///
+/// 400 when a field is missing or has a wrong value.
+pub fn from_form<T: DeserializeOwned>(form: &[u8]) -> Result<T, Rejection> {
+    read_query(form, &|_| false).map_err(|error| match error {
+        TextError::Missing(field) => missing(Place::Form, &field),
+        TextError::Invalid { field: Some(field), detail } => invalid(Place::Form, &field, &detail),
+        TextError::Invalid { field: None, detail } => {
+            Problem::new(400).with_detail(format_args!("form: {detail}")).into()
+        }
     })
 }
 
@@ -191,12 +207,12 @@ pub fn query_without<T: DeserializeOwned>(
     query(Some(&others.join("&")))
 }
 
-/// Reads a query. Spaces become `+` in the fields that `keeps_plus` selects.
+/// Reads a query or a form. Spaces become `+` in the fields that `keeps_plus` selects.
 fn read_query<T: DeserializeOwned>(
-    query: Option<&str>,
+    query: &[u8],
     keeps_plus: &dyn Fn(&str) -> bool,
 ) -> Result<T, TextError> {
-    let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
+    let fields = urlencoded::split(query);
     text::read_fields(fields.map(|(name, value)| {
         match (urlencoded::decode(name), urlencoded::decode(value)) {
             (Some(name), Some(value)) if keeps_plus(&name) => {

@@ -19,6 +19,7 @@ import sys
 import tempfile
 import threading
 import tomllib
+from contextlib import contextmanager
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -145,6 +146,20 @@ def examples_survive(build, number, document):
     return not changes
 
 
+@contextmanager
+def serving(build, name):
+    """Runs an imported service, and yields its port."""
+    build.compile(f"{name}/src/main.rs", "serve", [name, "doudou-rt", "tokio"], "-Dwarnings")
+    env = os.environ | {"GDD_HOST": "127.0.0.1", "GDD_PORT": "0"}
+    process = subprocess.Popen("../serve", cwd=name, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    try:
+        line = next(it for it in process.stdout if "listening on" in it)
+        yield int(re.search(r"listening on .*?:(\d+)", line)[1])
+    finally:
+        process.kill()
+        process.wait()
+
+
 def an_imported_service_runs(build):
     document = build.service("library", DATA / "library.yaml", "link")
     differences = Comparison(DATA / "library.yaml", document).differences
@@ -153,12 +168,7 @@ def an_imported_service_runs(build):
         Path("changed.json").write_text(document.read_text().replace(old, new))
         assert Comparison(DATA / "library.yaml", "changed.json").differences, f"compare.py misses {new}"
 
-    build.compile("library/src/main.rs", "serve", ["library", "doudou-rt", "tokio"], "-Dwarnings")
-    env = os.environ | {"GDD_HOST": "127.0.0.1", "GDD_PORT": "0"}
-    process = subprocess.Popen("../serve", cwd="library", env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    try:
-        line = next(it for it in process.stdout if "listening on" in it)
-        port = int(re.search(r"listening on .*?:(\d+)", line)[1])
+    with serving(build, "library") as port:
         # A request that reaches a stub gets a 500.
         for method, path, body, status in [
             ("GET", "/books?limit=100&ids=1,2", None, 500),
@@ -177,9 +187,35 @@ def an_imported_service_runs(build):
             response = connection.getresponse()
             error = json.load(response)
             assert response.status == error["code"] == status and error["message"], (path, body, error)
-    finally:
-        process.kill()
-        process.wait()
+
+
+def a_service_takes_the_declared_formats(build):
+    for name in ("cat.yaml", "dog/schema.yaml"):
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text("{required: [kind], properties: {kind: {type: string}}}")
+    Path("exact.yaml").write_text((DATA / "exact.yaml").read_text())
+    build.service("exact", "exact.yaml", "link")
+    form, parts = "application/x-www-form-urlencoded", "multipart/form-data; boundary=b"
+    title = '--b\r\ncontent-disposition: form-data; name="title"\r\n\r\nEmma\r\n--b--\r\n'
+    with serving(build, "exact") as port:
+        # A request that reaches a stub gets a 500.
+        for method, path, media_type, body, status, reason in [
+            ("POST", "/token", "application/json", '{"user": "a", "days": 9}', 500, ""),
+            ("POST", "/token", form, "user=a&days=9&scopes=x&scopes=y", 500, ""),
+            ("POST", "/token", form, "user=a&days=10", 400, "days"),
+            ("POST", "/token", form, "user=a&days=x", 400, "days"),
+            ("POST", "/token", form, "days=9", 400, "user"),
+            ("POST", "/token", "text/plain", "user=a", 415, form),
+            ("POST", "/photos", None, None, 500, ""),
+            ("POST", "/photos", form, "scan=1", 415, "multipart"),
+            ("PUT", "/photos", parts, title, 500, ""),
+            ("PUT", "/photos", None, None, 400, "title"),
+        ]:
+            connection = HTTPConnection("127.0.0.1", port, timeout=120)
+            connection.request(method, path, body, {"content-type": media_type} if media_type else {})
+            response = connection.getresponse()
+            error = json.load(response)
+            assert response.status == status and isinstance(error, str) and reason in error, (path, body, error)
 
 
 def awkward_documents_compile_without_doctests(build):
@@ -201,6 +237,7 @@ def main():
             a_client_tolerates_a_newer_server,
             generated_values_survive,
             an_imported_service_runs,
+            a_service_takes_the_declared_formats,
             awkward_documents_compile_without_doctests,
         ):
             test(build)

@@ -7,6 +7,7 @@ use serde_json::Value;
 pub(super) const ANY: &str = "serde_json::Value";
 pub(super) const STRING: &str = "String";
 pub(super) const UPLOAD: &str = "doudou_rt::Upload";
+pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const BYTES: &str = "bytes::Bytes";
 pub(super) const DOWNLOAD: &str = "doudou_rt::Download";
 

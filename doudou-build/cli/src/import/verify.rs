@@ -7,7 +7,7 @@ use std::path::Path;
 
 use doudou_build::{Builder, Case, Error, Severity};
 
-use super::model::{ANY, Api, Field, Kind, Notes, Place, STRING, Type};
+use super::model::{ANY, Api, FORM, Field, Kind, Notes, Place, STRING, Type};
 use super::write::{Part, Writer};
 use crate::files::{self, TextFile};
 use crate::outcome::{Result, failure};
@@ -118,6 +118,16 @@ fn simplify_field(
         if field.wire.is_empty() { owner.to_owned() } else { format!("{owner} > {}", field.wire) };
     let is_json = field.place == Place::Json || field.place == Place::Whole("body".into());
     let is_text = matches!(field.place, Place::Text(..) | Place::QueryField | Place::Part);
+    if let Place::Whole(attribute) = &mut field.place
+        && attribute.starts_with("body(media_type")
+        && attribute.contains(FORM)
+    {
+        *attribute = attribute
+            .replace(&format!(", {FORM:?}"), "")
+            .replace("(media_type = [\"application/json\"])", "");
+        notes.add(owner, format!("media type left out: `{FORM}` for a body with nested values"));
+        return true;
+    }
     let change = if field.example.take().is_some() || !std::mem::take(&mut field.schema).is_empty()
     {
         return true;

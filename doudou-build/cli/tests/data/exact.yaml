@@ -19,6 +19,20 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/Pet"}}
             text/event-stream: {itemSchema: {properties: {data: {contentSchema: {$ref: "#/components/schemas/Pet"}}}}}
+  /token:
+    post:
+      requestBody:
+        required: true
+        content:
+          application/json: &token
+            schema:
+              required: [user]
+              properties:
+                user: {type: string}
+                days: {type: [integer, "null"], maximum: 9}
+                scopes: {type: array, items: {type: string}}
+          application/x-www-form-urlencoded: *token
+      responses: {204: {description: Done}}
   /photos:
     post:
       requestBody:

@@ -9,7 +9,7 @@ use super::parameters::Parameter;
 use super::types::type_name;
 use super::{Reader, Site};
 use crate::import::document::{members, text};
-use crate::import::model::{Base, Field, Method, Place, STRING, Type, UPLOAD};
+use crate::import::model::{Base, FORM, Field, Method, Place, STRING, Type, UPLOAD};
 
 pub(super) const JSON: &str = "application/json";
 pub(super) const EVENTS: &str = "text/event-stream";
@@ -115,7 +115,7 @@ impl<'a> Reader<'a> {
                 _ if merged.is_binary() => Encoding::Bytes,
                 _ if name.ends_with("/json") || name.ends_with("+json") => Encoding::Json,
                 "multipart/form-data" if has_fields => Encoding::Multipart,
-                "application/x-www-form-urlencoded" if has_fields => Encoding::Form,
+                FORM if has_fields => Encoding::Form,
                 "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => {
                     Encoding::Json
                 }
@@ -160,7 +160,14 @@ impl<'a> Reader<'a> {
                 }
                 continue;
             }
-            if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
+            let is_same_form = (chosen.encoding, other.encoding)
+                == (Encoding::Json, Encoding::Form)
+                && other.merged.keywords == chosen.merged.keywords
+                && members(&other.node["encoding"]).next().is_none();
+            if is_same_form {
+                // A client has no use for a second way to send the same value.
+                chosen.media_types.extend(self.is_service().then_some(name));
+            } else if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
                 chosen.encoding = other.encoding;
                 chosen.media_types.push(name);
             } else {

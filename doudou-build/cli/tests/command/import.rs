@@ -270,6 +270,13 @@ fn a_part_of_a_document_can_be_chosen() {
 }
 
 #[test]
+fn invalid_requests_get_a_422_if_the_document_has_no_400() {
+    let folder = with_document(&LIBRARY.replace("409:", "422:"));
+    folder.expect(0, "doudou new shelf --from api.yaml", &["\n0 breaking changes"]);
+    assert_code(&folder, "shelf/src/svc.rs", &["#[invalid(422)] pub trait"]);
+}
+
+#[test]
 fn other_formats_get_a_hint() {
     for (text, hint) in [
         (r#"{"info": {"_postman_id": "1"}, "item": []}"#, "postman-to-openapi"),

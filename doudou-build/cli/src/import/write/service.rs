@@ -31,6 +31,13 @@ impl Writer<'_> {
             "",
             api.envelope.map(|id| format!("errors({})", api.types[id].name)).as_slice(),
         );
+        let errors = api.methods.iter().filter_map(|it| it.error);
+        let declares = |status: &str| {
+            errors.clone().any(|id| api.types[id].variants.iter().any(|it| it.wire == status))
+        };
+        if self.is_service() && declares("422") && !declares("400") {
+            source.line(0, "#[invalid(422)]");
+        }
         source.line(0, format!("pub trait {} {{", api.name));
         for (index, method) in api.methods.iter().enumerate() {
             source.text.extend((index > 0).then_some('\n'));

@@ -50,13 +50,13 @@ fn generate(builder: Builder, source: &str) -> Result<Value, Box<doudou_build::D
     }
 }
 
-/// Returns the `errors` of a 400 response, without their `detail`.
+/// Returns the `errors` of a 400 response, without their `detail` and bound.
 fn violations(error: &ClientError) -> Vec<Value> {
     let ClientError::Problem(problem) = error else { panic!("{error:?}") };
     assert_eq!(problem.status, 400);
     let mut errors: Vec<Value> = problem.get("errors").unwrap();
     for error in &mut errors {
-        error.as_object_mut().unwrap().remove("detail");
+        error.as_object_mut().unwrap().retain(|key, _| !["detail", "min", "max"].contains(&&**key));
     }
     errors
 }

@@ -561,11 +561,14 @@ fn problem_schema() -> Node {
         .with("minimum", 100)
         .with("maximum", 599)
         .with("description", "The HTTP status");
+    let bound = |text: &str| object().with("type", "number").with("description", text);
     let wrong = object()
         .with("pointer", text("The location in the JSON body (RFC 6901)"))
         .with("parameter", text("The parameter"))
         .with("in", text("The location of the parameter"))
         .with("rule", text("The violated rule"))
+        .with("min", bound("The lower bound that the value or its length is below"))
+        .with("max", bound("The upper bound that the value or its length is above"))
         .with("detail", text("A description of the error"));
     let wrong = object()
         .with("type", "object")

@@ -6,6 +6,7 @@ mod violation;
 
 pub use checkable::{Checkable, Unchecked};
 pub use survey::Survey;
+use violation::Bound;
 pub use violation::Violations;
 
 use super::pointer::{self, InBody};
@@ -213,7 +214,8 @@ impl Findings {
     /// # Errors
     ///
     /// 400 if any rule was violated. The member `errors` lists up to 100 violations, each with its
-    /// location, rule name (`custom` for user-defined rules) and detail.
+    /// location, rule name (`custom` for user-defined rules) and detail, and the `min` or `max` that
+    /// failed.
     pub fn finish(self) -> Result<(), Rejection> {
         let Some(first) = self.listed.first() else { return Ok(()) };
         let mut detail = first.to_string();
@@ -244,7 +246,7 @@ impl Findings {
 
     fn record(&mut self, rule: &'static str, result: garde::Result, at: &dyn Fn() -> Location) {
         if let Err(error) = result {
-            self.push(|| Violation { at: at(), rule, detail: error.message().to_owned() });
+            self.push(|| Violation::new(at(), rule, error.message().to_owned()));
         }
     }
 
@@ -253,7 +255,7 @@ impl Findings {
             self.push(|| {
                 let (segments, rules) = on_the_wire(path, names);
                 let detail = error.message().to_owned();
-                Violation { at: at(&segments), rule: rule(&detail, rules), detail }
+                Violation::new(at(&segments), rule(&detail, rules), detail)
             });
         }
     }
@@ -273,6 +275,8 @@ pub struct Violation {
     at: Location,
     rule: &'static str,
     detail: String,
+    #[serde(flatten)]
+    bound: Option<Bound>,
 }
 
 #[derive(Debug, Serialize)]

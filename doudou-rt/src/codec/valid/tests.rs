@@ -149,10 +149,10 @@ fn all_violations_are_reported_together() {
     assert_eq!(
         problem.get::<Value>("errors").unwrap(),
         json!([
-            { "parameter": "x-size", "in": "header", "rule": "range", "detail": "lower than 1" },
+            { "parameter": "x-size", "in": "header", "rule": "range", "detail": "lower than 1", "min": 1 },
             { "parameter": "ownedBy", "in": "query", "rule": "required", "detail": "not set" },
-            { "pointer": "/years", "rule": "range", "detail": "greater than 99" },
-            { "pointer": "/score", "rule": "range", "detail": "greater than 1" },
+            { "pointer": "/years", "rule": "range", "detail": "greater than 99", "max": 99 },
+            { "pointer": "/score", "rule": "range", "detail": "greater than 1", "max": 1 },
         ])
     );
 }
@@ -222,4 +222,17 @@ fn every_message_of_garde_tells_its_rule() {
 fn debug_output_of_recursive_names_terminates() {
     static TREE: Names = Names { fields: &[name("children", "children", Some(&TREE))] };
     assert!(format!("{TREE:?}").contains("children"));
+}
+
+#[test]
+fn a_violation_names_the_bound_that_failed() {
+    use garde::rules::{length, range};
+
+    let mut findings = Findings::new();
+    findings.check_body(&[], "length", length::chars::apply(&"", (1, 3)));
+    findings.check_body(&[], "length", length::simple::apply(&vec![0; 4], (1, 3)));
+    findings.check_body(&[], "range", range::apply(&-2.5, (Some(-1.5), Some(1.5))));
+    findings.check_body(&[], "custom", Err(garde::Error::new("greater than 7")));
+    let bounds: Vec<_> = findings.listed.iter().map(|it| (it.min(), it.max())).collect();
+    assert_eq!(bounds, [(Some(1.0), None), (None, Some(3.0)), (Some(-1.5), None), (None, None)]);
 }

@@ -1,5 +1,8 @@
 //! Rule violations as a service's own error type sees them.
 
+use serde::Serialize;
+use serde_json::Number;
+
 use super::{Location, Violation};
 
 /// The rules that a request violates: at least one and at most 100.
@@ -21,7 +24,35 @@ impl Violations {
     }
 }
 
+/// The bound of `length` or `range` that a value is beyond.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Bound {
+    Min(Number),
+    Max(Number),
+}
+
+impl Bound {
+    /// Reads the bound from garde's message, which is the only place that has it.
+    fn of(rule: &str, message: &str) -> Option<Self> {
+        let comparison = match rule {
+            "length" => message.strip_prefix("length is ")?,
+            "range" => message,
+            _ => return None,
+        };
+        match comparison.split_once(" than ")? {
+            ("lower", bound) => bound.parse().ok().map(Self::Min),
+            ("greater", bound) => bound.parse().ok().map(Self::Max),
+            _ => None,
+        }
+    }
+}
+
 impl Violation {
+    pub(super) fn new(at: Location, rule: &'static str, detail: String) -> Self {
+        Self { at, rule, bound: Bound::of(rule, &detail), detail }
+    }
+
     /// Returns the wire name of the parameter, or the path of the field with dots: `page.size`,
     /// `tags.0`. It is empty for a rule on a whole body.
     pub fn field(&self) -> String {
@@ -40,22 +71,13 @@ impl Violation {
     }
 
     /// Returns the lower bound of `length` or `range`, if the value is below it.
-    pub fn min(&self) -> Option<&str> {
-        self.bound("lower than ")
+    pub fn min(&self) -> Option<f64> {
+        if let Some(Bound::Min(bound)) = &self.bound { bound.as_f64() } else { None }
     }
 
     /// Returns the upper bound of `length` or `range`, if the value is above it.
-    pub fn max(&self) -> Option<&str> {
-        self.bound("greater than ")
-    }
-
-    /// garde reports a bound only in its message.
-    fn bound(&self, comparison: &str) -> Option<&str> {
-        match self.rule {
-            "length" => self.detail.strip_prefix("length is ")?.strip_prefix(comparison),
-            "range" => self.detail.strip_prefix(comparison),
-            _ => None,
-        }
+    pub fn max(&self) -> Option<f64> {
+        if let Some(Bound::Max(bound)) = &self.bound { bound.as_f64() } else { None }
     }
 
     /// Returns garde's message, such as `greater than 100`.

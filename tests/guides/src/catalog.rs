@@ -1,5 +1,5 @@
-use doudou_rt::db::{self, Db, Sortable};
-use doudou_rt::{Error, Result, Service};
+use doudou_rt::db::{Db, Sortable};
+use doudou_rt::{Result, Service};
 use serde::{Deserialize, Serialize};
 
 use crate::dao::book;
@@ -57,23 +57,15 @@ impl Catalog for App {
         size: u32,
     ) -> Result<Page<Book>> {
         let filter = book::TITLE.contains_some(&title).and(book::PRICE.le_some(max_price));
-        let query = filter.sort(SORTABLE.read(&sort).map_err(to_error)?);
-        let page = self.db.page(query, page, size).await.map_err(to_error)?;
+        let query = filter.sort(SORTABLE.read(&sort)?);
+        let page = self.db.page(query, page, size).await?;
         Ok(Page { items: page.items, total: page.total })
     }
 
     async fn get_newest(&self, after: Option<String>) -> Result<Slice<Book>> {
         let query = book::all().sort(book::ID.desc());
-        let slice = self.db.page_after(query, after.as_deref(), 2).await.map_err(to_error)?;
+        let slice = self.db.page_after(query, after.as_deref(), 2).await?;
         Ok(Slice { items: slice.items, next: slice.next })
-    }
-}
-
-/// An unknown sort name, page 0 or a malformed cursor is the caller's mistake.
-fn to_error(error: db::Error) -> Error {
-    match error {
-        db::Error::Invalid { message, .. } => Error::bad_request(message),
-        other => other.into(),
     }
 }
 

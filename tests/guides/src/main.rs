@@ -18,7 +18,7 @@ async fn serve() -> doudou_rt::Result<()> {
         (accounts::server(db.clone(), Jwt::from_env()?), orders::server(Jwt::from_env()?)),
         (catalog::server(db.clone()), greeter::server()),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
-        (quotes::server()?, sales::server(), stock::server(), visits::server()?),
+        (quotes::server()?, sales::server(), stock::server(), visits::server()),
         chores::server(db.clone()),
     ));
     let server = server.jobs(chores::ChoresWorker::new(chores::App { db: db.clone() }), db.clone());

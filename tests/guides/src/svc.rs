@@ -35,10 +35,35 @@ pub struct App {
 
 impl Bookshop for App {
     async fn get_book(&self, id: u64) -> Result<Book, BookError> {
-        self.db.find(book::ID.eq(id)).await?.ok_or(BookError::NotFound)
+        Ok(self.db.get(id).await?)
     }
 
     async fn add_book(&self, book: NewBook) -> Result<Book, BookError> {
         Ok(self.db.insert(book::New { title: book.title, price: book.price }).await?)
     }
+}
+
+#[tokio::test]
+async fn errors_of_the_data_become_variants_or_problems() {
+    use doudou_rt::ProblemType;
+
+    let db = Db::test(crate::dao::TABLES).await;
+    let sent = |error: db::Error| BookError::from(error).to_problem();
+    let missing = sent(db.get::<Book>(7).await.unwrap_err());
+    assert_eq!((missing.status.as_u16(), missing.code()), (404, Some("NotFound")));
+    assert_eq!(missing.extensions().count(), 1, "the variant has no fields");
+
+    let emma = db.insert(book::New { title: "Emma".into(), price: 990 }).await.unwrap();
+    let duplicate = sent(db.insert(&emma).await.unwrap_err());
+    assert_eq!(duplicate.to_string(), "409 Conflict: this book exists already");
+    let long = book::New { title: "a".repeat(1000), price: 0 };
+    let invalid = sent(db.insert(long).await.unwrap_err());
+    assert!(invalid.status == 422 && invalid.get::<String>("reason").unwrap().contains("title"));
+    let failure = sent(db.execute("DELETE FROM missing", ()).await.unwrap_err());
+    assert!(failure.status == 500 && !failure.to_string().contains("missing"));
+
+    // The plain error keeps its cause.
+    let plain = doudou_rt::Error::from(db.get::<Book>(7).await.unwrap_err());
+    assert_eq!(plain.status(), 404);
+    assert!(matches!(plain.downcast_ref(), Some(db::Error::NotFound { .. })));
 }

@@ -2,7 +2,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use doudou_rt::{Result, Service, config};
+use doudou_rt::{Result, Service};
 
 doudou_rt::include_service!(pub mod api, "visits");
 
@@ -34,9 +34,8 @@ async fn reset_every(period: Duration, app: App) {
     }
 }
 
-pub fn server() -> Result<impl Service> {
-    let seconds = config::try_var("VISITS_PERIOD_SECONDS")?.map_or(Ok(3600), |it| it.parse())?;
+pub fn server() -> impl Service {
     let app = App::default();
-    tokio::spawn(reset_every(Duration::from_secs(seconds), app.clone()));
-    Ok(api::VisitsServer::new(app))
+    tokio::spawn(reset_every(Duration::from_hours(1), app.clone()));
+    api::VisitsServer::new(app)
 }

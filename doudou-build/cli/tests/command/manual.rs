@@ -70,6 +70,11 @@ impl Reader {
             self.folder.enter(project);
         } else if let Some(job) = command.strip_suffix(" &") {
             self.jobs.push_mut(self.folder.start(job)).wait_for("listening on");
+        } else if command.starts_with("TOKEN=") || command.starts_with("ADA=") {
+            // Each command gets a shell of its own, so a file keeps the variables.
+            let name = &command[..command.find('=').unwrap()];
+            let keep = format!("echo \"{name}='${name}'\" >> ../variables");
+            self.folder.run(0, &format!("touch ../variables; . ../variables; {command}; {keep}"));
         } else if command == "kill %1" {
             assert_eq!(self.jobs[0].stop(Signal::TERM), Some(0));
         } else if command == "doudou run" {
@@ -87,7 +92,8 @@ impl Reader {
             if command.starts_with("curl ") && self.running.is_none() && self.jobs.is_empty() {
                 self.start().wait_for("watching for changes");
             }
-            self.folder.expect(0, command, &parts);
+            let recall = if command.contains("$ADA") { ". ../variables; " } else { "" };
+            self.folder.expect(0, &format!("{recall}{command}"), &parts);
         }
     }
 
@@ -146,6 +152,22 @@ fn the_tutorial_works() {
     for part in ["info", "paths", "components"] {
         assert_eq!(served[part], written[part]);
     }
+}
+
+/// The package `tests/conduit` checks the same pages without building a project after each.
+#[test]
+#[ignore = "builds a project with its own dependencies; `tests/run --soak` runs it"]
+fn the_second_part_of_the_tutorial_works() {
+    let port = free_ports(15_500);
+    let mut reader =
+        Reader { folder: Folder::empty(), name: "conduit", port, running: None, jobs: Vec::new() };
+    for page in ["users", "articles", "jobs", "release"] {
+        reader.follow(&format!("tutorial/conduit/{page}.md"));
+        reader.run(&format!("curl localhost:{port}/profiles/ada\nPoet"));
+        let log = &reader.running.as_ref().unwrap().log;
+        assert!(!log.contains("warning: `conduit`"), "{page}: {log}");
+    }
+    reader.folder.run(0, "cargo fmt --check");
 }
 
 #[test]

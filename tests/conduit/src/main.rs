@@ -1,0 +1,19 @@
+use conduit::{App, settings::Conduit};
+use doudou_rt::{Jwt, Server, Settings, db::Db};
+
+#[tokio::main]
+async fn main() -> std::process::ExitCode {
+    doudou_rt::exit_code(serve().await)
+}
+
+async fn serve() -> doudou_rt::Result<()> {
+    let (settings, tokens) = (Conduit::from_env()?, Jwt::from_env()?);
+    let db = Db::from_env().await?;
+    db.release(conduit::dao::TABLES, "conduit", env!("CARGO_PKG_VERSION")).await?;
+    let app = App { db: db.clone(), tokens, settings };
+    let server = Server::new(conduit::server(&app));
+    let server = server.jobs(conduit::chores::ChoresWorker::new(app), db.clone());
+    server.ready_check("database", db.ready()).run().await?;
+    db.close().await;
+    Ok(())
+}

@@ -1,0 +1,104 @@
+mod password;
+pub mod svc;
+
+use doudou_rt::db::{Many, Related, children};
+use doudou_rt::{Context, Maybe, Result};
+use svc::*;
+
+use crate::dao::{follow, user};
+use crate::domain::{Follow, User};
+use crate::{App, errors::refuse};
+
+doudou_rt::include_service!(pub mod api, "users/svc");
+
+/// The claims of a token: the user who is logged in.
+#[derive(Debug, Clone, Copy, serde::Serialize, serde::Deserialize)]
+pub struct Login {
+    pub id: u64,
+}
+
+pub const FOLLOWERS: Many<User, Follow> = children(follow::FOLLOWEE_ID);
+
+/// Whether `me` follows a user. A caller without a login follows no user.
+pub fn is_followed_by(me: Option<Login>) -> Related<User, bool> {
+    FOLLOWERS.filter(follow::FOLLOWER_ID.is_in(me.map(|me| me.id))).exists()
+}
+
+impl Users for App {
+    async fn sign_up(&self, body: OfUser<SignUp>) -> Result<Session> {
+        let SignUp { username, email, password } = body.user;
+        let new = user::New { username, email, password_hash: password::hash(password).await? };
+        self.db
+            .transaction(async |db| {
+                let user = db.insert(new).await?;
+                crate::chores::ChoresJobs::send_welcome(user.id).later(&db).await?;
+                self.session(user)
+            })
+            .await
+    }
+
+    async fn log_in(&self, body: OfUser<Credentials>) -> Result<Session> {
+        let Credentials { email, password } = body.user;
+        match self.db.find(user::EMAIL.eq(email)).await? {
+            Some(it) if password::matches(password, &it.password_hash).await? => self.session(it),
+            _ => Err(refuse(401, "credentials", "invalid")),
+        }
+    }
+
+    async fn get_user(&self, me: Context<Login>) -> Result<Session> {
+        self.session(self.db.get(me.principal().id).await?)
+    }
+
+    async fn change_user(&self, me: Context<Login>, body: OfUser<UserChange>) -> Result<Session> {
+        let UserChange { username, email, password, bio, image } = body.user;
+        let hash = match password {
+            Some(password) => Some(password::hash(password).await?),
+            None => None,
+        };
+        let changes = [
+            user::USERNAME.set_some(username),
+            user::EMAIL.set_some(email),
+            user::PASSWORD_HASH.set_some(hash),
+            user::BIO.set_some(blank_as_null(bio)),
+            user::IMAGE.set_some(blank_as_null(image)),
+        ];
+        self.session(self.db.patch(me.principal().id, changes).await?)
+    }
+
+    async fn get_profile(&self, me: Context<Option<Login>>, name: String) -> Result<OneProfile> {
+        let user = self.db.one(user::USERNAME.eq(name)).await?;
+        let profile = self.db.load_one(user, is_followed_by(*me.principal())).await?.into();
+        Ok(OneProfile { profile })
+    }
+
+    async fn follow(&self, me: Context<Login>, name: String) -> Result<OneProfile> {
+        let user = self.db.one(user::USERNAME.eq(name)).await?;
+        let follow = follow::New { follower_id: me.principal().id, followee_id: user.id };
+        self.db.insert_or_ignore(follow).await?;
+        Ok(OneProfile { profile: (user, true).into() })
+    }
+
+    async fn unfollow(&self, me: Context<Login>, name: String) -> Result<OneProfile> {
+        let user = self.db.one(user::USERNAME.eq(name)).await?;
+        let mine = follow::FOLLOWER_ID.eq(me.principal().id);
+        self.db.delete_where(mine.and(follow::FOLLOWEE_ID.eq(user.id))).await?;
+        Ok(OneProfile { profile: (user, false).into() })
+    }
+}
+
+impl App {
+    fn session(&self, User { id, username, email, bio, image, .. }: User) -> Result<Session> {
+        let token = self.tokens.issue(&Login { id })?;
+        Ok(Session { user: Account { username, email, bio, image, token } })
+    }
+}
+
+impl From<(User, bool)> for Profile {
+    fn from((User { username, bio, image, .. }, following): (User, bool)) -> Self {
+        Self { username, bio, image, following }
+    }
+}
+
+fn blank_as_null(text: Maybe<String>) -> Maybe<String> {
+    if text.value().is_some_and(String::is_empty) { Maybe::Null } else { text }
+}

@@ -87,6 +87,10 @@ def is_valid(schema, value):
     return jsonschema_rs.Draft202012Validator(schema, validate_formats=True).is_valid(value)
 
 
+def is_base64(text):
+    return len(text) % 4 == 0 and bool(re.fullmatch("[A-Za-z0-9+/]*={0,2}", text))
+
+
 def generated(seed, count):
     """Returns the components of a document, and its schemas with their values."""
     rng, cases = random.Random(seed), []
@@ -106,7 +110,7 @@ def examples(path):
         exact = document.json_schema(reference, "writeOnly")
         values = [schema.get("example"), *schema.get("examples", [])]
         values += [it for at, it in Samples(exact, set(), False) if "/unknown" not in at][:100]
-        validator = jsonschema_rs.Draft202012Validator(exact, validate_formats=True)
+        validator = jsonschema_rs.Draft202012Validator(exact, validate_formats=True, formats={"byte": is_base64})
         cases.append((reference, [it for it in values if it is not None and validator.is_valid(it)]))
     return root, cases
 

@@ -22,6 +22,7 @@ mod manage;
 mod metrics;
 pub mod mock;
 mod path;
+mod recording;
 pub mod registry;
 pub mod server;
 mod service;
@@ -40,6 +41,7 @@ pub use codec::unique::unique;
 pub use codec::valid::{Violation, Violations};
 pub use config::own::Settings;
 pub use config::{Config, ConfigError};
+pub use context::task::spawn;
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 pub use doudou_db::{self as db, include_tables};

@@ -1,7 +1,7 @@
 fn main() {
     for service in [
         "svc", "accounts", "catalog", "chores", "covers", "greeter", "orders", "quotes", "sales",
-        "stock", "visits", "wishes",
+        "shelves", "stock", "visits", "wishes",
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }

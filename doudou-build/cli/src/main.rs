@@ -19,6 +19,7 @@ mod output;
 mod port;
 mod production;
 mod project;
+mod requests;
 mod run;
 mod seed;
 mod source;
@@ -56,6 +57,7 @@ fn execute(command: Command) -> Result<Outcome> {
         Command::Ddl { arguments } => {
             Ok(Outcome::Exit(doudou_ddl::cli::run("doudou ddl", arguments)))
         }
+        Command::Requests(arguments) => requests::requests(&arguments),
         Command::Seed => seed::seed(),
         Command::Doctor => Ok(doctor::doctor()),
         Command::Completions { shell } => {

@@ -1,4 +1,4 @@
-//! The current request of a service: its id, trace and deadline.
+//! The current request of a service: its id, trace, deadline and recording.
 //!
 //! The server sets it around each poll of a handler. Logs, the client and the data layer read it.
 //!
@@ -8,6 +8,7 @@
 mod current;
 pub mod deadline;
 mod random;
+pub mod recording;
 mod trace;
 
 use http::HeaderName;

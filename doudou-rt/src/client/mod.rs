@@ -43,6 +43,7 @@ mod nodes;
 mod options;
 mod pacing;
 mod payload;
+mod recorded;
 mod redirect;
 mod reply;
 mod request;

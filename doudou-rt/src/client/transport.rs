@@ -4,7 +4,7 @@ use super::connections::{Connection, Connections};
 use super::exchange::ReadMode;
 use super::nodes::Nodes;
 use super::request::Prepared;
-use super::{ClientError, redirect};
+use super::{ClientError, recorded, redirect};
 use crate::service::BoxFuture;
 use crate::{Body, BoxError, Problem, Response};
 use bytes::Bytes;
@@ -42,13 +42,22 @@ impl Channel {
     /// Sends a request and waits for the response head. A custom client chooses its own connection.
     pub(super) fn send(
         &self,
-        request: reqwest::Request,
+        mut request: reqwest::Request,
         connection: Connection,
     ) -> impl Future<Output = reqwest::Result<reqwest::Response>> + use<> {
-        match self {
-            Self::Default(own) => Either::Left(own.http(connection).execute(request)),
-            Self::Custom(http) => Either::Left(http.execute(request)),
-            Self::Memory(service) => Either::Right(Box::pin(call(service.clone(), request))),
+        type Boxed = BoxFuture<reqwest::Result<reqwest::Response>>;
+        let http = match self {
+            Self::Default(own) => own.http(connection),
+            Self::Custom(http) => http,
+            Self::Memory(service) => {
+                return Either::Right(Box::pin(call(service.clone(), request)) as Boxed);
+            }
+        };
+        match recorded::begin(&mut request) {
+            None => Either::Left(http.execute(request)),
+            Some(span) => {
+                Either::Right(Box::pin(recorded::finish(span, http.execute(request))) as Boxed)
+            }
         }
     }
 

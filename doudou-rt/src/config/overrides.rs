@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::process::non_empty;
-use super::{ConfigError, WrongValue, parse};
+use super::{Config, ConfigError, WrongValue, parse};
 
 /// Values that a program has set for one server, in the syntax of the variables that they replace.
 #[derive(Debug, Default)]
@@ -41,6 +41,23 @@ impl Overrides {
     #[cfg(feature = "jobs")]
     pub(crate) fn job_lease(&self) -> Result<Option<std::time::Duration>, ConfigError> {
         self.parsed("GDD_JOB_LEASE", parse::lease)
+    }
+
+    /// Returns the bytes for recorded requests, or `None` if the server doesn't record. A server
+    /// that a program embeds records only on request.
+    pub(crate) fn record_limit(
+        &self,
+        config: &Config,
+        owns_process: bool,
+    ) -> Result<Option<usize>, ConfigError> {
+        let is_development = match &*config.env.to_lowercase() {
+            "" => cfg!(debug_assertions),
+            profile => ["dev", "development", "local", "test"].contains(&profile),
+        };
+        let auto = owns_process && config.manage_enable && is_development;
+        let is_on = self.parsed("GDD_RECORD", parse::switch_or_auto)?.flatten().unwrap_or(auto);
+        let limit = self.parsed("GDD_RECORD_LIMIT", parse::record_limit)?;
+        Ok(is_on.then(|| limit.unwrap_or(8 << 20)))
     }
 
     /// Reads `GDD_HEALTH_ENABLE`.

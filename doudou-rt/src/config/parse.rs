@@ -13,6 +13,15 @@ use tracing::Level;
 use super::{LogFormat, MemProfile, Mode, Network};
 use doudou_cluster::{OnConflict, Seed};
 
+/// Parses a switch, or `auto` as `Some(None)`.
+pub(super) fn switch_or_auto(text: &str) -> Option<Option<bool>> {
+    if text.eq_ignore_ascii_case("auto") { Some(None) } else { switch(text).map(Some) }
+}
+
+pub(super) fn record_limit(text: &str) -> Option<usize> {
+    size(text).filter(|bytes| *bytes >= 1 << 20)?.try_into().ok()
+}
+
 pub(super) fn switch(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "t" | "on" | "1" | "yes" => Some(true),

@@ -6,6 +6,7 @@ pub(crate) mod input;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
+pub(crate) mod task;
 
 pub(crate) use doudou_context::{Current, X_REQUEST_ID, deadline};
 pub use doudou_context::{SpanId, TraceContext, TraceId};

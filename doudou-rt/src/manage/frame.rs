@@ -13,6 +13,7 @@ const PAGES: &[(&str, &str)] = &[
     ("./", "Overview"),
     ("doc", "Documentation"),
     ("routes", "Routes"),
+    ("requests", "Requests"),
     ("config", "Configuration"),
     ("registry", "Registry"),
     #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]

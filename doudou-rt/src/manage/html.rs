@@ -91,6 +91,14 @@ impl Html {
         Self(html)
     }
 
+    /// A text field of a form.
+    pub(super) fn input(name: &'static str, value: &str, example: &'static str) -> Self {
+        Self(format!(
+            "<input name=\"{name}\" value=\"{}\" placeholder=\"{example}\">",
+            Escaped(value)
+        ))
+    }
+
     /// An arbitrary element. Attribute values are escaped.
     pub(super) fn element<const N: usize>(
         tag: &'static str,

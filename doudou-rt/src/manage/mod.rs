@@ -15,6 +15,7 @@ mod html;
 mod jobs;
 mod node;
 mod overview;
+mod requests;
 mod routes;
 mod settings;
 mod swagger;
@@ -45,6 +46,7 @@ use serde_json::Value;
 use crate::config::Setting;
 use crate::metrics::Metrics;
 use crate::path::{RootPath, canonical};
+use crate::recording::Records;
 use crate::registry::Registry;
 use crate::{Body, Config, Description, Problem, Response, Route, config};
 
@@ -64,6 +66,7 @@ const ROUTES: &[Route] = &[
     Route::new("GetOpenAPI", "GET", "/go-doudou/openapi.json"),
     Route::new("GetOpenAPIYaml", "GET", "/go-doudou/openapi.yaml"),
     Route::new("GetRoutes", "GET", "/go-doudou/routes"),
+    Route::new("GetRequests", "GET", "/go-doudou/requests"),
     Route::new("GetConfig", "GET", "/go-doudou/config"),
     Route::new("GetRegistry", "GET", "/go-doudou/registry"),
     #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
@@ -119,6 +122,8 @@ pub(crate) struct Manage {
     node: Node,
     /// The cluster view; `None` in standalone mode.
     cluster: Option<Cluster>,
+    /// The recorded requests; `None` if the server doesn't record.
+    records: Option<Arc<Records>>,
     metrics: Arc<Metrics>,
     health: Arc<Health>,
     /// Whether the health endpoints are enabled.
@@ -152,6 +157,7 @@ impl Manage {
             settings: config::settings(config, overrides),
             node: Node::new(config, services, address),
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
+            records: None,
             metrics,
             health,
             serves_health: overrides.health_enabled().unwrap_or(true),
@@ -175,6 +181,11 @@ impl Manage {
             + &prometheus::TextEncoder::new()
                 .encode_to_string(&crate::jobs::gather(&self.queues).await?)?;
         Ok(text)
+    }
+
+    /// Shows the recorded requests.
+    pub(crate) fn with_records(self, records: Option<Arc<Records>>) -> Self {
+        Self { records, ..self }
     }
 
     /// Whether `path` is a management path.
@@ -218,9 +229,14 @@ impl Manage {
                 let verdict = self.health.verdict().await;
                 let cluster = self.cluster.as_ref().map(Cluster::summary);
                 let facts = self.node.facts(verdict.state, cluster);
+                let activity = match &self.records {
+                    Some(records) => Some(requests::overview(records).await),
+                    None => None,
+                };
                 let content = overview::html(
                     &facts,
                     &self.health.html(&verdict),
+                    activity.as_ref(),
                     &self.documents,
                     self.cluster.is_some(),
                     self.serves_health,
@@ -230,6 +246,7 @@ impl Manage {
             }
             "style.css" => frame::style(),
             "config/filter.js" => filter::script(),
+            "requests/live.js" => requests::script(),
             "doc" => documentation::html(&self.frame, &self.documents, &self.try_out).await,
             "openapi.json" | "openapi.yaml" => match self.documents.first() {
                 Some(document) if place.ends_with("json") => document.unnamed.json(),
@@ -255,6 +272,10 @@ impl Manage {
             ("routes", true) => json_response(&routes::json(&self.services, &self.root)),
             ("routes", false) => {
                 self.page(name, ROUTES_INTRO, &routes::html(&self.services, &self.root))
+            }
+            ("requests", as_json) => {
+                let query = head.uri.query().unwrap_or_default();
+                requests::answer(self.records.as_deref(), &self.frame, query, as_json).await
             }
             ("config", true) => {
                 json_response(&settings::json(&config::all_settings(&self.settings)))

@@ -38,11 +38,7 @@ impl Node {
             .iter()
             .map(|service| App { name: service.name, version: version::of(service) })
             .collect();
-        let names: Vec<&str> = apps.iter().map(|app| app.name).collect();
-        let service = match &*config.service_name {
-            "" => names.join(", "),
-            name => name.to_owned(),
-        };
+        let service = crate::registry::service_name(config, services);
         let host = host_name();
         let scheme = if config.tls_cert.as_os_str().is_empty() { "http" } else { "https" };
         let root = &config.route_root_path;

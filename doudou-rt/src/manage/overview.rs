@@ -3,10 +3,11 @@
 use super::document::Document;
 use super::html::Html;
 
-/// Renders the node's facts, its checks and the list of pages.
+/// Renders the node's facts, its checks, its recent activity and the list of pages.
 pub(super) fn html(
     facts: &Html,
     checks: &Html,
+    activity: Option<&Html>,
     documents: &[Document],
     is_in_cluster: bool,
     serves_health: bool,
@@ -20,6 +21,7 @@ pub(super) fn html(
     let mut rows = vec![
         row(&["doc"], "Documentation", "every operation, to read and to try out"),
         row(&["routes", "routes.json"], "Routes", "methods, paths, security and roles"),
+        row(&["requests"], "Requests", "what each request did, on every node"),
         row(&["config", "config.json"], "Configuration", "each variable's value and source"),
         row(&["registry", "registry.json"], "Registry", registry),
         #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
@@ -57,6 +59,10 @@ pub(super) fn html(
     }
     let mut html = facts.clone();
     html.push(checks);
+    if let Some(activity) = activity {
+        html.push(activity);
+        html.push(&Html::heading("Pages"));
+    }
     html.push(&Html::table(["Page", "Paths", "Description"], rows));
     html
 }

@@ -18,6 +18,14 @@ pub(crate) struct About {
     pub(crate) build_time: String,
 }
 
+/// Returns `GDD_SERVICE_NAME`, or else the names of the services.
+pub(crate) fn service_name(config: &Config, services: &[Description]) -> String {
+    match &*config.service_name {
+        "" => services.iter().map(|service| service.name).collect::<Vec<_>>().join(", "),
+        name => name.to_owned(),
+    }
+}
+
 /// Builds the record of a node. `services` is empty for a client-only node.
 pub(crate) fn describe(
     config: &Config,
@@ -27,16 +35,11 @@ pub(crate) fn describe(
     manage_port: Option<u16>,
     about: About,
 ) -> Record {
-    let names: Vec<&str> = services.iter().map(|service| service.name).collect();
-    let service = match &*config.service_name {
-        "" => names.join(", "),
-        name => name.to_owned(),
-    };
     let served =
         services.iter().map(|service| ServedService::new(service.name, &version::of(service)));
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let mut record = Record::default();
-    record.service = service;
+    record.service = service_name(config, services);
     record.services = served.collect();
     record.https = !services.is_empty() && !config.tls_cert.as_os_str().is_empty();
     record.host = node.host().map(str::to_owned);

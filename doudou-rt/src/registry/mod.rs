@@ -12,7 +12,7 @@ mod list;
 mod membership;
 mod node_config;
 
-pub(crate) use describe::{About, describe};
+pub(crate) use describe::{About, describe, service_name};
 #[cfg(feature = "srv")]
 pub use discover::Srv;
 pub use discover::{

@@ -34,6 +34,7 @@ use crate::Config;
 use crate::config::Overrides;
 use crate::manage::{self, Endpoints, Health, Manage};
 use crate::metrics::Metrics;
+use crate::recording::Records;
 use crate::service::BoxFuture;
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
@@ -105,6 +106,8 @@ pub(super) struct Listening {
     hooks: Vec<Hook>,
     jobs: Jobs,
     cluster: Option<Cluster>,
+    /// Answers other members while the server lives, also without the management pages.
+    _records: Option<Arc<Records>>,
     usage: Usage,
     overrides: Overrides,
 }
@@ -125,6 +128,7 @@ impl Listening {
         let cancel_on_disconnect = options.cancel_on_disconnect;
         let overrides = options.overrides;
         let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
+        let record_limit = overrides.record_limit(&config, options.owns_process)?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -163,6 +167,11 @@ impl Listening {
             metrics.show(cluster.metrics()?)?;
         }
         let health = Arc::new(Health::new(checks, config.ready_timeout));
+        let records = record_limit.map(|limit| {
+            let members = cluster.as_ref().map(|it| (it.registry(), it.questions()));
+            let routes: Vec<_> = services.routes().collect();
+            Records::new(&config, limit, descriptions, &routes, members)
+        });
         let manage = metrics.clone().map(|metrics| {
             let registry = cluster.as_ref().map(Cluster::registry);
             Manage::new(
@@ -174,6 +183,7 @@ impl Listening {
                 health.clone(),
                 registry,
             )
+            .with_records(records.clone())
         });
         #[cfg(feature = "jobs")]
         let manage = manage.map(|pages| pages.with_jobs(jobs.queues.clone()));
@@ -190,6 +200,9 @@ impl Listening {
                 pages,
                 timeouts.clone(),
             );
+            if let Some(records) = &records {
+                pipeline.record_to(records.recorder.clone());
+            }
             if !reads_ids {
                 pipeline.keep_ids_from_requests();
             }
@@ -222,6 +235,7 @@ impl Listening {
             hooks,
             jobs,
             cluster,
+            _records: records,
             usage,
             overrides,
         })

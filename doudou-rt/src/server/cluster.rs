@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use doudou_cluster::node::Questions;
 use tokio::time::{Instant, sleep};
 
 use super::ServeError;
@@ -86,6 +87,11 @@ impl Cluster {
     /// Returns the node's view of the cluster.
     pub(super) fn registry(&self) -> Registry {
         self.registry.clone()
+    }
+
+    /// Returns the means to ask other members, and to answer them.
+    pub(super) fn questions(&self) -> Arc<Questions> {
+        self.node.questions()
     }
 
     /// Returns the address of the gossip sockets.

@@ -146,6 +146,8 @@ struct Options {
     cancel_on_disconnect: bool,
     metadata: NodeMetadata,
     overrides: Overrides,
+    /// Whether [`Server::run`] has started the server.
+    owns_process: bool,
 }
 
 impl Options {
@@ -163,6 +165,7 @@ impl Options {
             cancel_on_disconnect: false,
             metadata: NodeMetadata::default(),
             overrides: Overrides::default(),
+            owns_process: false,
         }
     }
 }
@@ -308,6 +311,23 @@ impl<S> Server<S> {
     #[must_use]
     pub fn jobs(mut self, worker: impl Into<crate::jobs::Worker>, db: crate::db::Db) -> Self {
         self.options.jobs.add(worker.into(), db);
+        self
+    }
+
+    /// Sets whether the server records its last requests and jobs for `/go-doudou/requests`,
+    /// instead of `GDD_RECORD`.
+    #[must_use]
+    pub fn record(mut self, record: bool) -> Self {
+        self.options.overrides.set_switch("GDD_RECORD", record);
+        self
+    }
+
+    /// Sets the memory for recorded requests, instead of `GDD_RECORD_LIMIT`.
+    ///
+    /// Less than 1 MiB fails the start with [`ServeError::Config`].
+    #[must_use]
+    pub fn record_limit(mut self, bytes: usize) -> Self {
+        self.options.overrides.set("GDD_RECORD_LIMIT", bytes.to_string());
         self
     }
 

@@ -39,6 +39,7 @@ impl Server<Layers> {
 
     async fn run_process(mut self) -> Result<(), ServeError> {
         let start = Instant::now();
+        self.options.owns_process = true;
         let config = self.take_config().inspect_err(exit::log_early)?;
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &[]));
         logging::init(&config, secret_names.clone()).inspect_err(exit::log_early)?;

@@ -145,3 +145,11 @@ async fn the_head_limit_applies_to_http2_with_a_host_header() {
         assert_eq!(response.status(), status);
     }
 }
+
+#[tokio::test]
+async fn a_recording_server_takes_the_steps() {
+    let server = Server::new(Generated).config(Config { manage_enable: true, ..config() });
+    let server = Running::run(server.record(true)).await;
+    get(&server, "/a", "x-request-id: r-1\r\n").await;
+    assert_eq!(get(&server, "/go-doudou/requests.json?show=r-1", "").await.status, 200);
+}

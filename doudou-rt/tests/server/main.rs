@@ -18,6 +18,7 @@ mod own_settings;
 mod panics;
 mod peer;
 mod per_core;
+mod recording;
 mod root_path;
 mod service;
 mod settings;

@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Server", &[""]),
     ("Logs", &["LOG_", "ACCESS_LOG", "BANNER"]),
     ("TLS", &["TLS_"]),
-    ("Management", &["MANAGE_", "HEALTH_", "METRICS_", "READY_"]),
+    ("Management", &["MANAGE_", "HEALTH_", "METRICS_", "READY_", "RECORD"]),
     ("Cluster", &["MODE", "SERVICE_NAME", "WEIGHT", "MEM_"]),
     ("etcd", &["ETCD_"]),
     ("Clients", &["OUTPUT"]),

@@ -11,6 +11,7 @@ pub mod greeter;
 pub mod orders;
 pub mod quotes;
 pub mod sales;
+pub mod shelves;
 pub mod stock;
 pub mod svc;
 pub mod visits;

@@ -18,6 +18,7 @@ async fn serve() -> doudou_rt::Result<()> {
         (accounts::server(db.clone(), Jwt::from_env()?), orders::server(Jwt::from_env()?)),
         (catalog::server(db.clone()), greeter::server()),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
+        bookshop::shelves::server(db.clone())?,
         (quotes::server()?, sales::server(), stock::server(), visits::server()),
         chores::server(db.clone()),
     ));

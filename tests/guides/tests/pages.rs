@@ -10,7 +10,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-const PAGES: [&str; 13] = [
+const PAGES: [&str; 14] = [
     "docs/guides/accounts.md",
     "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
@@ -21,6 +21,7 @@ const PAGES: [&str; 13] = [
     "docs/guides/metrics.md",
     "docs/guides/paging.md",
     "docs/guides/provider.md",
+    "docs/guides/slow-requests.md",
     "docs/guides/state.md",
     "docs/guides/testing.md",
     "doudou-rt/README.md",

@@ -136,6 +136,7 @@ fn metrics_are_labelled_with_templates_and_unknown_paths_share_one_label() {
         "/go-doudou/openapi.yaml",
         "/go-doudou/prometheus",
         "/go-doudou/registry",
+        "/go-doudou/requests",
         "/go-doudou/routes",
         "/go-doudou/tables",
         "/page/users",

@@ -28,12 +28,13 @@ fn rows(log: &str) -> Vec<Vec<&str>> {
 }
 
 /// The management routes.
-const PAGES: [(&str, &str); 11] = [
+const PAGES: [(&str, &str); 12] = [
     ("GetOverview", "/go-doudou/"),
     ("GetDoc", "/go-doudou/doc"),
     ("GetOpenAPI", "/go-doudou/openapi.json"),
     ("GetOpenAPIYaml", "/go-doudou/openapi.yaml"),
     ("GetRoutes", "/go-doudou/routes"),
+    ("GetRequests", "/go-doudou/requests"),
     ("GetConfig", "/go-doudou/config"),
     ("GetRegistry", "/go-doudou/registry"),
     ("GetTables", "/go-doudou/tables"),

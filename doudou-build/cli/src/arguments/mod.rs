@@ -35,6 +35,8 @@ pub(crate) enum Command {
     Source(Source),
     /// Build and run; reload at every change
     Run(Run),
+    /// Show the last requests of a running service, or what one of them did
+    Requests(Requests),
     /// Add missing methods to the implementation; write the document or a client
     Generate(Generate),
     /// Write a Rust client crate from an OpenAPI document
@@ -337,4 +339,34 @@ pub(crate) struct HttpClient {
     /// Replaced by `doudou name -o`
     #[arg(short, long)]
     pub(crate) omit: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou requests --slow 100ms              the slow ones
+  doudou requests --status failed --json    for a script
+  doudou requests ID                        what one request did, on every node
+  doudou requests --url http://shop:6060    another service; export GDD_MANAGE_USER and _PASS")]
+pub(crate) struct Requests {
+    /// A request id; shows its waterfall instead of the list
+    #[arg(conflicts_with_all = ["slow", "status", "route", "limit"])]
+    pub(crate) id: Option<String>,
+    /// Only requests that took at least this long, like 100ms
+    #[arg(long, value_name = "DURATION")]
+    pub(crate) slow: Option<String>,
+    /// Only requests with this status: 404, 5xx or failed
+    #[arg(long)]
+    pub(crate) status: Option<String>,
+    /// Only requests whose route contains this text
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) route: Option<String>,
+    /// The number of requests, up to 1000 [default: 100]
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) limit: Option<String>,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+    /// The address of the service's management pages [default: as in .env]
+    #[arg(long)]
+    pub(crate) url: Option<String>,
 }

@@ -17,6 +17,7 @@ mod new;
 mod other;
 mod packaging;
 mod profiles;
+mod requests;
 mod run;
 mod source;
 mod support;

@@ -271,6 +271,12 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     fn serve(&mut self, Request { from, frame, answer }: Request) {
+        if let Some(question) = self.node.questions.read(&frame) {
+            // An answer may be large, and must not delay failure detection.
+            let questions = self.node.questions.clone();
+            spawn_blocking(move || answer.send(questions.answer(from.ip(), &frame, &question)));
+            return;
+        }
         // Update the address first, because the response carries it.
         self.advertiser.add_peer(from.ip(), || self.core.is_authentic(&frame));
         self.advertise();

@@ -11,6 +11,7 @@ mod metrics;
 mod metrics_snapshot;
 mod outbox;
 mod port;
+mod questions;
 mod registry;
 mod routes;
 mod snapshot;
@@ -32,6 +33,8 @@ pub use config::{Advertised, NodeConfig};
 pub use metrics::ClusterMetrics;
 use metrics_snapshot::MetricsSnapshot;
 use port::Port;
+#[doc(hidden)]
+pub use questions::{Asker, Questions};
 pub use registry::Registry;
 pub use routes::{Routes, initial_ip};
 pub(crate) use sockets::is_unknown_name;
@@ -85,6 +88,7 @@ pub struct Node<S: Sockets = System> {
     /// Whether the UDP socket is IPv6.
     is_ipv6: bool,
     acceptor: Arc<Acceptor>,
+    questions: Arc<Questions>,
     stats: Arc<MetricsSnapshot>,
     /// Origin of the protocol's monotonic clock.
     started: Instant,
@@ -117,6 +121,7 @@ impl<S: Sockets> Node<S> {
         let acceptor = Arc::new(Acceptor::new(config.settings.allowed.clone(), timing.tcp_timeout));
         let node = Self {
             stats: Arc::new(MetricsSnapshot::new(acceptor.clone())?),
+            questions: Arc::new(Questions::new(&config.settings, local.ip())),
             is_ipv6: local.is_ipv6(),
             port: watch::Sender::new(Arc::new(port)),
             local: watch::Sender::new(local),
@@ -140,6 +145,12 @@ impl<S: Sockets> Node<S> {
     /// Returns the address of the gossip sockets, with the actual port.
     pub fn local_addr(&self) -> SocketAddr {
         *self.local.borrow()
+    }
+
+    /// Returns the means to ask other members, and to answer them.
+    #[doc(hidden)]
+    pub fn questions(&self) -> Arc<Questions> {
+        self.questions.clone()
     }
 
     /// Returns whether seeds or a snapshot file are configured.

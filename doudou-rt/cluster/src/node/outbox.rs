@@ -136,7 +136,7 @@ impl<S: Sockets> Spawner<S> {
 }
 
 /// Sends a frame on a new connection and reads the response.
-async fn exchange<S: Sockets>(
+pub(super) async fn exchange<S: Sockets>(
     sockets: &S,
     ip: IpAddr,
     to: SocketAddr,

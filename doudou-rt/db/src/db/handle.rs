@@ -6,6 +6,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
+use doudou_context::recording::{self, Kind};
+
 use super::lease::{Lease, Slot};
 use super::running::Started;
 use super::session::Session;
@@ -149,7 +151,18 @@ impl Db {
         } else {
             let start = Instant::now();
             let connection = pool.acquire(start).await;
-            METRICS.waits.observe(start.elapsed().as_secs_f64());
+            let waited = start.elapsed();
+            METRICS.waits.observe(waited.as_secs_f64());
+            // Taking an idle connection is no wait.
+            if waited.as_millis() > 0 {
+                recording::add(
+                    Kind::Wait,
+                    "wait for a connection",
+                    start,
+                    waited,
+                    connection.is_ok(),
+                );
+            }
             (Lease::Pooled(connection?), 0)
         };
         lease.connection()?.refresh().await?;

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use doudou_context::recording::{self, Kind};
+
 use super::handle::Shared;
 use super::lease::Lease;
 use crate::driver::Outcome;
@@ -36,6 +38,8 @@ impl Session<'_> {
         if !is_ok {
             METRICS.errors.with_label_values(&[table, operation]).inc();
         }
+        recording::add(Kind::Statement, sql, start, elapsed, is_ok);
+        tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
         if elapsed >= self.shared.options.slow {
             let message = format!("slow statement: {sql:.2000}");
             match doudou_context::Current::get().request_id() {

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use doudou_context::recording::{self, Kind};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
@@ -114,7 +115,16 @@ impl Connection {
 
     /// Runs a step. On success, the transaction depth is `depth`.
     async fn control(&mut self, step: Step, depth: usize) -> Result<()> {
+        let span = match step {
+            Step::Begin(_) => recording::begin(Kind::Transaction, "BEGIN"),
+            Step::Commit => recording::begin(Kind::Transaction, "COMMIT"),
+            Step::Rollback => recording::begin(Kind::Transaction, "ROLLBACK"),
+            _ => None,
+        };
         self.attempt(|link| link.control(step)).await?;
+        if let Some(span) = span {
+            span.end(recording::Outcome::Done);
+        }
         self.depth = depth;
         if depth == 0 {
             self.after_commit.drain(..).filter(|_| step == Step::Commit).for_each(|call| call());

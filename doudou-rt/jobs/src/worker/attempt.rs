@@ -7,6 +7,7 @@ use std::task::Poll;
 use std::time::Instant;
 
 use doudou_context::Current;
+use doudou_context::recording::{self, Outcome, Root};
 use doudou_db::__private::in_background;
 use tracing::Instrument as _;
 
@@ -41,6 +42,7 @@ impl Prepared {
         METRICS.waits.with_label_values(&[name]).observe(waited.as_secs_f64());
         let context = Context::read(&job.context);
         let mut current = context.current(id, start.checked_add(kind.timeout));
+        let mut root = recording::job(name, current.request_id().unwrap_or(id), attempt);
         let (request_id, trace_id) = (current.request_id(), current.trace_id());
         // The span has the highest level, so that every line that is logged has its fields.
         let span = tracing::error_span!("job", kind = name, id, attempt, request_id, trace_id);
@@ -51,7 +53,8 @@ impl Prepared {
         } else {
             let work =
                 in_background(run(kind, &self.store, &job, context.tick)).instrument(span.clone());
-            let limited = tokio::time::timeout(kind.timeout, contained(&mut current, work)).await;
+            let limited =
+                tokio::time::timeout(kind.timeout, contained(&mut current, &mut root, work)).await;
             limited.unwrap_or_else(|_| {
                 Err(Failure::retry(format!("the attempt took longer than {:?}", kind.timeout)))
             })
@@ -60,6 +63,7 @@ impl Prepared {
         let count = |outcome| METRICS.attempts.with_label_values(&[name, outcome]).inc();
         let Err(Failure { text, is_permanent, least_pause }) = result else {
             count("done");
+            root.end(Outcome::Done);
             span.in_scope(|| tracing::debug!("the job is done"));
             let change = (!kind.is_in_transaction).then_some(Change::Complete);
             return Ended { change, error: None };
@@ -70,6 +74,7 @@ impl Prepared {
             None => text,
         };
         error.truncate(error.floor_char_boundary(LONGEST_ERROR));
+        root.fail(&error);
         let has_next = !is_permanent && attempt < kind.attempts;
         let pause = has_next.then(|| kind.pause(attempt).max(least_pause));
         count(if has_next { "retry" } else { "failed" });
@@ -113,11 +118,13 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed, tick: Option<i64>) -> Re
 /// Runs `work` as part of a request, and turns a panic into a failure.
 async fn contained(
     current: &mut Current,
+    root: &mut Root,
     work: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
     let mut work = pin!(work);
     poll_fn(|context| {
-        let poll = AssertUnwindSafe(|| current.during(|| work.as_mut().poll(context)));
+        let poll =
+            AssertUnwindSafe(|| current.during(|| root.during(|| work.as_mut().poll(context))));
         catch_unwind(poll).unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| panic.downcast_ref().copied()).unwrap_or("no message");

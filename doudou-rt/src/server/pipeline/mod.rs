@@ -3,6 +3,7 @@
 mod access;
 pub(super) mod cors;
 pub(super) mod headers;
+pub(super) mod recorded;
 
 use std::net::{IpAddr, SocketAddr};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -11,6 +12,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use doudou_context::random;
+use doudou_context::recording::Recorder;
 use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
@@ -44,6 +46,7 @@ pub(super) struct Pipeline {
     shows_ids: bool,
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
+    recorder: Option<Arc<Recorder>>,
     secret_names: Arc<SecretNames>,
     /// Whether a route has a secret path parameter.
     has_secret_paths: bool,
@@ -141,6 +144,7 @@ impl Pipeline {
             shows_ids: true,
             trusted,
             logs,
+            recorder: None,
             secret_names,
             has_secret_paths,
             root: config.route_root_path.clone(),
@@ -157,9 +161,18 @@ impl Pipeline {
         self.shows_ids = false;
     }
 
-    /// Whether [`note_origin`](Self::note_origin) or [`routed`](Self::routed) has any work.
+    /// Records the requests.
+    pub(super) fn record_to(&mut self, recorder: Arc<Recorder>) {
+        (self.recorder, self.needs_route) = (Some(recorder), true);
+    }
+
+    /// Whether [`note_origin`](Self::note_origin), [`routed`](Self::routed) or
+    /// [`record`](Self::record) has any work.
     pub(super) fn has_optional_steps(&self) -> bool {
-        !self.trusted.is_empty() || self.has_secret_paths || self.logs.is_some()
+        !self.trusted.is_empty()
+            || self.has_secret_paths
+            || self.logs.is_some()
+            || self.recorder.is_some()
     }
 
     /// Starts tracking a request. `found` is its route for the metrics, if that is already known.

@@ -15,14 +15,18 @@ use tracing_subscriber::filter::Directive;
 use tracing_subscriber::fmt::format::{DefaultVisitor, Writer};
 use tracing_subscriber::fmt::writer::{BoxMakeWriter, MakeWriterExt};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::Config;
 use crate::config::process::non_empty;
 use crate::config::{LogFormat, NOTICE, changed_variables, notice};
+use crate::context::Current;
 use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 use crate::error::Chain;
+use crate::recording::RecordingLayer;
 use crate::server::ServeError;
 
 /// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up
@@ -43,11 +47,17 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
     let colours = !has_file && io::stdout().is_terminal();
     let builder =
         tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(writer);
+    let recording = RecordingLayer(names.clone());
     // This fails if the program has installed a subscriber, which then stays.
     let installed = match config.log_format {
-        LogFormat::Text => builder.fmt_fields(SafeFields(names)).try_init(),
+        LogFormat::Text => {
+            let builder = builder.fmt_fields(SafeFields(names));
+            let builder = builder.map_event_format(|format| TextWithId(format.with_ansi(colours)));
+            builder.finish().with(recording).try_init()
+        }
         LogFormat::Json => {
-            builder.json().map_event_format(|format| SafeJson(format, names)).try_init()
+            let builder = builder.json().map_event_format(|format| SafeJson(format, names));
+            builder.finish().with(recording).try_init()
         }
     };
     if installed.is_ok() {
@@ -138,7 +148,40 @@ impl Visit for Redacting<'_> {
     }
 }
 
-/// Redacts and escapes the JSON format, which by itself escapes only characters below U+0020.
+/// Returns the id of the current request, unless the event has a field for it.
+fn missing_id(event: &Event<'_>) -> Option<String> {
+    if event.fields().any(|field| field.name() == "request_id") {
+        return None;
+    }
+    Current::get().request_id().map(str::to_owned)
+}
+
+/// Adds the id of the current request to the text format.
+struct TextWithId<F>(F);
+
+impl<S, N, F> FormatEvent<S, N> for TextWithId<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+    F: FormatEvent<S, N>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let Some(id) = missing_id(event) else {
+            return self.0.format_event(context, writer, event);
+        };
+        let mut line = String::new();
+        self.0.format_event(context, Writer::new(&mut line), event)?;
+        writeln!(writer, "{} request_id={id:?}", line.trim_end_matches('\n'))
+    }
+}
+
+/// Adds the id of the current request to the JSON format. Redacts and escapes that format, which by
+/// itself escapes only characters below U+0020.
 struct SafeJson<F>(F, Arc<SecretNames>);
 
 impl<S, N, F> FormatEvent<S, N> for SafeJson<F>
@@ -155,6 +198,13 @@ where
     ) -> fmt::Result {
         let mut line = String::new();
         self.0.format_event(context, Writer::new(&mut line), event)?;
+        if let (Some(id), Some((head, fields))) =
+            (missing_id(event), line.split_once("\"fields\":{"))
+        {
+            let (id, comma) =
+                (serde_json::Value::from(id), if fields.starts_with('}') { "" } else { "," });
+            line = format!("{head}\"fields\":{{\"request_id\":{id}{comma}{fields}");
+        }
         Escaping::json_lines(writer).write_str(&Redactor::new(self.1.clone()).json_line(&line))
     }
 }

@@ -17,8 +17,8 @@ use crate::context::input::Input;
 use crate::manage::Manage;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
-use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
+use crate::server::pipeline::{Arrival, recorded};
 use crate::server::stack::fallback::Unrouted;
 use crate::server::stack::handler::Handler;
 use crate::server::stack::refusal;
@@ -132,7 +132,12 @@ impl Dispatcher {
             request.extensions_mut().insert(Unrouted { fallback, full_path, is_outside_root });
         }
 
-        let work = if is_management {
+        let recording = if is_management {
+            None
+        } else {
+            shared.pipeline.record(&request, &input, &arrival, connection.peer.ip())
+        };
+        let mut work = if is_management {
             self.manage(request, manage.is_some(), &arrival)
         } else if let Some(cors) = &cors
             && let Some(response) = cors.preflight(&method, request.headers())
@@ -150,6 +155,9 @@ impl Dispatcher {
         } else {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
         };
+        if let Some(root) = recording {
+            work = recorded::follow(root, work);
+        }
         let special = (refusal.is_some() || cors.is_some() || is_management)
             .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
         Exchange::new(work, in_flight, State { method, input, arrival, special })

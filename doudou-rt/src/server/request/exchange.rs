@@ -13,8 +13,8 @@ use http_body::Body as _;
 use super::event_streams::{StreamStop, is_event_stream};
 use super::outgoing::{InFlight, LogContext, Observers, Outgoing};
 use crate::codec::disable_buffering;
-use crate::context::X_REQUEST_ID;
 use crate::context::input::Input;
+use crate::context::{Current, X_REQUEST_ID};
 use crate::error::Envelope;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
@@ -200,7 +200,8 @@ impl State {
         if !response.body().is_in_memory() {
             self.input.release_large_body();
             observers.request = Some(LogContext {
-                current: self.arrival.current.clone(),
+                // A stream may outlast the caller's deadline.
+                current: Current { deadline: None, ..self.arrival.current.clone() },
                 method: self.method.clone(),
                 input: mem::take(&mut self.input),
             });

@@ -95,9 +95,9 @@ impl Observers {
         if let Some(rest) = self.pieces.rest.take() {
             return Poll::Ready(Some(Ok(Frame::data(rest))));
         }
-        self.swap_input();
+        self.swap_request();
         let frame = catch_panic_now(|| self.poll_watched(Pin::new(body), context));
-        self.swap_input();
+        self.swap_request();
         frame.unwrap_or_else(|panic| {
             if let Some(LogContext { current, method, input }) = &self.request {
                 pipeline.log_failure(current, method, input, MESSAGE, panic.message());
@@ -106,9 +106,10 @@ impl Observers {
         })
     }
 
-    fn swap_input(&mut self) {
+    fn swap_request(&mut self) {
         if let Some(request) = &mut self.request {
             request.input.swap();
+            request.current.swap();
         }
     }
 

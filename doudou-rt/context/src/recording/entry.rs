@@ -1,0 +1,225 @@
+//! The record of one request or job.
+
+use std::borrow::Cow;
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+/// The duration from which a request or a span is kept in preference to others.
+pub const SLOW: Duration = Duration::from_millis(100);
+
+/// Maximum bytes of the text of one span.
+const LONGEST_TEXT: usize = 2000;
+
+/// Maximum bytes of the target and the headers of a request.
+const LONGEST_HEAD: usize = 8 << 10;
+
+/// Maximum number of spans and bytes of text, after which only slow and failed spans are added.
+const ORDINARY: (usize, usize) = (448, 48 << 10);
+
+/// Maximum number of spans and bytes of text.
+const ALL: (usize, usize) = (512, 64 << 10);
+
+/// The kind of work that a span stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A statement. Its text is the SQL.
+    Statement,
+    /// The begin or the end of a transaction.
+    Transaction,
+    /// A wait for a connection of the pool.
+    Wait,
+    /// One attempt of a call. Its text is `METHOD ORIGIN`.
+    Call,
+    /// A `tracing` span.
+    Span,
+    /// A log line.
+    Log,
+}
+
+/// The result of a request, a job or a span.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    /// The work was cancelled, or is still running.
+    Unfinished,
+    /// The work succeeded.
+    Done,
+    /// The work failed without an HTTP status.
+    Failed,
+    /// The status of the response.
+    Status(u16),
+}
+
+impl Outcome {
+    /// Returns `Done` or `Failed`.
+    pub fn of(is_ok: bool) -> Self {
+        if is_ok { Self::Done } else { Self::Failed }
+    }
+
+    /// Whether this is a failure, a cancellation or a 5xx status.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Self::Unfinished | Self::Failed | Self::Status(500..))
+    }
+}
+
+/// A position in the text of an entry.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Text(u32, u32);
+
+/// The cause of an entry.
+#[derive(Debug, Clone, Copy)]
+pub enum Origin {
+    /// A request.
+    Request {
+        /// The index of the route, or the number of routes if none matched.
+        route: usize,
+        /// The address of the client.
+        peer: IpAddr,
+    },
+    /// An attempt of a job.
+    Job {
+        /// The number of the attempt, from 1.
+        attempt: u32,
+    },
+}
+
+/// A part of the work of a request.
+#[derive(Debug, Clone, Copy)]
+pub struct Span {
+    /// The kind of work.
+    pub kind: Kind,
+    /// The index of the enclosing span.
+    pub parent: Option<u16>,
+    /// The SQL, the name or the log line.
+    pub text: Text,
+    /// The time at which the work began.
+    pub start: Instant,
+    /// The total time of all runs; `None` until the span ends.
+    pub duration: Option<Duration>,
+    /// The number of runs. A full entry adds a repeated statement to its last span.
+    pub count: u32,
+    /// The result.
+    pub outcome: Outcome,
+}
+
+/// The record of one request or job.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    /// A number that identifies the entry among those of all nodes.
+    pub key: u64,
+    /// The cause.
+    pub origin: Origin,
+    /// The request id.
+    pub id: Text,
+    /// The HTTP method, or the kind of the job.
+    pub name: Text,
+    /// The path and the query.
+    pub target: Text,
+    /// A line `name:value` for each request header that fitted.
+    pub headers: Text,
+    /// The time at which the work began.
+    pub start: Instant,
+    /// The time until the response head was ready; `None` while the work runs.
+    pub duration: Option<Duration>,
+    /// The result.
+    pub outcome: Outcome,
+    /// The spans, each after its parent.
+    pub spans: Vec<Span>,
+    /// The number of spans that didn't fit.
+    pub omitted: u64,
+    text: Vec<u8>,
+}
+
+impl Entry {
+    pub(super) fn new(key: u64, origin: Origin, id: &[u8], name: &str) -> Self {
+        let mut entry = Self {
+            key,
+            origin,
+            id: Text::default(),
+            name: Text::default(),
+            target: Text::default(),
+            headers: Text::default(),
+            start: Instant::now(),
+            duration: None,
+            outcome: Outcome::Unfinished,
+            spans: Vec::new(),
+            omitted: 0,
+            text: Vec::with_capacity(512),
+        };
+        entry.id = entry.push(id);
+        entry.name = entry.push(shortened(name));
+        entry
+    }
+
+    /// Stores the target and the headers. A header that doesn't fit is left out as a whole.
+    pub(super) fn set_head<'a>(
+        &mut self,
+        target: &str,
+        headers: impl Iterator<Item = (&'a str, &'a [u8])>,
+    ) {
+        self.target = self.push(shortened(target));
+        let start = self.text.len();
+        for (name, value) in headers {
+            if self.text.len() + name.len() + value.len() < LONGEST_HEAD {
+                self.text.extend_from_slice(name.as_bytes());
+                self.text.push(b':');
+                self.text.extend_from_slice(value);
+                self.text.push(b'\n');
+            }
+        }
+        self.headers = Text(start as u32, self.text.len() as u32);
+    }
+
+    /// Returns a text of this entry.
+    pub fn text(&self, text: Text) -> Cow<'_, str> {
+        String::from_utf8_lossy(self.bytes(text))
+    }
+
+    fn bytes(&self, Text(start, end): Text) -> &[u8] {
+        self.text.get(start as usize..end as usize).unwrap_or_default()
+    }
+
+    fn push(&mut self, bytes: &[u8]) -> Text {
+        let start = self.text.len();
+        self.text.extend_from_slice(bytes);
+        Text(start as u32, self.text.len() as u32)
+    }
+
+    /// Adds a span with this text. Returns its index, unless the entry is full or has ended.
+    pub(super) fn add(&mut self, mut span: Span, text: &str) -> Option<u16> {
+        if self.duration.is_some() {
+            return None;
+        }
+        let text = shortened(text);
+        let same =
+            self.spans.iter().rposition(|it| it.kind == span.kind && self.bytes(it.text) == text);
+        let is_notable = span.duration.is_some_and(|it| it >= SLOW || span.outcome.is_failure());
+        let (spans, bytes) = if is_notable { ALL } else { ORDINARY };
+        let fits = same.is_some() || self.text.len() + text.len() <= bytes;
+        if self.spans.len() < spans && fits {
+            span.text = match same {
+                Some(same) => self.spans[same].text,
+                None => self.push(text),
+            };
+            self.spans.push(span);
+            return Some(self.spans.len() as u16 - 1);
+        }
+        match (same, span.kind, span.duration) {
+            (Some(same), Kind::Statement, Some(duration)) => {
+                let same = &mut self.spans[same];
+                same.count = same.count.saturating_add(1);
+                same.duration = same.duration.map(|sum| sum.saturating_add(duration));
+            }
+            _ => self.omitted += 1,
+        }
+        None
+    }
+
+    /// Returns the bytes that the entry has allocated.
+    pub(super) fn heap_size(&self) -> usize {
+        self.text.capacity() + self.spans.capacity() * size_of::<Span>()
+    }
+}
+
+fn shortened(text: &str) -> &[u8] {
+    &text.as_bytes()[..text.floor_char_boundary(LONGEST_TEXT)]
+}

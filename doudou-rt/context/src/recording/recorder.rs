@@ -1,0 +1,245 @@
+//! Keeps the entries of a node within a number of bytes.
+
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::{Duration, Instant};
+
+use super::activity::{Activity, Interval};
+use super::entry::{Entry, Kind, Origin, Outcome, SLOW};
+use super::scope::{Recording, Scope, add};
+use crate::random::random;
+
+/// Bytes counted per entry for its place in a queue and for the allocator's own data.
+const OVERHEAD: usize = 160;
+
+/// The recorder of the server that started last. Workers exist independently of servers.
+static OF_JOBS: Mutex<Weak<Recorder>> = Mutex::new(Weak::new());
+
+/// The last requests and jobs of a node.
+#[derive(Debug)]
+pub struct Recorder {
+    service: Arc<str>,
+    limit: usize,
+    started: Instant,
+    next_key: AtomicU64,
+    kept: Mutex<Kept>,
+}
+
+#[derive(Debug, Default)]
+struct Kept {
+    ordinary: Queue,
+    /// Slow and failed entries. Ordinary ones displace them only beyond three quarters of the limit.
+    notable: Queue,
+    activity: Activity,
+}
+
+/// Entries with their sizes, from the oldest.
+#[derive(Debug, Default)]
+struct Queue {
+    entries: VecDeque<(Arc<Recording>, usize)>,
+    bytes: usize,
+}
+
+impl Recorder {
+    /// Creates a recorder that keeps `limit` bytes of entries. It also records the process's jobs.
+    pub fn new(service: &str, limit: usize) -> Arc<Self> {
+        let recorder = Arc::new(Self {
+            service: service.into(),
+            limit,
+            started: Instant::now(),
+            next_key: AtomicU64::new(random()),
+            kept: Mutex::default(),
+        });
+        *OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner) = Arc::downgrade(&recorder);
+        recorder
+    }
+
+    /// Begins to record a request.
+    pub fn request<'a>(
+        self: &Arc<Self>,
+        origin: Origin,
+        id: &[u8],
+        method: &str,
+        target: &str,
+        headers: impl Iterator<Item = (&'a str, &'a [u8])>,
+    ) -> Root {
+        let mut entry = self.entry(origin, id, method);
+        entry.set_head(target, headers);
+        self.begin(entry)
+    }
+
+    fn entry(&self, origin: Origin, id: &[u8], name: &str) -> Entry {
+        let key = self.next_key.fetch_add(1, Ordering::Relaxed);
+        match id {
+            // The server may have its request ids switched off.
+            [] => Entry::new(key, origin, format!("{key:x}").as_bytes(), name),
+            id => Entry::new(key, origin, id, name),
+        }
+    }
+
+    fn begin(self: &Arc<Self>, entry: Entry) -> Root {
+        let recording = Recording { service: self.service.clone(), entry: Mutex::new(entry) };
+        let scope = Scope { recording: Some(Arc::new(recording)), parent: None };
+        Root { recorder: Some(self.clone()), scope, has_panicked: false }
+    }
+
+    fn keep(&self, recording: Arc<Recording>, outcome: Outcome) {
+        let mut entry = recording.entry();
+        let now = Instant::now();
+        let took = now - entry.start;
+        (entry.duration, entry.outcome) = (Some(took), outcome);
+        let (origin, size) = (entry.origin, entry.heap_size() + size_of::<Recording>() + OVERHEAD);
+        drop(entry);
+
+        let Kept { ordinary, notable, activity } = &mut *self.kept();
+        if let Origin::Request { route, .. } = origin {
+            activity.count(route, now - self.started, took, outcome.is_failure());
+        }
+        let is_notable = took >= SLOW || outcome.is_failure();
+        let queue = if is_notable { &mut *notable } else { &mut *ordinary };
+        queue.entries.push_back((recording, size));
+        queue.bytes += size;
+        while ordinary.bytes + notable.bytes > self.limit {
+            let has_too_many = notable.bytes > self.limit / 4 * 3;
+            let queue = if has_too_many { &mut *notable } else { &mut *ordinary };
+            let Some((_, size)) = queue.entries.pop_front() else { break };
+            queue.bytes -= size;
+        }
+    }
+
+    fn kept(&self) -> MutexGuard<'_, Kept> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the entries that have ended, from the one that began last.
+    pub fn recordings(&self) -> Vec<Arc<Recording>> {
+        let kept = self.kept();
+        let entries = kept.ordinary.entries.iter().chain(&kept.notable.entries);
+        let mut all: Vec<_> = entries.map(|(recording, _)| recording.clone()).collect();
+        drop(kept);
+        all.sort_by_cached_key(|recording| std::cmp::Reverse(recording.entry().start));
+        all
+    }
+
+    /// Returns the index of each route with recent requests, and its intervals from the oldest.
+    pub fn activity(&self) -> Vec<(usize, Vec<Interval>)> {
+        self.kept().activity.read(self.age())
+    }
+
+    /// Returns the time since the recorder was created.
+    pub fn age(&self) -> Duration {
+        self.started.elapsed()
+    }
+}
+
+/// Begins to record an attempt of a job. The result records nothing if no server does.
+pub fn job(kind: &str, request_id: &str, attempt: u32) -> Root {
+    let recorder = OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
+    let begin = |recorder: Arc<Recorder>| {
+        recorder.begin(recorder.entry(Origin::Job { attempt }, request_id.as_bytes(), kind))
+    };
+    recorder.map(begin).unwrap_or_default()
+}
+
+/// A request or a job that is being recorded. Dropping it records a cancellation.
+#[derive(Debug, Default)]
+pub struct Root {
+    recorder: Option<Arc<Recorder>>,
+    scope: Scope,
+    has_panicked: bool,
+}
+
+impl Root {
+    /// Runs code of the request.
+    #[inline]
+    pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        self.has_panicked = true;
+        let result = self.scope.during(work);
+        self.has_panicked = false;
+        result
+    }
+
+    /// Ends the entry as failed, with a redacted error as its last log line.
+    pub fn fail(&mut self, error: &str) {
+        self.during(|| add(Kind::Log, error, Instant::now(), Duration::ZERO, false));
+        self.end(Outcome::Failed);
+    }
+
+    /// Passes the entry to the recorder. Later spans and calls of this method are ignored.
+    pub fn end(&mut self, outcome: Outcome) {
+        if let (Some(recorder), Some(recording)) =
+            (self.recorder.take(), self.scope.recording.take())
+        {
+            recorder.keep(recording, outcome);
+        }
+    }
+}
+
+impl Drop for Root {
+    fn drop(&mut self) {
+        // The server answers a panic with 500.
+        self.end(if self.has_panicked { Outcome::Status(500) } else { Outcome::Unfinished });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMIT: usize = 1 << 20;
+
+    fn request(recorder: &Arc<Recorder>, id: &str) -> Root {
+        let origin = Origin::Request { route: 0, peer: [127, 0, 0, 1].into() };
+        recorder.request(origin, id.as_bytes(), "GET", "/", std::iter::empty())
+    }
+
+    fn size(recorder: &Recorder) -> usize {
+        let size = |it: &Arc<Recording>| it.entry().heap_size() + size_of::<Recording>();
+        recorder.recordings().iter().map(size).sum()
+    }
+
+    #[test]
+    fn a_failure_outlasts_ordinary_requests_within_the_limit() {
+        let recorder = Recorder::new("shop", LIMIT);
+        request(&recorder, "failed").end(Outcome::Status(500));
+        for _ in 0..10_000 {
+            request(&recorder, "fine").end(Outcome::Status(200));
+        }
+        let all = recorder.recordings();
+        assert!(all.len() < 10_000 && (LIMIT / 2..=LIMIT).contains(&size(&recorder)));
+        assert_eq!(all[all.len() - 1].entry().outcome, Outcome::Status(500));
+    }
+
+    #[test]
+    fn failures_leave_room_for_ordinary_requests() {
+        let recorder = Recorder::new("shop", LIMIT);
+        for _ in 0..10_000 {
+            drop(request(&recorder, "cancelled"));
+        }
+        request(&recorder, "fine").end(Outcome::Status(200));
+        assert!(size(&recorder) <= LIMIT);
+        assert_eq!(recorder.recordings()[0].entry().outcome, Outcome::Status(200));
+    }
+
+    #[test]
+    fn a_million_statements_are_counted_in_bounded_memory() {
+        let recorder = Recorder::new("shop", LIMIT);
+        let (mut root, now) = (request(&recorder, "many"), Instant::now());
+        root.during(|| {
+            for _ in 0..1_000_000 {
+                add(Kind::Statement, "SELECT ?", now, Duration::ZERO, true);
+            }
+            for number in 0..100 {
+                add(Kind::Statement, &format!("SELECT {number}"), now, Duration::ZERO, true);
+            }
+            add(Kind::Statement, "slow", now, SLOW, true);
+        });
+        root.end(Outcome::Done);
+        assert!(size(&recorder) < 128 << 10);
+        let entry = recorder.recordings()[0].entry().clone();
+        let (slow, others) = entry.spans.split_last().unwrap();
+        assert_eq!(others.iter().map(|span| span.count).sum::<u32>(), 1_000_000);
+        assert_eq!((&*entry.text(slow.text), entry.omitted), ("slow", 100));
+    }
+}

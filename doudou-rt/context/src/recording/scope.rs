@@ -1,0 +1,148 @@
+//! The recording of the request whose code runs on this thread.
+
+use std::cell::RefCell;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use http::HeaderValue;
+
+use super::entry::{Entry, Kind, Outcome, Span, Text};
+
+thread_local! {
+    static ACTIVE: RefCell<Scope> = const { RefCell::new(Scope { recording: None, parent: None }) };
+}
+
+/// An entry that the tasks of a request share.
+#[derive(Debug)]
+pub struct Recording {
+    pub(super) service: Arc<str>,
+    pub(super) entry: Mutex<Entry>,
+}
+
+impl Recording {
+    /// Locks the entry. Don't log while holding it, because a log line may be added to it.
+    pub fn entry(&self) -> MutexGuard<'_, Entry> {
+        self.entry.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A recording, and the span that encloses new spans. The default records nothing.
+#[derive(Debug, Clone, Default)]
+pub struct Scope {
+    pub(super) recording: Option<Arc<Recording>>,
+    pub(super) parent: Option<u16>,
+}
+
+impl Scope {
+    /// Returns the scope of this thread.
+    pub fn get() -> Self {
+        with_active(|scope| Some(scope.clone())).unwrap_or_default()
+    }
+
+    /// Runs `work` in this scope, and restores the previous one even on panic.
+    #[inline]
+    pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        struct Swapped<'a>(&'a mut Scope);
+        impl Drop for Swapped<'_> {
+            fn drop(&mut self) {
+                self.0.swap();
+            }
+        }
+        self.swap();
+        let _swapped = Swapped(self);
+        work()
+    }
+
+    #[inline]
+    fn swap(&mut self) {
+        with_active(|scope| {
+            std::mem::swap(scope, self);
+            Some(())
+        });
+    }
+
+    fn add(
+        &self,
+        kind: Kind,
+        text: &str,
+        start: Instant,
+        duration: Option<Duration>,
+        outcome: Outcome,
+    ) -> Option<u16> {
+        let (recording, parent) = (self.recording.as_ref()?, self.parent);
+        let span = Span { kind, parent, text: Text::default(), start, duration, count: 1, outcome };
+        recording.entry().add(span, text)
+    }
+}
+
+/// The thread-local is unavailable while the thread exits.
+#[inline]
+fn with_active<T>(work: impl FnOnce(&mut Scope) -> Option<T>) -> Option<T> {
+    ACTIVE.try_with(|scope| work(&mut *scope.try_borrow_mut().ok()?)).ok().flatten()
+}
+
+/// Whether the code on this thread is recorded.
+#[inline]
+pub fn is_active() -> bool {
+    with_active(|scope| scope.recording.as_ref().map(|_| ())).is_some()
+}
+
+/// Adds a span that has ended to the current recording.
+pub fn add(kind: Kind, text: &str, start: Instant, duration: Duration, is_ok: bool) {
+    with_active(|scope| scope.add(kind, text, start, Some(duration), Outcome::of(is_ok)));
+}
+
+/// Begins a span in the current recording. Returns `None` if there is none, or if it is full.
+pub fn begin(kind: Kind, text: &str) -> Option<OpenSpan> {
+    with_active(|scope| {
+        let recording = scope.recording.clone()?;
+        let index = scope.add(kind, text, Instant::now(), None, Outcome::Unfinished)?;
+        Some(OpenSpan { recording, index, parent: scope.parent, outcome: Outcome::Unfinished })
+    })
+}
+
+/// A span that ends when it is dropped.
+#[derive(Debug)]
+pub struct OpenSpan {
+    recording: Arc<Recording>,
+    index: u16,
+    parent: Option<u16>,
+    outcome: Outcome,
+}
+
+impl OpenSpan {
+    /// Ends the span with a result.
+    pub fn end(mut self, outcome: Outcome) {
+        self.outcome = outcome;
+    }
+
+    /// Makes this span the parent of new spans, if its recording is the thread's.
+    pub fn enter(&self) {
+        self.set_parent(Some(self.index));
+    }
+
+    /// Undoes [`enter`](Self::enter).
+    pub fn exit(&self) {
+        self.set_parent(self.parent);
+    }
+
+    fn set_parent(&self, parent: Option<u16>) {
+        with_active(|scope| {
+            Arc::ptr_eq(scope.recording.as_ref()?, &self.recording).then(|| scope.parent = parent)
+        });
+    }
+
+    /// Returns the value of [`X_REQUEST_CALLER`](super::X_REQUEST_CALLER) for this span.
+    pub fn caller(&self) -> Option<HeaderValue> {
+        let key = self.recording.entry().key;
+        HeaderValue::try_from(format!("{key:x}-{} {}", self.index, self.recording.service)).ok()
+    }
+}
+
+impl Drop for OpenSpan {
+    fn drop(&mut self) {
+        if let Some(span) = self.recording.entry().spans.get_mut(usize::from(self.index)) {
+            (span.duration, span.outcome) = (Some(span.start.elapsed()), self.outcome);
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Records each attempt of a call as a span of the current request.
+
+use doudou_context::recording::{self, Kind, OpenSpan, Outcome, X_REQUEST_CALLER};
+
+/// Begins the span of an attempt, and names it in the request. Returns `None` unless the current
+/// request is recorded.
+#[inline]
+pub(super) fn begin(request: &mut reqwest::Request) -> Option<OpenSpan> {
+    if recording::is_active() { begin_span(request) } else { None }
+}
+
+/// The path is left out, because it may hold a secret. The callee records its route.
+#[cold]
+fn begin_span(request: &mut reqwest::Request) -> Option<OpenSpan> {
+    let (method, url) = (request.method(), request.url());
+    let (scheme, host, port) = (url.scheme(), url.host_str()?, url.port_or_known_default()?);
+    let span = recording::begin(Kind::Call, &format!("{method} {scheme}://{host}:{port}"))?;
+    if let Some(caller) = span.caller() {
+        // Fails only if the header map is full.
+        let _ = request.headers_mut().try_insert(X_REQUEST_CALLER, caller);
+    }
+    Some(span)
+}
+
+/// Waits for the head of the response, and ends the span.
+pub(super) async fn finish(
+    span: OpenSpan,
+    sending: impl Future<Output = reqwest::Result<reqwest::Response>>,
+) -> reqwest::Result<reqwest::Response> {
+    let result = sending.await;
+    span.end(result.as_ref().map_or(Outcome::Failed, |it| Outcome::Status(it.status().as_u16())));
+    result
+}

@@ -1,0 +1,34 @@
+//! Tasks that belong to the request that started them.
+
+use std::future::poll_fn;
+use std::pin::pin;
+
+use doudou_context::recording::Scope;
+use tokio::task::JoinHandle;
+
+use super::Current;
+
+/// Starts a task like [`tokio::spawn`], as a part of the current request or job.
+///
+/// The task's log lines and calls have the request's id and trace. Its spans are recorded until
+/// the request is answered. It doesn't inherit the deadline, because it may outlive the request.
+///
+/// ```
+/// # #[tokio::main] async fn main() {
+/// doudou_rt::spawn(async { tracing::info!("the receipt was sent") });
+/// # }
+/// ```
+///
+/// # Panics
+///
+/// Panics outside of a tokio runtime.
+pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
+where
+    F: Future<Output: Send + 'static> + Send + 'static,
+{
+    let (mut current, mut scope) = (Current { deadline: None, ..Current::get() }, Scope::get());
+    tokio::spawn(async move {
+        let mut future = pin!(future);
+        poll_fn(|context| current.during(|| scope.during(|| future.as_mut().poll(context)))).await
+    })
+}

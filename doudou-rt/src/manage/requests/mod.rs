@@ -1,0 +1,113 @@
+//! The page of recorded requests: their list, and the waterfall of one.
+
+mod activity;
+mod list;
+mod map;
+mod waterfall;
+
+use std::fmt;
+
+use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
+use serde_json::json;
+
+use super::frame::Frame;
+use super::html::Html;
+use super::{json_response, not_found, with_headers, with_type};
+use crate::recording::{Filter, Records};
+use crate::{Problem, Response};
+
+/// Content security policy: the script fetches the list, and the filter is a form.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+                      img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
+                      form-action 'self'; frame-ancestors 'none'";
+
+const OFF: &str = "this node doesn't record requests; set GDD_RECORD=on";
+const UNKNOWN: &str = "no node remembers a request with this id; newer ones may have displaced it";
+
+/// Serves the list, or with the parameter `show` the waterfall of a request id.
+pub(super) async fn answer(
+    records: Option<&Records>,
+    frame: &Frame,
+    query: &str,
+    as_json: bool,
+) -> Response {
+    let note = |text: &str| page(frame, &Html::paragraph(&Html::text(text)));
+    let Some(records) = records else {
+        return if as_json { not_found(OFF) } else { note(&capitalized(OFF)) };
+    };
+    let parameters: Vec<(String, String)> =
+        form_urlencoded::parse(query.as_bytes()).into_owned().collect();
+    if let Some((_, id)) = parameters.iter().find(|(name, _)| name == "show") {
+        return match (records.waterfall(id.trim()).await, as_json) {
+            (Some(found), true) => json_response(&json!(found)),
+            (Some(found), false) => page(frame, &waterfall::html(&found)),
+            (None, true) => not_found(UNKNOWN),
+            (None, false) => note(&capitalized(UNKNOWN)),
+        };
+    }
+    match (Filter::parse(&parameters).map(|filter| records.list(&filter)), as_json) {
+        (Ok(requests), true) => json_response(&json!({ "requests": requests })),
+        (Err(mistake), true) => Problem::new(400).with_detail(mistake).into_response(),
+        (requests, false) => page(frame, &list::html(&parameters, requests)),
+    }
+}
+
+/// Renders the charts and the map of the overview.
+pub(super) async fn overview(records: &Records) -> Html {
+    let edges = records.edges().await;
+    let mut html = activity::html(&records.activity(), records.recorder.age());
+    html.push(&map::html(&edges));
+    html
+}
+
+/// Serves the script that refreshes the list and copies the curl command.
+pub(super) fn script() -> Response {
+    with_type("text/javascript; charset=utf-8", include_str!("live.js"))
+}
+
+fn page(frame: &Frame, content: &Html) -> Response {
+    let mut main = Html::title("Requests");
+    main.push(content);
+    let html = frame.html("requests", "", &main, "<script src=\"requests/live.js\"></script>\n");
+    with_headers(
+        [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)],
+        html,
+    )
+}
+
+fn capitalized(message: &str) -> String {
+    let (first, rest) = message.split_at(1);
+    format!("{}{rest}.", first.to_uppercase())
+}
+
+/// Returns the URL of a page with one parameter.
+fn url(page: &str, name: &str, value: &str) -> String {
+    format!(
+        "{page}?{name}={}",
+        form_urlencoded::byte_serialize(value.as_bytes()).collect::<String>()
+    )
+}
+
+/// Renders a status, or a word for work that has none.
+fn status(status: Option<u16>, failed: bool) -> Html {
+    match (status, failed) {
+        (Some(status @ ..400), _) => Html::badge("good", status),
+        (Some(status), _) => Html::badge(if failed { "bad" } else { "" }, status),
+        (None, true) => Html::badge("bad", "failed"),
+        (None, false) => Html::badge("good", "done"),
+    }
+}
+
+/// Displays milliseconds with about three digits.
+struct Millis(f64);
+
+impl fmt::Display for Millis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            ms if ms < 10.0 => write!(f, "{ms:.2}\u{a0}ms"),
+            ms if ms < 100.0 => write!(f, "{ms:.1}\u{a0}ms"),
+            ms if ms < 1000.0 => write!(f, "{ms:.0}\u{a0}ms"),
+            ms => write!(f, "{:.2}\u{a0}s", ms / 1000.0),
+        }
+    }
+}

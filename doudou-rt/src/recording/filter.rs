@@ -1,0 +1,96 @@
+//! Selects recorded requests by the parameters of a query.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use doudou_context::recording::{Entry, Outcome};
+
+/// The number of requests in a list without `limit`.
+const DEFAULT_LIMIT: usize = 100;
+const MAX_LIMIT: usize = 1000;
+
+/// The conditions that a listed request meets.
+pub(crate) struct Filter {
+    /// A part of the route, in lower case.
+    route: String,
+    status: Option<Status>,
+    slow: Duration,
+    /// The start of the request id.
+    id: String,
+    pub(super) limit: usize,
+}
+
+enum Status {
+    Codes(RangeInclusive<u16>),
+    Failed,
+}
+
+impl Filter {
+    /// Parses the parameters. Empty ones are ignored. The error names the accepted values.
+    pub(crate) fn parse(parameters: &[(String, String)]) -> Result<Self, String> {
+        let mut filter = Self {
+            route: String::new(),
+            status: None,
+            slow: Duration::ZERO,
+            id: String::new(),
+            limit: DEFAULT_LIMIT,
+        };
+        for (name, value) in parameters {
+            let value = value.trim();
+            let wrong = |accepted: &str| format!("`{name}` must be {accepted}, not `{value}`");
+            match &**name {
+                _ if value.is_empty() => {}
+                "route" => filter.route = value.to_lowercase(),
+                "id" => value.clone_into(&mut filter.id),
+                "status" => {
+                    let accepted = "a status like `404`, a class like `5xx`, or `failed`";
+                    filter.status = Some(status(value).ok_or_else(|| wrong(accepted))?);
+                }
+                "slow" => {
+                    // A bare number would mean seconds, which few readers expect here.
+                    let slow = doudou_text::parse_duration(value)
+                        .filter(|_| value.parse::<f64>().is_err());
+                    filter.slow = slow.ok_or_else(|| wrong("a duration like `100ms` or `2s`"))?;
+                }
+                "limit" => {
+                    let limit = value.parse().ok().filter(|it| (1..=MAX_LIMIT).contains(it));
+                    filter.limit = limit.ok_or_else(|| wrong("a number from 1 to 1000"))?;
+                }
+                _ => {
+                    return Err(format!(
+                        "there is no filter `{name}`; use `route`, `status`, `slow`, `id` or `limit`"
+                    ));
+                }
+            }
+        }
+        Ok(filter)
+    }
+
+    /// Whether an entry meets the conditions. `title` returns its route.
+    pub(super) fn matches(&self, entry: &Entry, title: impl FnOnce() -> String) -> bool {
+        let has_status = match (&self.status, entry.outcome) {
+            (None, _) => true,
+            (Some(Status::Failed), outcome) => outcome.is_failure(),
+            (Some(Status::Codes(codes)), Outcome::Status(status)) => codes.contains(&status),
+            (Some(Status::Codes(_)), _) => false,
+        };
+        has_status
+            && entry.duration.unwrap_or_default() >= self.slow
+            && entry.text(entry.id).starts_with(&self.id)
+            && (self.route.is_empty() || title().to_lowercase().contains(&self.route))
+    }
+}
+
+fn status(text: &str) -> Option<Status> {
+    Some(match *text.to_ascii_lowercase().as_bytes() {
+        [class @ b'1'..=b'5', b'x', b'x'] => {
+            let first = u16::from(class - b'0') * 100;
+            Status::Codes(first..=first + 99)
+        }
+        _ if text.eq_ignore_ascii_case("failed") => Status::Failed,
+        _ => {
+            let code = text.parse().ok().filter(|code| (100..1000).contains(code))?;
+            Status::Codes(code..=code)
+        }
+    })
+}

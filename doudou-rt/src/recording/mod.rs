@@ -1,0 +1,127 @@
+//! Reads the recorded requests of this node and of its cluster. `doudou-context` records them.
+
+mod filter;
+mod members;
+mod part;
+mod subscriber;
+mod waterfall;
+
+use std::sync::Arc;
+
+use doudou_cluster::node::Questions;
+use doudou_context::recording::{Entry, Interval, Origin, Recorder};
+pub(crate) use filter::Filter;
+use members::Cluster;
+use part::Part;
+pub(crate) use part::Summary;
+pub(crate) use subscriber::RecordingLayer;
+pub(crate) use waterfall::{Row, Waterfall};
+
+use crate::config::host_name;
+use crate::context::secrets::SecretNames;
+use crate::registry::Registry;
+use crate::{Config, Description, Route};
+
+/// Maximum number of entries of one request id that a node returns.
+const MAX_PARTS: usize = 200;
+
+/// Maximum bytes of span texts that a node returns for one request id.
+const MAX_TEXT: usize = 1 << 20;
+
+/// The recorder of a server, and the facts that turn its entries into redacted text.
+pub(crate) struct Records {
+    pub(crate) recorder: Arc<Recorder>,
+    service: String,
+    /// `METHOD /pattern` of each route.
+    routes: Vec<String>,
+    secret_names: Arc<SecretNames>,
+    scheme: &'static str,
+    cluster: Option<Cluster>,
+}
+
+impl Records {
+    /// Creates a recorder of `limit` bytes. In a cluster, it also answers the other members.
+    pub(crate) fn new(
+        config: &Config,
+        limit: usize,
+        services: &[Description],
+        routes: &[&Route],
+        cluster: Option<(Registry, Arc<Questions>)>,
+    ) -> Arc<Self> {
+        let service = crate::registry::service_name(config, services);
+        let root = &config.route_root_path;
+        let has_password = !config.manage_pass.expose().is_empty();
+        let records = Arc::new(Self {
+            recorder: Recorder::new(&service, limit),
+            service,
+            routes: routes
+                .iter()
+                .map(|it| format!("{} {}", it.method, root.join(it.path)))
+                .collect(),
+            secret_names: Arc::new(SecretNames::new(&config.log_redact, routes)),
+            scheme: if config.tls_cert.as_os_str().is_empty() { "http" } else { "https" },
+            cluster: cluster.map(|(registry, questions)| Cluster {
+                registry,
+                questions,
+                has_password,
+            }),
+        });
+        records.answer_members();
+        records
+    }
+
+    /// Returns the name of this node.
+    fn node(&self) -> String {
+        self.cluster.as_ref().map_or_else(host_name, |it| it.registry.members().this.to_string())
+    }
+
+    fn route(&self, index: usize) -> &str {
+        self.routes.get(index).map_or("unmatched", String::as_str)
+    }
+
+    /// Returns the route of a request, or the kind of a job.
+    fn title(&self, entry: &Entry) -> String {
+        match entry.origin {
+            Origin::Request { route, .. } => self.route(route).to_owned(),
+            Origin::Job { .. } => format!("job {}", entry.text(entry.name)),
+        }
+    }
+
+    /// Returns this node's matching requests and jobs, from the newest.
+    pub(crate) fn list(&self, filter: &Filter) -> Vec<Summary> {
+        let node = self.node();
+        let summaries = self.recorder.recordings().into_iter().filter_map(|recording| {
+            let entry = recording.entry();
+            filter.matches(&entry, || self.title(&entry)).then(|| self.summary(&entry, &node))
+        });
+        summaries.take(filter.limit).collect()
+    }
+
+    /// Returns this node's newest entries with a request id, from the oldest of them.
+    fn parts(&self, id: &str) -> Vec<Part> {
+        let (node, mut bytes, mut parts) = (self.node(), 0, Vec::new());
+        for recording in self.recorder.recordings() {
+            let entry = recording.entry();
+            if entry.text(entry.id) == id && parts.len() < MAX_PARTS && bytes < MAX_TEXT {
+                let part = self.part(&entry, &node);
+                // A span has about 150 bytes of JSON beside its text.
+                bytes += part.spans.iter().map(|span| span.name.len() + 150).sum::<usize>();
+                parts.push(part);
+            }
+        }
+        parts.reverse();
+        parts
+    }
+
+    /// Returns the waterfall of a request id, or `None` if no node remembers it.
+    pub(crate) async fn waterfall(&self, id: &str) -> Option<Waterfall> {
+        let gathered = self.gather(id).await;
+        Waterfall::new(id, &gathered.parts, &|origin| gathered.why_missing(origin))
+    }
+
+    /// Returns each route with recent requests, and its intervals from the oldest.
+    pub(crate) fn activity(&self) -> Vec<(&str, Vec<Interval>)> {
+        let routes = self.recorder.activity().into_iter();
+        routes.map(|(route, intervals)| (self.route(route), intervals)).collect()
+    }
+}

@@ -1,0 +1,200 @@
+//! One node's part of a request, redacted. Nodes of different versions exchange these types as
+//! JSON, so every field has a default.
+
+use std::time::{Duration, SystemTime};
+
+use doudou_context::recording::{Entry, Kind, Origin, Outcome, X_REQUEST_CALLER};
+use http::{HeaderMap, HeaderName, HeaderValue};
+use serde::{Deserialize, Serialize};
+
+use super::Records;
+use crate::context::redact::Redactor;
+
+/// Headers that curl writes itself, or that would make a repeated request a part of the old one.
+const NOT_REPEATED: [&str; 11] = [
+    "accept-encoding",
+    "connection",
+    "content-length",
+    "host",
+    "idempotency-key",
+    "traceparent",
+    "tracestate",
+    "transfer-encoding",
+    "x-request-caller",
+    "x-request-id",
+    "x-request-timeout",
+];
+
+/// A request or a job in a list.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Summary {
+    pub(crate) id: String,
+    /// The start by the node's clock, in RFC 3339.
+    pub(crate) time: String,
+    pub(crate) service: String,
+    pub(crate) node: String,
+    /// `METHOD /pattern`, `unmatched`, or `job KIND`.
+    pub(crate) route: String,
+    /// The path and the query; `None` for a job.
+    pub(crate) path: Option<String>,
+    pub(crate) status: Option<u16>,
+    /// Whether the status is 5xx, the job has failed, or the work was cancelled.
+    pub(crate) failed: bool,
+    pub(crate) duration_ms: f64,
+    /// The calling service or else its address. For a job, the number of the attempt.
+    pub(crate) caller: String,
+    pub(crate) statements: u64,
+    pub(crate) calls: usize,
+}
+
+/// A request or a job with its spans.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Part {
+    pub(super) summary: Summary,
+    /// A call with index `n` in `spans` has the id `KEY-n`.
+    pub(super) key: String,
+    /// The id of the call that sent the request.
+    pub(super) parent: Option<String>,
+    pub(super) curl: Option<String>,
+    pub(super) spans: Vec<Span>,
+    pub(super) omitted: u64,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Span {
+    pub(super) kind: String,
+    pub(super) parent: Option<usize>,
+    pub(super) name: String,
+    /// The time since the start of the part.
+    pub(super) start_ms: f64,
+    pub(super) duration_ms: f64,
+    pub(super) count: u32,
+    pub(super) status: Option<u16>,
+    pub(super) failed: bool,
+}
+
+impl Span {
+    /// Returns the scheme, host and port that a call went to.
+    pub(super) fn origin(&self) -> Option<&str> {
+        Some(self.name.split_once(' ').filter(|_| self.kind == "call")?.1)
+    }
+}
+
+impl Records {
+    pub(super) fn summary(&self, entry: &Entry, node: &str) -> Summary {
+        let of_kind = |kind| entry.spans.iter().filter(move |span| span.kind == kind);
+        let (path, caller) = match entry.origin {
+            Origin::Request { peer, .. } => (
+                Some(self.redactor().target(&entry.text(entry.target), "", None)),
+                caller(entry).map_or_else(|| peer.to_canonical().to_string(), |(_, name)| name),
+            ),
+            Origin::Job { attempt } => (None, format!("attempt {attempt}")),
+        };
+        let start = SystemTime::now() - entry.start.elapsed();
+        Summary {
+            id: entry.text(entry.id).into_owned(),
+            time: humantime::format_rfc3339_millis(start.max(SystemTime::UNIX_EPOCH)).to_string(),
+            service: self.service.clone(),
+            node: node.to_owned(),
+            route: self.title(entry),
+            path,
+            status: status(entry.outcome),
+            failed: entry.outcome.is_failure(),
+            duration_ms: millis(entry.duration.unwrap_or_default()),
+            caller,
+            statements: of_kind(Kind::Statement).map(|span| u64::from(span.count)).sum(),
+            calls: of_kind(Kind::Call).count(),
+        }
+    }
+
+    pub(super) fn part(&self, entry: &Entry, node: &str) -> Part {
+        let (summary, redactor) = (self.summary(entry, node), self.redactor());
+        let spans = entry.spans.iter().map(|span| {
+            let start = span.start.saturating_duration_since(entry.start);
+            let rest = entry.duration.unwrap_or_default().saturating_sub(start);
+            let text = entry.text(span.text);
+            let (kind, name) = match span.kind {
+                Kind::Statement => ("statement", text.into_owned()),
+                Kind::Transaction => ("transaction", text.into_owned()),
+                Kind::Wait => ("wait", text.into_owned()),
+                Kind::Call => ("call", text.into_owned()),
+                Kind::Span => ("span", text.into_owned()),
+                // The subscriber doesn't know the names of the routes' credentials.
+                Kind::Log => ("log", redactor.text(&text)),
+            };
+            Span {
+                kind: kind.to_owned(),
+                parent: span.parent.map(usize::from),
+                name,
+                start_ms: millis(start),
+                duration_ms: millis(span.duration.unwrap_or(rest)),
+                count: span.count,
+                status: status(span.outcome),
+                failed: span.duration.is_some() && span.outcome.is_failure(),
+            }
+        });
+        Part {
+            key: format!("{:x}", entry.key),
+            parent: caller(entry).map(|(span, _)| span),
+            curl: summary.path.as_ref().map(|path| self.curl(entry, path)),
+            spans: spans.collect(),
+            omitted: entry.omitted,
+            summary,
+        }
+    }
+
+    fn redactor(&self) -> Redactor {
+        Redactor::new(self.secret_names.clone())
+    }
+
+    /// Returns a command that repeats a request, without its secrets and its body.
+    fn curl(&self, entry: &Entry, path: &str) -> String {
+        let lines = entry.text(entry.headers);
+        let (mut headers, mut host) = (HeaderMap::new(), "localhost");
+        for (name, value) in lines.lines().filter_map(|line| line.split_once(':')) {
+            if name == "host" {
+                host = value;
+            } else if !NOT_REPEATED.contains(&name)
+                && let (Ok(name), Ok(value)) =
+                    (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes()))
+            {
+                headers.append(name, value);
+            }
+        }
+        let mut command = match &*entry.text(entry.name) {
+            "GET" => "curl -g".to_owned(),
+            "HEAD" => "curl -g -I".to_owned(),
+            method => format!("curl -g -X {}", quoted(method)),
+        };
+        command.extend([" ", &quoted(&format!("{}://{host}{path}", self.scheme))]);
+        for line in self.redactor().headers(&headers).lines() {
+            command.extend([" -H ", &quoted(line)]);
+        }
+        command
+    }
+}
+
+/// Returns the id of the call and the name of the service that sent a request.
+pub(super) fn caller(entry: &Entry) -> Option<(String, String)> {
+    let headers = entry.text(entry.headers);
+    let mut lines = headers.lines().filter_map(|line| line.split_once(':'));
+    let (span, service) = lines.find(|(name, _)| X_REQUEST_CALLER == *name)?.1.split_once(' ')?;
+    Some((span.to_owned(), service.chars().take(255).collect()))
+}
+
+/// Quotes a word for a POSIX shell.
+fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+fn status(outcome: Outcome) -> Option<u16> {
+    if let Outcome::Status(status) = outcome { Some(status) } else { None }
+}
+
+/// Returns milliseconds with three decimals.
+fn millis(duration: Duration) -> f64 {
+    duration.as_micros() as f64 / 1000.0
+}

@@ -1,0 +1,107 @@
+//! Adds the program's `tracing` spans and log lines to the current recording.
+
+use std::fmt::{self, Write as _};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use doudou_context::recording::{self, Kind, OpenSpan, Outcome};
+use tracing::field::{Field, Visit};
+use tracing::span::{Attributes, Id};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::layer::{Context, Layer};
+use tracing_subscriber::registry::LookupSpan;
+
+use crate::body::tee::BODIES;
+use crate::context::redact::Redactor;
+use crate::context::secrets::SecretNames;
+use crate::error::Chain;
+
+/// Targets that aren't recorded: bodies are left out, and statements have spans.
+const SKIPPED: [&str; 3] = [BODIES, "doudou_db::statements", "sqlx::query"];
+
+/// A layer of the default subscriber. Spans keep only their names, because `#[instrument]` makes a
+/// field of every argument.
+pub(crate) struct RecordingLayer(pub(crate) Arc<SecretNames>);
+
+impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for RecordingLayer {
+    fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
+        if let Some(open) = recording::begin(Kind::Span, attributes.metadata().name())
+            && let Some(span) = context.span(id)
+        {
+            span.extensions_mut().insert(open);
+        }
+    }
+
+    fn on_enter(&self, id: &Id, context: Context<'_, S>) {
+        with_span(id, &context, OpenSpan::enter);
+    }
+
+    fn on_exit(&self, id: &Id, context: Context<'_, S>) {
+        with_span(id, &context, OpenSpan::exit);
+    }
+
+    fn on_close(&self, id: Id, context: Context<'_, S>) {
+        let Some(span) = context.span(&id) else { return };
+        let open = span.extensions_mut().remove::<OpenSpan>();
+        if let Some(open) = open {
+            open.end(Outcome::Done);
+        }
+    }
+
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        if !recording::is_active() || SKIPPED.contains(&event.metadata().target()) {
+            return;
+        }
+        let level = *event.metadata().level();
+        let mut line = Line { text: level.to_string(), redactor: Redactor::new(self.0.clone()) };
+        event.record(&mut line);
+        recording::add(
+            Kind::Log,
+            &line.text,
+            Instant::now(),
+            Duration::ZERO,
+            level != Level::ERROR,
+        );
+    }
+}
+
+fn with_span<S: Subscriber + for<'a> LookupSpan<'a>>(
+    id: &Id,
+    context: &Context<'_, S>,
+    work: fn(&OpenSpan),
+) {
+    if recording::is_active()
+        && let Some(span) = context.span(id)
+        && let Some(open) = span.extensions().get::<OpenSpan>()
+    {
+        work(open);
+    }
+}
+
+/// The level, the message and the redacted fields of an event.
+struct Line {
+    text: String,
+    redactor: Redactor,
+}
+
+impl Visit for Line {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        let (name, value) = (field.name(), self.redactor.log_field(field.name(), value));
+        match name {
+            "request_id" => {}
+            "message" => self.text.extend([" ", &*value]),
+            _ => self.text.extend([" ", name, "=", &*value]),
+        }
+    }
+
+    fn record_error(&mut self, field: &Field, error: &(dyn std::error::Error + 'static)) {
+        self.record_str(field, &Chain(error).to_string());
+    }
+
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        let mut text = String::new();
+        // If the value's `Debug` fails, the text so far is recorded.
+        let _ = write!(text, "{value:?}");
+        self.record_str(field, &text);
+    }
+}

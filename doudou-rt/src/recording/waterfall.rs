@@ -1,0 +1,196 @@
+//! Joins the parts of a request into one waterfall.
+//!
+//! Only durations are used, because clocks differ. A part is centred within the call that sent it.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::part::{Part, Summary};
+
+/// The number of runs in one part from which a statement is pointed out.
+const REPEATED: u64 = 5;
+
+const MAX_ROWS: usize = 5000;
+const MAX_DEPTH: usize = 100;
+
+/// Returns whether a member listens at an origin, and why its part is missing.
+type WhyMissing<'a> = &'a dyn Fn(&str) -> (bool, String);
+
+/// Everything that the nodes remember of one request id.
+#[derive(Debug, Serialize)]
+pub(crate) struct Waterfall {
+    pub(crate) id: String,
+    /// The first request or job.
+    pub(crate) request: Summary,
+    pub(crate) curl: Option<String>,
+    /// Each row follows its parent. A row of depth 0 begins a time axis of its own.
+    pub(crate) spans: Vec<Row>,
+    pub(crate) repeated: Vec<Repeated>,
+    /// The number of spans that didn't fit.
+    pub(crate) omitted: u64,
+}
+
+/// A line of a waterfall.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct Row {
+    pub(crate) depth: usize,
+    /// `request`, `job`, `call`, `statement`, `transaction`, `wait`, `span`, `log` or `missing`.
+    pub(crate) kind: String,
+    pub(crate) name: String,
+    pub(crate) service: String,
+    pub(crate) node: String,
+    pub(crate) start_ms: f64,
+    pub(crate) duration_ms: f64,
+    pub(crate) count: u32,
+    pub(crate) status: Option<u16>,
+    pub(crate) failed: bool,
+}
+
+/// A statement that one part ran many times.
+#[derive(Debug, Serialize)]
+pub(crate) struct Repeated {
+    pub(crate) service: String,
+    pub(crate) statement: String,
+    pub(crate) count: u64,
+    pub(crate) duration_ms: f64,
+}
+
+struct Builder<'a> {
+    parts: &'a [Part],
+    is_placed: Vec<bool>,
+    why_missing: WhyMissing<'a>,
+    rows: Vec<Row>,
+    omitted: u64,
+}
+
+impl Waterfall {
+    /// Returns `None` without parts.
+    pub(super) fn new(id: &str, parts: &[Part], why_missing: WhyMissing<'_>) -> Option<Self> {
+        let has_parent = |part: &Part| {
+            let key = part.parent.as_ref().and_then(|it| it.split_once('-')).map(|(key, _)| key);
+            parts.iter().any(|other| Some(&*other.key) == key)
+        };
+        // Requests come before the jobs that they stored. Parts with a parent come last, and
+        // begin a tree only if their call wasn't kept.
+        let mut order: Vec<usize> = (0..parts.len()).collect();
+        order.sort_by_cached_key(|&at| {
+            let part = &parts[at];
+            (has_parent(part), part.summary.path.is_none(), part.parent.is_some())
+        });
+        let first = &parts[*order.first()?];
+        let is_placed = vec![false; parts.len()];
+        let mut builder = Builder { parts, is_placed, why_missing, rows: Vec::new(), omitted: 0 };
+        for at in order {
+            builder.add_part(at, 0, 0.0);
+        }
+        Some(Self {
+            id: id.to_owned(),
+            request: first.summary.clone(),
+            curl: first.curl.clone(),
+            spans: builder.rows,
+            repeated: parts.iter().flat_map(repeated).collect(),
+            omitted: builder.omitted,
+        })
+    }
+}
+
+impl Builder<'_> {
+    fn push(&mut self, row: Row) {
+        if self.rows.len() < MAX_ROWS {
+            self.rows.push(Row { start_ms: rounded(row.start_ms), ..row });
+        } else {
+            self.omitted += 1;
+        }
+    }
+
+    fn add_part(&mut self, at: usize, depth: usize, start_ms: f64) {
+        if std::mem::replace(&mut self.is_placed[at], true) {
+            return;
+        }
+        let parts = self.parts;
+        let (part, summary) = (&parts[at], &parts[at].summary);
+        self.omitted = self.omitted.saturating_add(part.omitted);
+        self.push(Row {
+            depth,
+            kind: if summary.path.is_some() { "request" } else { "job" }.to_owned(),
+            name: summary.route.clone(),
+            service: summary.service.clone(),
+            node: summary.node.clone(),
+            start_ms,
+            duration_ms: summary.duration_ms,
+            count: 1,
+            status: summary.status,
+            failed: summary.failed,
+        });
+        self.add_spans(part, None, depth + 1, start_ms);
+    }
+
+    /// Adds the children of a span. `zero` is the start of their part.
+    fn add_spans(&mut self, part: &Part, parent: Option<usize>, depth: usize, zero: f64) {
+        let spans = part.spans.iter().enumerate().skip(parent.map_or(0, |parent| parent + 1));
+        for (index, span) in spans.filter(|(_, span)| span.parent == parent) {
+            if depth > MAX_DEPTH {
+                self.omitted += 1;
+                continue;
+            }
+            let row = Row {
+                depth,
+                kind: span.kind.clone(),
+                name: span.name.clone(),
+                service: part.summary.service.clone(),
+                node: part.summary.node.clone(),
+                start_ms: zero + span.start_ms,
+                duration_ms: span.duration_ms,
+                count: span.count,
+                status: span.status,
+                failed: span.failed,
+            };
+            self.push(row.clone());
+            match span.origin() {
+                Some(origin) => self.add_callee(&format!("{}-{index}", part.key), origin, &row),
+                None => self.add_spans(part, Some(index), depth + 1, zero),
+            }
+        }
+    }
+
+    fn add_callee(&mut self, id: &str, origin: &str, call: &Row) {
+        let (parts, mut is_found) = (self.parts, false);
+        for (at, part) in parts.iter().enumerate() {
+            if part.parent.as_deref() == Some(id) {
+                let travel = (call.duration_ms - part.summary.duration_ms).max(0.0);
+                self.add_part(at, call.depth + 1, call.start_ms + travel / 2.0);
+                is_found = true;
+            }
+        }
+        if is_found {
+            return;
+        }
+        let (is_member, name) = (self.why_missing)(origin);
+        if is_member || call.status.is_some() {
+            let (depth, kind, start_ms) = (call.depth + 1, "missing".to_owned(), call.start_ms);
+            self.push(Row { depth, kind, name, start_ms, ..Row::default() });
+        }
+    }
+}
+
+fn repeated(part: &Part) -> Vec<Repeated> {
+    let mut runs = BTreeMap::<&str, (u64, f64)>::new();
+    for span in part.spans.iter().filter(|span| span.kind == "statement") {
+        let (count, total) = runs.entry(&span.name).or_default();
+        *count += u64::from(span.count);
+        *total += span.duration_ms;
+    }
+    let often = runs.into_iter().filter(|(_, (count, _))| *count >= REPEATED);
+    let repeated = often.map(|(statement, (count, total))| Repeated {
+        service: part.summary.service.clone(),
+        statement: statement.to_owned(),
+        count,
+        duration_ms: rounded(total),
+    });
+    repeated.collect()
+}
+
+fn rounded(millis: f64) -> f64 {
+    (millis * 1000.0).round() / 1000.0
+}

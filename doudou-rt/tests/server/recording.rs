@@ -1,0 +1,84 @@
+//! The recorded requests of one server. `tests/guides` follows a request through a cluster.
+
+use doudou_rt::{Config, Server};
+use serde_json::{Value, json};
+
+use crate::service::{Echo, Running, config, is_problem};
+use crate::wire::Wire;
+
+async fn start(config: Config) -> (Running, Wire) {
+    let server = Server::new(Echo).config(Config { manage_enable: true, ..config });
+    let server = Running::run(server.record(true).record_limit(1 << 20)).await;
+    let wire = Wire::connect(&server.address).await;
+    (server, wire)
+}
+
+/// Returns one member of each listed request.
+async fn listed(wire: &mut Wire, query: &str, member: &str) -> Value {
+    let answer = wire.get(&format!("/go-doudou/requests.json?{query}")).await;
+    let list: Value = serde_json::from_str(answer.text()).unwrap();
+    list["requests"].as_array().unwrap().iter().map(|it| it[member].clone()).collect()
+}
+
+#[tokio::test]
+async fn the_list_is_filtered_by_route_status_duration_and_id() {
+    let (_server, mut wire) = start(config()).await;
+    for (id, path) in [("a", "/ping"), ("b", "/slow/120"), ("c", "/nothing"), ("d", "/panic")] {
+        wire.request("GET", path, &format!("x-request-id: {id}\r\n")).await;
+        wire.answer().await.unwrap();
+    }
+    assert_eq!(listed(&mut wire, "", "status").await, json!([500, 404, 200, 200]));
+    for (query, expected) in [
+        ("route=/slow", json!(["b"])),
+        ("route=unmatched&status=404", json!(["c"])),
+        ("status=5XX", json!(["d"])),
+        ("status=failed", json!(["d"])),
+        ("slow=100ms&route=slow", json!(["b"])),
+        ("slow=1h", json!([])),
+        ("id=a&status=", json!(["a"])),
+        ("limit=2", json!(["d", "c"])),
+    ] {
+        assert_eq!(listed(&mut wire, query, "id").await, expected, "{query}");
+    }
+    for query in ["slow=100", "status=9", "limit=0", "stauts=404"] {
+        assert!(is_problem(&wire.get(&format!("/go-doudou/requests.json?{query}")).await, 400));
+    }
+}
+
+#[tokio::test]
+async fn secrets_are_hidden_and_markup_stays_text() {
+    let log_redact = vec!["millis".to_owned(), "token".to_owned()];
+    let (_server, mut wire) = start(Config { log_redact, ..config() }).await;
+    let headers = "x-request-id: <b>\r\ntoken: hunter2\r\nx-request-caller: 1-1 <b>\r\n";
+    wire.request("GET", "/slow/7?token=hunter2&page=2", headers).await;
+    wire.answer().await.unwrap();
+    assert_eq!(listed(&mut wire, "", "path").await, json!(["/slow/***?token=***&page=2"]));
+    for page in ["", "requests", "requests?show=%3Cb%3E", "requests?status=%22%3E%3Cb%3E"] {
+        let answer = wire.get(&format!("/go-doudou/{page}")).await;
+        let html = answer.text().replace("<b>Echo</b>", "");
+        assert!(html.contains("&lt;b&gt;") && !html.contains("<b>"), "{html}");
+        assert!(!html.contains("hunter2"), "{html}");
+    }
+}
+
+#[tokio::test]
+async fn a_slow_request_outlasts_many_fast_ones() {
+    let (_server, mut wire) = start(config()).await;
+    wire.get("/slow/120").await;
+    let padding = format!("x-padding: {}\r\n", "x".repeat(7000));
+    for _ in 0..300 {
+        wire.request("GET", "/ping", &padding).await;
+        wire.answer().await.unwrap();
+    }
+    let routes = listed(&mut wire, "limit=1000", "route").await;
+    let routes = routes.as_array().unwrap();
+    assert!(routes.len() <= (1 << 20) / 7000, "{}", routes.len());
+    assert_eq!(routes.last().unwrap(), "GET /slow/{millis}");
+}
+
+#[tokio::test]
+async fn an_embedded_server_records_only_on_request() {
+    let server = Running::start(Config { manage_enable: true, ..config() }).await;
+    let answer = Wire::connect(&server.address).await.get("/go-doudou/requests.json").await;
+    assert!(is_problem(&answer, 404) && answer.text().contains("GDD_RECORD=on"));
+}

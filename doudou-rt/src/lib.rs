@@ -11,6 +11,8 @@ pub mod codec;
 pub mod config;
 mod context;
 mod error;
+#[cfg(feature = "jobs")]
+pub mod idempotency;
 #[doc(hidden)]
 pub mod imported;
 #[cfg(feature = "jobs")]

@@ -1,6 +1,7 @@
 //! Checks that need the whole model.
 
 mod headers;
+mod idempotency;
 mod request;
 mod responses;
 mod routes;
@@ -48,6 +49,7 @@ pub(crate) fn check(
         reserved_path(method, &mut diagnostics);
         request::check(service, method, &mut diagnostics, &mut client_only);
         headers::check(method, &mut diagnostics, &mut client_only);
+        idempotency::check(service, method, &mut diagnostics);
         let is_setter = setters.contains(&method.name);
         if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
             let message =

@@ -162,6 +162,9 @@ fn push_annotations(method: &Method, code: &mut Code) {
     if let Some(millis) = method.timeout() {
         lines!(code, ".timeout(::core::time::Duration::from_millis({millis}))");
     }
+    if method.idempotency_key.is_some() {
+        code.push(".with_new_idempotency_key()");
+    }
     if let Some(idempotent) = method.idempotent() {
         lines!(code, ".idempotent({idempotent})");
     }

@@ -20,6 +20,9 @@ pub(super) fn emit(
 ) {
     push_type(service, products, code);
     push_constructors(service, document, code);
+    if products.server {
+        super::idempotency::push_mock(service, &type_name(service), code);
+    }
     if whole {
         push_implementation(service, code);
     }

@@ -6,6 +6,7 @@ mod decode;
 mod envelope;
 mod errors;
 pub(crate) mod frame;
+mod idempotency;
 mod mock;
 mod openapi;
 mod replies;

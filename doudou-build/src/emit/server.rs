@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{Products, decode, envelope, replies, survey, wire_names};
+use super::{Products, decode, envelope, idempotency, replies, survey, wire_names};
 use crate::model::names::unique;
 use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 
@@ -170,7 +170,12 @@ impl<'a> Server<'a> {
                 .max()
                 .unwrap_or_default(),
             generics: if secured { "S, A" } else { "S" },
-            bounds: format!("where\nS: {},{}", service.rust, if secured { &auth } else { "" }),
+            bounds: format!(
+                "where\nS: {},{}{}",
+                service.rust,
+                if secured { &auth } else { "" },
+                idempotency::bounds(service)
+            ),
         }
     }
 
@@ -383,7 +388,7 @@ impl<'a> Server<'a> {
                 code,
                 "let route = &ROUTES[operation];
                 let {}caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;",
-                unused_unless(methods.iter().any(knows_caller))
+                unused_unless(methods.iter().any(|it| knows_caller(it) || scopes_keys(it)))
             );
         }
         if methods.iter().any(takes_body) {
@@ -435,6 +440,11 @@ impl<'a> Server<'a> {
             lines!(code, "let Some(subscriber) = {CODEC}::Subscriber::of(&parts.headers) else {{");
             lines!(code, "return Ok({CODEC}::Subscriber::finished());\n}};");
         }
+        if method.idempotency_key.is_some() {
+            locals.push(idempotency::LOCAL);
+            let body = if takes_body(method) { "&bytes" } else { "&[]" };
+            idempotency::push_key(self.service, method, body, code);
+        }
         let mut values = decode::push_bindings(self.service, method, &locals, code);
         if method.context.is_some() {
             let principal = match knows_caller(method) {
@@ -455,10 +465,10 @@ impl<'a> Server<'a> {
         } else {
             format!("service.{ident}")
         };
-        lines!(code, "let result = {function}({}).await;", values.join(", "));
+        let call = format!("{function}({})", values.join(", "));
         let output = "result.map_err(::doudou_rt::codec::failed)?";
         let headers = if method.context.is_some() { "&headers" } else { "&parts.headers" };
-        match method.output.as_ref().map(|output| &output.ty) {
+        let mut response = match method.output.as_ref().map(|output| &output.ty) {
             None => format!("{CODEC}::Answer::empty({status}, result)"),
             Some(Type::Download) => {
                 format!("{CODEC}::download(&parts.method, {headers}, {status}, {output})")
@@ -473,7 +483,16 @@ impl<'a> Server<'a> {
                 format!("{encode}({})", arguments.join(", "))
             }
             Some(_) => format!("{CODEC}::Answer::json({status}, result)"),
+        };
+        if method.idempotency_key.is_none() {
+            lines!(code, "let result = {call}.await;");
+            return response;
         }
+        if is_plain(self.service, method) {
+            response =
+                format!("Ok({response}?.into_response(::doudou_rt::http::HeaderMap::new()))");
+        }
+        idempotency::run(&call, &response)
     }
 }
 
@@ -491,8 +510,13 @@ fn sends_only_json(service: &Service) -> bool {
     !service.methods.iter().any(|method| raw.iter().any(|&format| method.may_send(service, format)))
 }
 
-/// Whether the response is empty or JSON, without custom headers.
+/// Whether the method's arm gives an `Answer` instead of a response.
 fn is_answer(service: &Service, method: &Method) -> bool {
+    is_plain(service, method) && method.idempotency_key.is_none()
+}
+
+/// Whether the response is empty or JSON, without custom headers.
+fn is_plain(service: &Service, method: &Method) -> bool {
     match method.output.as_ref().map(|output| &output.ty) {
         None => true,
         Some(Type::Download | Type::Events(_)) => false,
@@ -503,6 +527,11 @@ fn is_answer(service: &Service, method: &Method) -> bool {
 /// Returns the prefix of a variable's name.
 fn unused_unless(is_used: bool) -> &'static str {
     if is_used { "" } else { "_" }
+}
+
+/// Whether the method keeps idempotency keys per caller.
+fn scopes_keys(method: &Method) -> bool {
+    method.idempotency_key.is_some() && !method.security.is_empty()
 }
 
 fn knows_caller(method: &Method) -> bool {

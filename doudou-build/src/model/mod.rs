@@ -10,6 +10,7 @@ mod enums;
 mod externs;
 pub(crate) mod formats;
 pub(crate) mod graph;
+mod idempotency;
 pub(crate) mod identifiers;
 pub(crate) mod names;
 mod path;
@@ -25,6 +26,7 @@ pub use definitions::{Field, Fields, TypeDef, TypeKind};
 pub(crate) use definitions::{GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
 pub use externs::ExternType;
+pub(crate) use idempotency::IdempotencyKey;
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
 pub(crate) use path::{PathError, Piece};
@@ -191,6 +193,8 @@ pub struct Method {
     pub scopes: Vec<String>,
     /// The `#[annotation]` pairs, which middleware can read from the route.
     pub annotations: Vec<(String, String)>,
+    /// The settings of `#[idempotency_key]`.
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
 }
 
 impl Method {

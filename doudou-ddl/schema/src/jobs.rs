@@ -2,7 +2,7 @@
 
 use crate::Connection;
 use crate::declared::TableName;
-use crate::declared::names::{JOBS, SCHEDULES};
+use crate::declared::names::{JOBS, KEYS, SCHEDULES};
 use crate::dialect::Dialect;
 use crate::plan::Error;
 
@@ -41,6 +41,12 @@ const TABLES: &[Table] = &[
         columns: "kind {name} NOT NULL PRIMARY KEY, cron {text} NOT NULL, zone {text} NOT NULL, \
                   stored_until bigint NOT NULL",
         indexes: &[],
+    },
+    Table {
+        name: KEYS,
+        columns: "id {name} NOT NULL PRIMARY KEY, fingerprint {name} NOT NULL, \
+                  answer {text} NOT NULL, expires_at bigint NOT NULL",
+        indexes: &[Index { suffix: "expiry", columns: "expires_at", unique_with: None }],
     },
 ];
 

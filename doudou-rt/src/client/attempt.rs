@@ -71,7 +71,7 @@ impl CallSpec {
             Ok(response) => response,
             Err(error) => return self.unanswered(self.request.failed(error)),
         };
-        let mut failure = Failure::of_answer(response.status(), response.headers());
+        let mut failure = self.request.failure(&response);
         let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
         if let Err(ClientError::Transport(error)) = &answer {
             // The head arrived, so the node has processed the request.

@@ -240,6 +240,7 @@ impl ClientBuilder {
         Ok(Client {
             base_url: Arc::default(),
             mock: None,
+            outbox: None,
             transport: Transport::Nodes(nodes),
             identity: Arc::default(),
         })

@@ -34,6 +34,8 @@ enum State {
     /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
     Running(Exchange),
+    /// A mock answers the call, at its first poll.
+    Mocked(Exchange),
 }
 
 impl<T, E> Call<T, E> {
@@ -45,11 +47,11 @@ impl<T, E> Call<T, E> {
         Self { state: State::Waiting(Some(request), mode), shape: None, read }
     }
 
-    pub(super) fn running(
+    pub(super) fn of_mock(
         exchange: Exchange,
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
-        Self { state: State::Running(exchange), shape: None, read }
+        Self { state: State::Mocked(exchange), shape: None, read }
     }
 
     /// Sets the timeout. See [`Request::timeout`].
@@ -76,6 +78,35 @@ impl<T, E> Call<T, E> {
     /// [`Problem`](ClientError::Problem), which has the headers and the body.
     pub fn raw(self) -> Call<Answer, crate::Error> {
         Call { state: self.state, shape: None, read: Ok }
+    }
+
+    /// Sets the key by which the service recognises a repeat. See [`Request::idempotency_key`].
+    pub fn idempotency_key(self, key: &str) -> Self {
+        self.change(|request| request.idempotency_key(key))
+    }
+
+    /// Stores the call instead of sending it. In a transaction, it exists exactly if that commits.
+    ///
+    /// The client must come from [`outbox`](super::outbox), whose worker delivers the call at least
+    /// once, with the same idempotency key in each attempt. The result is discarded. A generated mock
+    /// gets the call at once.
+    ///
+    /// # Errors
+    ///
+    /// Awaiting it fails with `Error::Unsupported`, and stores nothing, if the call has a multipart
+    /// form, a streamed result, or a credential in a header, a cookie or the path. Its arguments
+    /// have the size limit of any job.
+    #[cfg(feature = "jobs")]
+    pub fn later(self, db: &crate::db::Db) -> doudou_jobs::Later {
+        let job = match self.state {
+            State::Waiting(Some(request), mode) => super::outbox::job(request, mode),
+            State::Mocked(exchange) => {
+                drop(futures_util::FutureExt::now_or_never(exchange));
+                doudou_jobs::Job::new("doudou.mocked_call", &())
+            }
+            _ => super::outbox::refused("it has already been sent"),
+        };
+        job.later(db)
     }
 
     /// Decodes the response under the work limit. For generated code.
@@ -111,7 +142,9 @@ impl<T, E: ProblemType> Future for Call<T, E> {
                 self.state = State::Running(exchange::begin(request, mode));
             }
         }
-        let State::Running(exchange) = &mut self.state else { return Poll::Pending };
+        let (State::Running(exchange) | State::Mocked(exchange)) = &mut self.state else {
+            return Poll::Pending;
+        };
         let mut answer = ready!(exchange.as_mut().poll(context));
         if let Ok(answer) = &mut answer {
             answer.shape = self.shape;

@@ -2,16 +2,20 @@
 
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::call::Exchange;
 use super::connections::Connection;
 use super::exchange::{self, ReadMode};
 use super::failure::Failure;
+use super::pacing::backoff;
 use super::request::{Prepared, Request};
 use super::transport::Channel;
 use super::{Answer, ClientError, timeouts};
 use crate::Problem;
+
+/// Maximum number of attempts of a call with an idempotency key.
+const KEYED_ATTEMPTS: u32 = 3;
 
 struct DirectCall {
     channel: Channel,
@@ -44,6 +48,9 @@ pub(super) fn begin(
         request,
         mode,
     };
+    if call.idempotent && call.request.has_idempotency_key() {
+        return Ok(Box::pin(call.run_with_retries(limit.unwrap_or(timeouts::NO_LIMIT))));
+    }
     Ok(match limit {
         Some(limit) => Box::pin(async move {
             timeout(limit, call.run()).await.unwrap_or(Err(ClientError::TimedOut { attempts: 1 }))
@@ -62,6 +69,40 @@ impl DirectCall {
             other => Box::pin(self.recover(other)).await?,
         };
         exchange::read(response, self.mode, self.idle_timeout).await
+    }
+
+    /// Makes up to [`KEYED_ATTEMPTS`] attempts of a request that has an idempotency key.
+    async fn run_with_retries(self, limit: Duration) -> Result<Answer, ClientError<Problem>> {
+        let (deadline, mut attempts) = (Instant::now() + limit.min(timeouts::NO_LIMIT), 0);
+        loop {
+            attempts += 1;
+            let attempt = timeout_at(deadline, self.attempt()).await;
+            let (answer, failure) = attempt.map_err(|_| ClientError::TimedOut { attempts })?;
+            let wait = failure.map(|it| it.retry_after().unwrap_or_else(|| backoff(attempts)));
+            match wait.filter(|wait| attempts < KEYED_ATTEMPTS && *wait < deadline - Instant::now())
+            {
+                Some(wait) => sleep(wait).await,
+                None => return answer.map_err(|error| error.after(attempts)),
+            }
+        }
+    }
+
+    async fn attempt(&self) -> (Result<Answer, ClientError<Problem>>, Option<Failure>) {
+        let mut failure = None;
+        let answer = async {
+            let request = self.request.to("").map_err(ClientError::Request)?;
+            let response =
+                self.recover(self.channel.send(request, Connection::Pooled).await).await?;
+            failure = self.request.failure(&response);
+            exchange::read(response, self.mode, self.idle_timeout).await
+        };
+        match answer.await {
+            Err(ClientError::Transport(error)) => {
+                let failure = Failure::of_error(&error);
+                (Err(ClientError::Transport(error)), failure)
+            }
+            answer => (answer, failure),
+        }
     }
 
     /// Follows redirects, and repeats the request if its connection ended before the response. A

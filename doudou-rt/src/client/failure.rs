@@ -19,7 +19,7 @@ pub(super) enum Failure {
     TimedOut,
     /// The response was a 502, 503 or 504. Holds its `Retry-After` delay, if any.
     Unavailable(Option<Duration>),
-    /// The response was a 429 with this `Retry-After` delay.
+    /// The response was a 429, or a 409 for an idempotency key, with this `Retry-After` delay.
     TooMany(Duration),
 }
 

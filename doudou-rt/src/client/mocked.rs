@@ -27,7 +27,7 @@ impl<T: Send + 'static, E: Send + 'static> Call<T, E> {
     #[doc(hidden)]
     pub fn mocked(answer: impl FnOnce() -> Result<T, ClientError<E>> + Send + 'static) -> Self {
         let exchange = Box::pin(async { Ok(Answer::mocked(Box::new(answer()))) });
-        Self::running(exchange, |answer| {
+        Self::of_mock(exchange, |answer| {
             let result = answer.into_mocked().and_then(|result| result.downcast().ok());
             *result.expect("the exchange returns the result of `answer`")
         })

@@ -41,6 +41,8 @@ mod metrics;
 mod mocked;
 mod nodes;
 mod options;
+#[cfg(feature = "jobs")]
+mod outbox;
 mod pacing;
 mod payload;
 mod recorded;
@@ -64,6 +66,8 @@ pub use error::{AddressError, ClientError};
 #[doc(hidden)]
 pub use expected::{Expected, Variant};
 pub use hedge::Hedge;
+#[cfg(feature = "jobs")]
+pub use outbox::outbox;
 pub use reply::Answer;
 pub use request::Request;
 pub use reqwest;
@@ -83,6 +87,12 @@ use transport::{Channel, Transport};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const NEEDS_TLS: &str = "https needs the feature `client-tls` of doudou-rt";
+
+/// The outbox of a client, if it stores calls.
+#[cfg(feature = "jobs")]
+type MaybeOutbox = Option<Arc<outbox::Outbox>>;
+#[cfg(not(feature = "jobs"))]
+type MaybeOutbox = Option<Arc<std::convert::Infallible>>;
 
 /// An HTTP client for one service.
 ///
@@ -110,6 +120,7 @@ pub struct Client {
     identity: Arc<Identity>,
     /// The generated mock that answers all calls instead of the transport.
     mock: Option<Arc<dyn Any + Send + Sync>>,
+    outbox: MaybeOutbox,
 }
 
 impl Client {
@@ -135,7 +146,7 @@ impl Client {
         let http = connections::to_url(&base_url, CONNECT_TIMEOUT);
         let http = http.map_err(AddressError::System)?;
         let transport = Transport::Direct(Channel::Default(http));
-        Ok(Self { base_url, transport, identity, mock: None })
+        Ok(Self { base_url, transport, identity, mock: None, outbox: None })
     }
 
     /// Starts building a load-balanced client. `service` is the trait's name, ignoring case.
@@ -204,7 +215,7 @@ impl Client {
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
         let transport = Transport::Direct(Channel::Custom(http));
         let (base_url, identity) = parse(base_url)?;
-        Ok(Self { base_url, transport, identity, mock: None })
+        Ok(Self { base_url, transport, identity, mock: None, outbox: None })
     }
 
     /// Creates a client that calls a service in this process directly.
@@ -217,6 +228,7 @@ impl Client {
             transport,
             identity: Arc::default(),
             mock: None,
+            outbox: None,
         }
     }
 
@@ -269,17 +281,20 @@ impl Client {
     /// own header parameters take precedence.
     #[must_use]
     pub fn with_context<P>(&self, context: &Context<P>) -> Self {
-        self.clone().identified(|identity| identity.call_of(context))
+        let client = self.clone().identified(|identity| identity.call_of(context));
+        Self { outbox: self.outbox.clone(), ..client }
     }
 
     fn identified(mut self, change: impl FnOnce(&mut Identity)) -> Self {
         change(Arc::make_mut(&mut self.identity));
+        // The outbox would deliver with its own credentials, not with these.
+        self.outbox = None;
         self
     }
 
     /// Starts building a request.
     pub fn request(&self, method: Method) -> Request {
-        Request::new(self.transport.clone(), method, &self.base_url, self.identity.clone())
+        Request::new(self, method)
     }
 }
 

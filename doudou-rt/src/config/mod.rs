@@ -251,7 +251,7 @@ pub struct Config {
 }
 
 /// The headers and query parameters that usually hold secrets.
-const REDACTED: [&str; 13] = [
+pub(crate) const REDACTED: [&str; 13] = [
     "authorization",
     "cookie",
     "set-cookie",

@@ -2,6 +2,8 @@
 //! and deadline of the current request are in `doudou-context`.
 
 pub(crate) mod forwarded;
+#[cfg_attr(not(all(feature = "client", feature = "jobs")), allow(dead_code))]
+pub(crate) mod idempotency_key;
 pub(crate) mod input;
 pub(crate) mod redact;
 pub(crate) mod request_id;

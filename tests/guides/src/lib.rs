@@ -3,7 +3,9 @@
 //! `svc` and `domain::Book` stand in for the files that `doudou new bookshop` writes.
 
 pub mod accounts;
+pub mod billing;
 pub mod catalog;
+pub mod checkout;
 pub mod chores;
 pub mod covers;
 pub mod domain;

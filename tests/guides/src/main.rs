@@ -1,7 +1,9 @@
 //! Serves the services of all guides.
 
+use bookshop::billing::{self, api::BillingClient};
 use bookshop::{
-    App, accounts, api, catalog, chores, covers, dao, greeter, orders, quotes, sales, stock, visits,
+    App, accounts, api, catalog, checkout, chores, covers, dao, greeter, orders, quotes, sales,
+    stock, visits,
 };
 use doudou_rt::{Jwt, Server, db::Db};
 
@@ -13,6 +15,7 @@ async fn main() -> std::process::ExitCode {
 async fn serve() -> doudou_rt::Result<()> {
     let db = Db::from_env().await?;
     db.sync(dao::TABLES).await?;
+    let (checkout, delivery) = checkout::server(db.clone(), BillingClient::from_env()?);
     let server = Server::new((
         api::BookshopServer::new(App { db: db.clone() }),
         (accounts::server(db.clone(), Jwt::from_env()?), orders::server(Jwt::from_env()?)),
@@ -20,8 +23,9 @@ async fn serve() -> doudou_rt::Result<()> {
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
         bookshop::shelves::server(db.clone())?,
         (quotes::server()?, sales::server(), stock::server(), visits::server()),
-        chores::server(db.clone()),
+        (chores::server(db.clone()), billing::server(db.clone()), checkout),
     ));
+    let server = server.jobs(delivery, db.clone());
     let server = server.jobs(chores::ChoresWorker::new(chores::App { db: db.clone() }), db.clone());
     server.ready_check("database", db.ready()).run().await?;
     db.close().await;

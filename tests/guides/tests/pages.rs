@@ -10,12 +10,13 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 
-const PAGES: [&str; 14] = [
+const PAGES: [&str; 15] = [
     "docs/guides/accounts.md",
     "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
     "docs/guides/errors.md",
     "docs/guides/events.md",
+    "docs/guides/exactly-once.md",
     "docs/guides/files.md",
     "docs/guides/jobs.md",
     "docs/guides/metrics.md",

@@ -3,6 +3,7 @@
 mod alternatives;
 mod bodies;
 mod enums;
+mod idempotency;
 mod node;
 mod numeric;
 mod portable;
@@ -150,8 +151,8 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
         operation.set("description", rest);
     }
     operation.set("operationId", &method.name);
-    let parameters: Vec<Node> =
-        method.params.iter().flat_map(|param| parameters(schemas, method, param)).collect();
+    let declared = method.params.iter().flat_map(|param| parameters(schemas, method, param));
+    let parameters: Vec<Node> = declared.chain(idempotency::parameter(method)).collect();
     if !parameters.is_empty() {
         operation.set("parameters", Node::list(parameters));
     }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::JSON;
 use super::alternatives::{Alternative, merged};
 use super::node::{Node, object};
 use super::schema::{Schemas, any_variant, reference};
+use super::{JSON, idempotency};
 use crate::model::{BodyFormat, ErrorVariant, Method, Statuses};
 
 const PROBLEM: &str = "application/problem+json";
@@ -89,10 +89,13 @@ fn challenged(response: Node) -> Node {
 
 /// Returns the error statuses implied by a method's parameters and security.
 fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> + use<> {
+    let is_keyed = method.idempotency_key.is_some();
     let refusals = [
-        (schemas.service.invalid_status, !method.params.is_empty()),
+        (schemas.service.invalid_status, !method.params.is_empty() || is_keyed),
         (401, !method.security.is_empty()),
         (403, !method.roles.is_empty() || !method.scopes.is_empty()),
+        (409, is_keyed),
+        (422, is_keyed),
     ];
     refusals.into_iter().filter(|(_, expected)| *expected).map(|(status, _)| status)
 }
@@ -163,12 +166,16 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         ([], Statuses::Exact(403)) => {
             return generic(schemas, &super::security::forbidden(method));
         }
+        ([], Statuses::Exact(status)) if let Some(text) = idempotency::refusal(method, status) => {
+            return generic(schemas, text);
+        }
         ([], _) => return shared("Failure"),
         _ => {}
     }
     // The runtime can send these statuses with a generic problem.
     let is_shared =
-        RUNTIME_STATUSES.iter().chain([&invalid]).any(|status| statuses.range().contains(status));
+        RUNTIME_STATUSES.iter().chain([&invalid]).any(|status| statuses.range().contains(status))
+            || statuses.range().any(|status| idempotency::refusal(method, status).is_some());
     let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
     let mut union = Some(any_variant(&problems));
     let alternatives = variants.iter().map(|variant| {

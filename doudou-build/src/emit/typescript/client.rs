@@ -50,8 +50,13 @@ impl Emitter<'_> {
             (function, result) = ("send", format!("ApiCall<{result}{error}>"));
         }
 
+        let mut options = "CallOptions";
+        if method.idempotency_key.is_some() {
+            (function, options) = ("sendKeyed", self.import("KeyedCallOptions"));
+        }
+
         let mut parameters = Vec::from_iter(arguments.parameter());
-        parameters.push("options?: CallOptions".to_owned());
+        parameters.push(format!("options?: {options}"));
         let mut signature = format!("{name}({}): {result}", parameters.join(", "));
         if signature.len() > SIGNATURE || signature.contains('\n') {
             signature = format!("{name}({}): {result}", lines(&parameters, ","));

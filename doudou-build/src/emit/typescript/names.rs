@@ -13,7 +13,7 @@ use crate::model::{Direction, Field, Service, TypeDef, TypeId, TypeKind, lower_c
 const RESERVED: &str = "AbortController AbortSignal ApiBody ApiCall ApiError ApiErrorCase \
     ApiErrorOf ApiOperation ApiParser ApiShape ApiSource Array ArrayBuffer ArrayBufferView \
     AsyncGenerator AuthOptions AuthSource BigInt Blob CallOptions ClientOptions DOMException \
-    Download Error EventStream FormData Headers Int64 JSON Math Number Object Omit Partial Problem \
+    Download Error EventStream FormData Headers Int64 JSON KeyedCallOptions Math Number Object Omit Partial Problem \
     Promise Record RegExp RequestInit Response ReturnType String Symbol SyntaxError TextDecoder \
     TextEncoder TypeError URL URLSearchParams Uint8Array UndeclaredError";
 

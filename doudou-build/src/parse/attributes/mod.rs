@@ -3,6 +3,7 @@
 pub(super) mod body;
 pub(super) mod example;
 pub(super) mod garde;
+mod idempotency;
 pub(super) mod operation;
 pub(super) mod pattern;
 pub(super) mod separator;
@@ -154,6 +155,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "#[annotation(audit = \"full\")]",
         "Route metadata for middleware. `timeout = \"2s\"` limits the duration of a call; \
          `idempotent = \"true\"` allows retries.",
+    ),
+    spec(
+        "idempotency_key",
+        &[Target::Method],
+        "#[idempotency_key(required, keep = \"30d\")]",
+        "Runs the method once per `Idempotency-Key`, in one transaction. A repeat gets the first \
+         answer. By default the key is optional, and is kept for 7 days.",
     ),
     spec(
         "path",

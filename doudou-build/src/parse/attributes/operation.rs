@@ -7,7 +7,7 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
 
 use crate::model::names::is_token;
-use crate::model::{Scheme, annotation, closest, ident_text};
+use crate::model::{IdempotencyKey, Scheme, annotation, closest, ident_text};
 use crate::parse::finding::Finding;
 
 /// The parsed attributes of a trait or method.
@@ -25,6 +25,7 @@ pub(crate) struct OperationSyntax {
     pub(crate) scopes_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) annotations: Vec<(String, String)>,
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
     pub(crate) summary: Option<String>,
     pub(crate) hidden: bool,
 }
@@ -60,6 +61,9 @@ impl OperationSyntax {
                 once(&mut self.scopes, attribute, scopes(attribute)?)
             }
             "summary" => once(&mut self.summary, attribute, text(attribute)?),
+            "idempotency_key" => {
+                once(&mut self.idempotency_key, attribute, super::idempotency::read(attribute)?)
+            }
             "tag" => {
                 self.tags.push(text(attribute)?);
                 Ok(())

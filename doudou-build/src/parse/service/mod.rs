@@ -182,6 +182,7 @@ fn read_method(
         roles: operation.roles.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         scopes: operation.scopes.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         annotations: operation.annotations.clone(),
+        idempotency_key: operation.idempotency_key,
         deprecated: inspect::is_deprecated(&syntax.function.attrs),
         verb,
         path,

@@ -19,8 +19,11 @@ pub const JOBS: &str = "doudou_jobs";
 /// The table of the schedules of jobs, without the prefix.
 pub const SCHEDULES: &str = "doudou_schedules";
 
+/// The table of idempotency keys, without the prefix.
+pub const KEYS: &str = "doudou_keys";
+
 /// Our tables whose names take the prefix.
-const PREFIXED: &[&str] = &[JOBS, SCHEDULES];
+const PREFIXED: &[&str] = &[JOBS, SCHEDULES, KEYS];
 
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]

@@ -96,6 +96,10 @@ impl Db {
         if self.pinned.is_some() {
             return Ok(self.clone());
         }
+        if let Some(transaction) = self.joined() {
+            self.session("").await?;
+            return Ok(transaction);
+        }
         let slot = Slot::new(Some(self.session("").await?.lease).into());
         Ok(Self { pinned: Some((slot, 0)), shared: Arc::clone(&self.shared) })
     }
@@ -142,12 +146,13 @@ impl Db {
             return Err(Error::Outside);
         }
         let Shared { pool, options, .. } = &*self.shared;
-        let (mut lease, depth) = if let Some((slot, depth)) = &self.pinned {
-            let guard = tokio::time::timeout(options.wait, Arc::clone(slot).lock_owned()).await;
+        let pinned = self.pinned.clone().or_else(|| self.joined()?.pinned);
+        let (mut lease, depth) = if let Some((slot, depth)) = pinned {
+            let guard = tokio::time::timeout(options.wait, slot.lock_owned()).await;
             let mut lease = Lease::Nested(guard.map_err(|_| Error::PoolTimeout)?);
             // A nested transaction that was dropped has left its savepoint open.
-            lease.connection()?.roll_back(*depth).await?;
-            (lease, *depth)
+            lease.connection()?.roll_back(depth).await?;
+            (lease, depth)
         } else {
             let start = Instant::now();
             let connection = pool.acquire(start).await;

@@ -6,6 +6,7 @@ mod foreign_keys;
 mod handle;
 mod handwritten;
 mod insert;
+mod joined;
 mod lease;
 mod lent;
 mod page;

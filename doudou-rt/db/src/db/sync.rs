@@ -80,7 +80,7 @@ impl Db {
 
     /// Runs a sync with the steps of the program's own.
     pub(super) async fn start(&self, mut sync: Sync, steps: Vec<Step>) -> Result<Sync> {
-        if self.pinned.is_some() {
+        if self.pinned.is_some() || self.joined().is_some() {
             return Err(Error::Unsupported(
                 "call `sync` on the pool, outside any transaction".into(),
             ));

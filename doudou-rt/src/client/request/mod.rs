@@ -1,9 +1,16 @@
 //! The request builder.
 
+mod keyed;
 mod parts;
 mod send;
+#[cfg(feature = "jobs")]
+mod stored;
 mod styles;
 
+#[cfg(feature = "jobs")]
+pub(super) use stored::Stored;
+
+use super::Client;
 use super::identity::{self, HeaderNames, Identity};
 use super::options::{self, Options};
 use super::payload::{Payload, Source};
@@ -67,6 +74,8 @@ struct Inner {
     cookies: String,
     body: Option<Payload>,
     identity: Arc<Identity>,
+    #[cfg(feature = "jobs")]
+    outbox: super::MaybeOutbox,
     options: Options,
     /// The first encoding error.
     refused: Option<String>,
@@ -142,18 +151,14 @@ fn shown_url(text: &str, sensitive_path: bool) -> String {
 }
 
 impl Request {
-    pub(super) fn new(
-        transport: Transport,
-        method: Method,
-        base_url: &str,
-        identity: Arc<Identity>,
-    ) -> Self {
+    pub(super) fn new(client: &Client, method: Method) -> Self {
+        let base_url = &*client.base_url;
         let mut url = String::with_capacity(base_url.len() + PATH);
         url.push_str(base_url);
         let mut options = Options::default();
         options.extend_route(method.as_str());
         let inner = Inner {
-            transport,
+            transport: client.transport.clone(),
             method,
             url,
             has_query: false,
@@ -161,7 +166,9 @@ impl Request {
             headers: HeaderMap::new(),
             cookies: String::new(),
             body: None,
-            identity,
+            identity: client.identity.clone(),
+            #[cfg(feature = "jobs")]
+            outbox: client.outbox.clone(),
             options,
             refused: None,
         };
@@ -316,6 +323,11 @@ impl Request {
 
     pub(super) fn transport(&self) -> &Transport {
         &self.inner.transport
+    }
+
+    #[cfg(feature = "jobs")]
+    pub(super) fn outbox(&self) -> super::MaybeOutbox {
+        self.inner.outbox.clone()
     }
 
     pub(super) fn options(&self) -> Options {

@@ -1,6 +1,8 @@
 mod account;
+mod sale;
 
 pub use account::Account;
+pub use sale::{Invoice, Purchase};
 
 #[derive(Debug, serde::Serialize, serde::Deserialize, doudou_rt::Table)]
 pub struct Book {

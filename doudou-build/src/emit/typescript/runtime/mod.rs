@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-const FILES: [&str; 7] = [
+const FILES: [&str; 8] = [
     include_str!("call.ts"),
     include_str!("redirects.ts"),
+    include_str!("retries.ts"),
     include_str!("errors.ts"),
     include_str!("json.ts"),
     include_str!("request.ts"),

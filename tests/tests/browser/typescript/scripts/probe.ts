@@ -7,9 +7,45 @@ import * as wrapped from "./clients/wrapped.ts";
 export async function callProbe(baseUrl?: string) {
   const api = new ProbeClient({ baseUrl });
   for (const test of [requests, results, errors, events]) await test(api);
+  await retries(baseUrl);
 
   const call = new wrapped.WrappedClient({ baseUrl }).getByte({ value: 256 }, { timeout: 0 });
   equal((await wrapped.attempt(call)).error?.body, { code: 400 });
+}
+
+async function retries(baseUrl?: string) {
+  // Each attempt takes one fault: a lost response, or a status with its `Retry-After`.
+  let faults: ("lost" | [number, string?])[] = [];
+  const api = new ProbeClient({
+    baseUrl,
+    fetch: async (url, init) => {
+      const fault = faults.shift();
+      if (!fault) return fetch(url, init);
+      if (fault === "lost") throw (await fetch(url, init), new TypeError("lost"));
+      return new Response("", { status: fault[0], headers: fault[1] ? { "retry-after": fault[1] } : {} });
+    },
+  });
+  const text = { text: "a" };
+  const first = await api.postOnce(text);
+  faults = ["lost", [409, "0"]];
+  equal([await api.postOnce(text), faults], [first + 1, []]);
+  faults = [[503], "lost", "lost"];
+  await rejects(api.postOnce(text, { idempotencyKey: `"${first}` }), /lost/);
+  equal(await api.postOnce(text, { idempotencyKey: `"${first}` }), first + 2);
+  await rejects(api.postOnce({ text: "b" }, { idempotencyKey: `"${first}` }), /another request/);
+  await rejects(api.postOnce(text, { idempotencyKey: "ä" }), /ASCII/);
+  for (const [fault, options] of [
+    [[409], {}],
+    [[500], {}],
+    [[503], { attempts: 1 }],
+    [[503, "3600"], {}],
+    [[503, "50"], { timeout: 40_000 }],
+  ] satisfies [[number, string?], object][]) {
+    faults = [fault];
+    await rejects(api.postOnce(text, options), new RegExp(String(fault[0])));
+  }
+  faults = ["lost"];
+  await rejects(api.postParts(), /lost/);
 }
 
 async function requests(api: ProbeClient) {

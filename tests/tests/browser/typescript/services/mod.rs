@@ -8,7 +8,9 @@ doudou_rt::include_service!(mod wrapped_api, "typescript_wrapped");
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
+use doudou_rt::db::Db;
 use doudou_rt::{
     Authenticate, Caller, Config, Context, Credentials, Download, Error, EventStream, Result,
     Server, Upload,
@@ -32,8 +34,9 @@ impl Served {
     /// Starts a server that also serves the folder `site` under `/site/`.
     pub(super) fn start(site: &'static Path) -> Self {
         let runtime = Runtime::new().unwrap();
-        let app = App { site, restart: Arc::default() };
         let db = runtime.block_on(database::open("sqlite::memory:")).unwrap();
+        runtime.block_on(doudou_rt::jobs::prepare(&db)).unwrap();
+        let app = App { site, restart: Arc::default(), db: db.clone(), runs: Arc::default() };
         let services = (
             UsersvcServer::new(Users::new(db)),
             ShopServer::new(Memory::new(), Door),
@@ -61,6 +64,14 @@ impl Served {
 struct App {
     site: &'static Path,
     restart: Arc<Notify>,
+    db: Db,
+    runs: Arc<AtomicU32>,
+}
+
+impl AsRef<Db> for App {
+    fn as_ref(&self) -> &Db {
+        &self.db
+    }
 }
 
 impl probe::Probe for App {
@@ -73,6 +84,10 @@ impl probe::Probe for App {
 
     async fn paths(&self, name: String, base: String, head: String) -> Result<Vec<String>> {
         Ok(vec![name, base, head])
+    }
+
+    async fn post_once(&self, _: String) -> Result<u32> {
+        Ok(self.runs.fetch_add(1, Ordering::Relaxed) + 1)
     }
 
     async fn then(

@@ -13,6 +13,10 @@ pub trait Probe {
     #[get("/v2/{*name}/at{base}...{head}/")]
     async fn paths(&self, name: String, base: String, head: String) -> Result<Vec<String>>;
 
+    /// Returns how often it has run.
+    #[idempotency_key]
+    async fn post_once(&self, #[body] text: String) -> Result<u32>;
+
     async fn then(
         &self,
         #[query(separator = "|")] ids: Vec<u64>,

@@ -1,0 +1,43 @@
+//! The attribute `#[idempotency_key]`.
+
+use std::time::Duration;
+
+use syn::{Attribute, LitStr, Meta};
+
+use crate::model::IdempotencyKey;
+use crate::parse::finding::Finding;
+
+const SHORTEST: Duration = Duration::from_secs(1);
+const LONGEST: Duration = Duration::from_hours(3650 * 24);
+
+/// Reads `#[idempotency_key]` or `#[idempotency_key(required, keep = "30d")]`.
+pub(super) fn read(attribute: &Attribute) -> Result<IdempotencyKey, Finding> {
+    let (mut required, mut keep) = (false, None::<LitStr>);
+    if !matches!(attribute.meta, Meta::Path(_)) {
+        let parsed = attribute.parse_nested_meta(|option| {
+            if option.path.is_ident("required") && !required {
+                required = true;
+            } else if option.path.is_ident("keep") && keep.is_none() {
+                keep = Some(option.value()?.parse()?);
+            } else {
+                return Err(option.error("unknown option"));
+            }
+            Ok(())
+        });
+        parsed.map_err(|_| {
+            Finding::over(attribute, "`#[idempotency_key]` takes `required` and `keep`", "")
+                .with_help(
+                    "write `#[idempotency_key(required, keep = \"30d\")]`, or leave either out",
+                )
+        })?;
+    }
+    let Some(text) = keep else {
+        return Ok(IdempotencyKey { required, keep: IdempotencyKey::KEEP });
+    };
+    let keep = doudou_text::parse_duration(&text.value());
+    let keep = keep.filter(|keep| (SHORTEST..=LONGEST).contains(keep)).ok_or_else(|| {
+        let message = "`keep` must be a duration from `1s` to `3650d`";
+        Finding::new(text.span(), message, "").with_help("write `keep = \"30d\"`")
+    })?;
+    Ok(IdempotencyKey { required, keep })
+}

@@ -1,0 +1,109 @@
+//! The digests that identify a key and its request. They are stored, so they must never change.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD_NO_PAD;
+use http::header::CONTENT_TYPE;
+use http::request::Parts;
+use serde_json::value::RawValue;
+use sha2::{Digest as _, Sha256};
+
+use super::Policy;
+use crate::{KeyPlace, Scheme, codec};
+
+/// The depth below which JSON is compared as text. Each level reads its values once more.
+const MAX_DEPTH: u8 = 16;
+
+#[derive(Default)]
+struct Digest(Sha256);
+
+impl Digest {
+    /// Adds a labelled item. Its length keeps it apart from the next one.
+    fn add(&mut self, label: u8, item: impl AsRef<[u8]>) {
+        self.0.update([label]);
+        self.0.update((item.as_ref().len() as u64).to_be_bytes());
+        self.0.update(item);
+    }
+
+    /// Adds JSON without its spacing and the order of its members, which a map may not repeat.
+    fn add_json(&mut self, json: &RawValue, depth: u8) {
+        let text = json.get();
+        let opens = |bracket| depth < MAX_DEPTH && text.starts_with(bracket);
+        if opens('{')
+            && let Ok(members) = serde_json::from_str::<BTreeMap<String, &RawValue>>(text)
+        {
+            self.add(b'{', (members.len() as u64).to_be_bytes());
+            for (name, value) in members {
+                self.add(b':', name);
+                self.add_json(value, depth + 1);
+            }
+        } else if opens('[')
+            && let Ok(items) = serde_json::from_str::<Vec<&RawValue>>(text)
+        {
+            self.add(b'[', (items.len() as u64).to_be_bytes());
+            for item in items {
+                self.add_json(item, depth + 1);
+            }
+        } else {
+            self.add(b'v', text);
+        }
+    }
+}
+
+/// Returns the primary key of a record. It is in hex, because a column may ignore letter case.
+pub(super) fn of_key(service: &str, caller: Option<&str>, key: &str) -> String {
+    let mut digest = Digest::default();
+    digest.add(b's', service);
+    caller.into_iter().for_each(|caller| digest.add(b'c', caller));
+    digest.add(b'k', key);
+    digest.0.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Returns the digest of a request's route and arguments, without its credentials.
+///
+/// The key is a salt: it isn't stored, so the digest doesn't help to guess a password in the body.
+pub(super) fn of_request(policy: &Policy, key: &str, parts: &Parts, body: &[u8]) -> String {
+    let mut digest = Digest::default();
+    digest.add(b'k', key);
+    digest.add(b'm', parts.method.as_str());
+    digest.add(b'p', parts.uri.path());
+    let is_credential = |name: &str| {
+        let is_it = |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place: KeyPlace::Query, name: own } if *own == name);
+        policy.route.security.iter().any(is_it)
+    };
+    let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes());
+    let mut query: Vec<_> = query.filter(|(name, _)| !is_credential(name)).collect();
+    // The sort is stable, so the items of a list keep their order.
+    query.sort_by(|a, b| a.0.cmp(&b.0));
+    for (name, value) in query {
+        digest.add(b'q', &*name);
+        digest.add(b'=', &*value);
+    }
+    for name in sorted(policy.headers) {
+        for value in parts.headers.get_all(name) {
+            digest.add(b'h', name.to_ascii_lowercase());
+            digest.add(b'=', value);
+        }
+    }
+    for name in sorted(policy.cookies) {
+        if let Ok(Some(value)) = codec::cookie(&parts.headers, name) {
+            digest.add(b'c', name);
+            digest.add(b'=', &*value);
+        }
+    }
+    let media_type = parts.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let is_json = media_type.is_some_and(|text| text.to_ascii_lowercase().contains("json"));
+    match is_json.then(|| serde_json::from_slice(body).ok()).flatten() {
+        Some(json) => digest.add_json(json, 0),
+        None => digest.add(b'b', body),
+    }
+    BASE64_STANDARD_NO_PAD.encode(digest.0.finalize())
+}
+
+/// Orders names, so that a release may reorder its parameters.
+fn sorted(names: &[&'static str]) -> Vec<&'static str> {
+    let mut names = names.to_vec();
+    names.sort_unstable();
+    names
+}

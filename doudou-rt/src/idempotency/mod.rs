@@ -1,0 +1,144 @@
+//! The receiving end of `Idempotency-Key`, for methods with `#[idempotency_key]`.
+//!
+//! Such a method runs in one transaction, which also records the key and the answer. The service
+//! names its database with `impl AsRef<Db>`, and a secured method tells its callers apart with
+//! [`CallerId`]. The manual's guide "Calls that arrive exactly once" has an example.
+
+mod fingerprint;
+mod record;
+mod run;
+
+use std::time::Duration;
+
+use http::request::Parts;
+
+use crate::codec::{Envelope, Rejection};
+use crate::context::idempotency_key::{self, IDEMPOTENCY_KEY};
+use crate::db::Db;
+use crate::{Problem, Route};
+#[doc(hidden)]
+pub use run::Keyed;
+
+/// A principal with a lasting identity. Each caller has its own idempotency keys.
+///
+/// ```
+/// struct Account {
+///     id: u64,
+/// }
+///
+/// impl doudou_rt::idempotency::CallerId for Account {
+///     fn caller_id(&self) -> String {
+///         self.id.to_string()
+///     }
+/// }
+/// ```
+#[diagnostic::on_unimplemented(
+    message = "`#[idempotency_key]` can't tell callers of type `{Self}` apart",
+    label = "each caller has its own keys, so that none can get another's answer",
+    note = "write `impl doudou_rt::idempotency::CallerId for {Self}` with \
+            `fn caller_id(&self) -> String`, and return the id of the account"
+)]
+pub trait CallerId {
+    /// Returns a text that is unique to the caller. It must not change when the caller's token or
+    /// password does, or a repeat would run again.
+    fn caller_id(&self) -> String;
+}
+
+macro_rules! displayed {
+    ($($type:ty),*) => {$(
+        impl CallerId for $type {
+            fn caller_id(&self) -> String {
+                self.to_string()
+            }
+        }
+    )*};
+}
+displayed!(String, &str, i32, i64, u32, u64);
+
+/// All callers are the same.
+impl CallerId for () {
+    fn caller_id(&self) -> String {
+        String::new()
+    }
+}
+
+impl<T: CallerId> CallerId for std::sync::Arc<T> {
+    fn caller_id(&self) -> String {
+        T::caller_id(self)
+    }
+}
+
+/// A service with the database that records its keys. A generated mock has none.
+#[doc(hidden)]
+#[diagnostic::on_unimplemented(
+    message = "`#[idempotency_key]` needs to know the database of `{Self}`",
+    label = "the key is recorded in the method's transaction",
+    note = "write `impl AsRef<Db> for {Self} {{ fn as_ref(&self) -> &Db {{ &self.db }} }}`"
+)]
+pub trait HasDatabase {
+    fn database(&self) -> Option<&Db> {
+        None
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<S: AsRef<Db>> HasDatabase for S {
+    fn database(&self) -> Option<&Db> {
+        Some(self.as_ref())
+    }
+}
+
+/// The declaration of a method with `#[idempotency_key]`. For generated code.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub struct Policy {
+    pub service: &'static str,
+    pub route: &'static Route,
+    pub required: bool,
+    pub keep: Duration,
+    /// The names of the method's header parameters.
+    pub headers: &'static [&'static str],
+    /// The names of the method's cookie parameters.
+    pub cookies: &'static [&'static str],
+    pub envelope: Option<Envelope>,
+}
+
+impl Policy {
+    /// Reads the key of a request. Fails with a 400 if it is invalid, or required and absent.
+    #[expect(clippy::needless_pass_by_value, reason = "generated code has an owned id")]
+    pub fn read(
+        self,
+        caller: Option<String>,
+        parts: &Parts,
+        body: &[u8],
+    ) -> Result<Keyed, Rejection> {
+        let mut values = parts.headers.get_all(IDEMPOTENCY_KEY).iter();
+        let key = match (values.next(), values.next()) {
+            (None, _) if !self.required => return Ok(Keyed { policy: self, key: None }),
+            (None, _) => return Err(invalid("is missing; send a unique text, such as a UUID")),
+            (Some(value), None) => idempotency_key::decode(value),
+            (Some(_), Some(_)) => return Err(invalid("is given twice")),
+        };
+        let key = key.ok_or_else(|| {
+            invalid("must have 1 to 255 printable ASCII characters, in quotes if one is a space")
+        })?;
+        let key = record::Key {
+            id: fingerprint::of_key(self.service, caller.as_deref(), &key),
+            fingerprint: fingerprint::of_request(&self, &key, parts, body),
+        };
+        Ok(Keyed { policy: self, key: Some(key) })
+    }
+}
+
+fn invalid(reason: &str) -> Rejection {
+    let detail = format!("header `Idempotency-Key` {reason}");
+    let finding =
+        serde_json::json!({"parameter": "Idempotency-Key", "in": "header", "detail": reason});
+    Problem::new(400).with_detail(detail).with("errors", [finding]).into()
+}
+
+/// Whether a repeat of a request that got this status may succeed. Such an answer isn't recorded,
+/// and a stored call is tried again.
+pub(crate) fn is_transient(status: http::StatusCode) -> bool {
+    matches!(status.as_u16(), 401 | 403 | 408 | 425 | 429 | 500..)
+}

@@ -1,0 +1,113 @@
+//! The table of keys and their answers.
+
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use doudou_jobs::Store;
+use http::{HeaderName, HeaderValue, StatusCode};
+use serde::{Deserialize, Serialize};
+
+use crate::Response;
+use crate::db::{self, Db};
+
+const TABLE: &str = "doudou_keys";
+
+/// The key of a request.
+#[derive(Debug)]
+pub(super) struct Key {
+    /// The digest of the service, the caller and the key.
+    pub(super) id: String,
+    /// The digest of the request.
+    pub(super) fingerprint: String,
+}
+
+/// A response as it is stored. Header values and the body are in Base64.
+#[derive(Serialize, Deserialize)]
+struct Answer {
+    status: u16,
+    headers: Vec<(String, String)>,
+    body: String,
+}
+
+impl Answer {
+    fn into_response(self) -> Option<Response> {
+        let mut response = Response::new(BASE64_STANDARD.decode(self.body).ok()?.into());
+        *response.status_mut() = StatusCode::from_u16(self.status).ok()?;
+        for (name, value) in self.headers {
+            let value = HeaderValue::try_from(BASE64_STANDARD.decode(value).ok()?).ok()?;
+            response.headers_mut().append(HeaderName::try_from(name).ok()?, value);
+        }
+        Some(response)
+    }
+}
+
+/// The committed record of a key.
+pub(super) enum Found {
+    /// The key is free again.
+    Nothing,
+    OtherRequest,
+    Answer(Response),
+}
+
+impl Key {
+    /// Inserts the key. It waits for a transaction that has inserted it too, and fails with
+    /// `Duplicate` if that commits.
+    pub(super) async fn claim(&self, db: &Db) -> db::Result<()> {
+        let table = Store::of(db).table(TABLE);
+        let sql = format!(
+            "INSERT INTO {table} (id, fingerprint, answer, expires_at) VALUES (?, ?, '', 0)"
+        );
+        db.execute(&sql, (&self.id, &self.fingerprint)).await.map(drop)
+    }
+
+    /// Adds the answer to a claimed key.
+    pub(super) async fn complete(
+        &self,
+        db: &Db,
+        response: &http::Response<Bytes>,
+        keep: Duration,
+    ) -> db::Result<()> {
+        let headers = response.headers().iter();
+        let answer = Answer {
+            status: response.status().as_u16(),
+            headers: headers
+                .map(|(name, value)| (name.to_string(), BASE64_STANDARD.encode(value)))
+                .collect(),
+            body: BASE64_STANDARD.encode(response.body()),
+        };
+        let answer =
+            serde_json::to_string(&answer).map_err(|error| db::Error::Other(error.into()))?;
+        let (store, keep) = (Store::of(db), keep.as_millis());
+        let (table, now) = (store.table(TABLE), store.now());
+        let sql =
+            format!("UPDATE {table} SET answer = ?, expires_at = {now} + {keep} WHERE id = ?");
+        db.execute(&sql, (answer, &self.id)).await.map(drop)
+    }
+
+    /// Reads the record, and deletes it if it has expired.
+    pub(super) async fn find(&self, db: &Db) -> db::Result<Found> {
+        let store = Store::of(db);
+        let (table, now) = (store.table(TABLE), store.now());
+        let sql =
+            format!("SELECT fingerprint, answer FROM {table} WHERE id = ? AND expires_at > {now}");
+        let Some((fingerprint, answer)) =
+            db.query::<(String, String)>(&sql, (&self.id,)).await?.pop()
+        else {
+            let sql = format!("DELETE FROM {table} WHERE id = ? AND expires_at <= {now}");
+            return db.execute(&sql, (&self.id,)).await.map(|_| Found::Nothing);
+        };
+        if fingerprint != self.fingerprint {
+            return Ok(Found::OtherRequest);
+        }
+        let response = serde_json::from_str(&answer).ok().and_then(Answer::into_response);
+        let damaged = || format!("the answer in row `{}` of {table} is damaged", self.id);
+        response.map(Found::Answer).ok_or_else(|| db::Error::Other(damaged().into()))
+    }
+}
+
+/// Deletes expired keys in the background, at most once a minute.
+pub(super) fn clean_up(db: &Db) {
+    Store::of(db).expire(TABLE);
+}

@@ -1,0 +1,168 @@
+//! Runs a method in the transaction that records its key.
+
+use std::pin::Pin;
+use std::time::Duration;
+
+use http::header::{HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
+use http_body_util::BodyExt as _;
+
+use super::record::{self, Found, Key};
+use super::{HasDatabase, Policy, is_transient};
+use crate::codec::Rejection;
+use crate::db::{self, Db};
+use crate::{Problem, Response};
+
+/// The time for which a repeat waits for the first request. It holds a connection meanwhile.
+const WAIT: Duration = Duration::from_secs(2);
+
+/// Maximum size in bytes of a recorded body.
+const MAX_ANSWER: usize = 1 << 20;
+
+/// Marks an answer that was recorded for an earlier request.
+const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+
+type Outcome = Result<Response, Rejection>;
+type Work<'a> = Pin<Box<dyn Future<Output = Outcome> + Send + 'a>>;
+
+/// A request to a method with `#[idempotency_key]`.
+#[derive(Debug)]
+pub struct Keyed {
+    pub(super) policy: Policy,
+    pub(super) key: Option<Key>,
+}
+
+/// The reason for a rollback.
+enum Undo {
+    /// Another request has committed the key.
+    Taken,
+    /// Another request holds the key.
+    Running,
+    /// The method failed with this response.
+    Failed(Box<Response>),
+    Database(db::Error),
+}
+
+impl From<db::Error> for Undo {
+    fn from(error: db::Error) -> Self {
+        Self::Database(error)
+    }
+}
+
+impl Keyed {
+    /// Runs `work`, which calls the method and encodes its result, unless the key has an answer.
+    pub fn run<'a>(self, service: &'a impl HasDatabase, work: Work<'a>) -> Work<'a> {
+        match service.database() {
+            Some(db) => self.boxed(db, work),
+            None => work,
+        }
+    }
+
+    /// Is not generic, so that a service doesn't compile the coroutine again.
+    fn boxed<'a>(self, db: &'a Db, work: Work<'a>) -> Work<'a> {
+        Box::pin(
+            async move { self.once(db, work).await.unwrap_or_else(|error| Err(failed(&error))) },
+        )
+    }
+
+    async fn once(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
+        // The second round follows the removal of an expired record.
+        for _ in 0..2 {
+            let key = match (db.transaction(|db| self.attempt(db, &mut work)).await, &self.key) {
+                (Ok(response), key) => {
+                    key.iter().for_each(|_| record::clean_up(db));
+                    return Ok(Ok(response));
+                }
+                (Err(Undo::Failed(response)), _) => return Ok(Ok(*response)),
+                (Err(Undo::Database(error)), _) => return Err(error),
+                (Err(Undo::Taken), Some(key)) => key,
+                (Err(Undo::Running | Undo::Taken), _) => break,
+            };
+            match key.find(db).await? {
+                Found::Nothing => {}
+                Found::OtherRequest => return Ok(Err(reused())),
+                Found::Answer(mut response) => {
+                    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+                    return Ok(Ok(response));
+                }
+            }
+        }
+        let detail = "a request with this `Idempotency-Key` is still running; repeat it later";
+        Ok(Err(retry_later(
+            Problem::new(409).with_code("idempotency_key_in_use").with_detail(detail),
+        )))
+    }
+
+    /// Claims the key, runs the method and records its answer, all in the transaction `db`.
+    async fn attempt(&self, db: Db, work: &mut Work<'_>) -> Result<Response, Undo> {
+        if let Some(key) = &self.key {
+            match tokio::time::timeout(WAIT, key.claim(&db)).await {
+                Ok(Err(db::Error::Duplicate(_))) => return Err(Undo::Taken),
+                // On MySQL, two that wait deadlock if the first request rolls back.
+                Ok(Err(db::Error::Deadlock | db::Error::LockTimeout | db::Error::Timeout))
+                | Err(_) => {
+                    return Err(Undo::Running);
+                }
+                Ok(Err(error @ (db::Error::Schema(_) | db::Error::Other(_)))) => {
+                    let cure = "if the table is missing, run `doudou ddl sync` or call `Db::sync`";
+                    let text = format!("cannot record the idempotency key: {error}; {cure}");
+                    return Err(db::Error::Schema(text).into());
+                }
+                Ok(claimed) => claimed?,
+            }
+        }
+        // The savepoint undoes the work of a method that fails, but keeps the key for its error.
+        let result = db.transaction(|db| async move {
+            db.adopt(work).await.map_err(|error| Undo::Failed(Box::new(error.into_response())))
+        });
+        let response = match result.await {
+            Err(Undo::Failed(response)) => {
+                // After a deadlock or a lost connection, the error isn't the method's own.
+                db.ping().await?;
+                if is_transient(response.status()) {
+                    return Err(Undo::Failed(response));
+                }
+                match self.policy.envelope {
+                    Some(envelope) => envelope.apply(*response),
+                    None => *response,
+                }
+            }
+            other => other?,
+        };
+        let Some(key) = &self.key else { return Ok(response) };
+        let (head, body) = response.into_parts();
+        let body = body.collect().await.map_err(db::Error::Other)?.to_bytes();
+        if body.len() > MAX_ANSWER {
+            let (name, size) = (self.policy.route.name, body.len());
+            let reason = format!(
+                "the answer of `{name}` has {size} bytes, but `#[idempotency_key]` records at most \
+                 1 MiB; its work was rolled back. Return an id instead"
+            );
+            return Err(db::Error::Unsupported(reason).into());
+        }
+        let response = http::Response::from_parts(head, body);
+        key.complete(&db, &response, self.policy.keep).await?;
+        Ok(response.map(Into::into))
+    }
+}
+
+fn reused() -> Rejection {
+    let detail = "this `Idempotency-Key` was used for another request; send a new key";
+    Problem::new(422).with_code("idempotency_key_reused").with_detail(detail).into()
+}
+
+fn retry_later(problem: Problem) -> Rejection {
+    Rejection::with_headers(problem, HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from(1))]))
+}
+
+/// Answers a failure of the transaction. A 503 makes clients repeat the request, which is safe
+/// even if the commit took effect.
+fn failed(error: &db::Error) -> Rejection {
+    use db::Error::{Aborted, Connection, Deadlock, LockTimeout, PoolTimeout, ReadOnly, Timeout};
+    match error {
+        Aborted | Connection(_) | Deadlock | LockTimeout | PoolTimeout | ReadOnly | Timeout => {
+            tracing::warn!(%error, "the transaction of a method with `#[idempotency_key]` failed");
+            retry_later(Problem::new(503).with_detail("the transaction failed; repeat the request"))
+        }
+        _ => Problem::internal(error).into(),
+    }
+}

@@ -1,0 +1,7 @@
+//! Generates the services and the data layer of the tests.
+
+fn main() {
+    doudou_build::compile("bank.rs");
+    doudou_build::configure().mock(true).compile("desk.rs");
+    doudou_ddl::compile("domain");
+}

@@ -1,0 +1,38 @@
+//! Compares the job engine with apalis and River; see `tests/benches/README.md`.
+
+mod engines;
+mod measure;
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
+#[path = "../../../tests/ddl/server.rs"]
+mod server;
+#[allow(dead_code)]
+#[path = "../../rig/src/table.rs"]
+mod table;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+const PARTS: [&str; 4] = ["rate", "latency", "backlog", "idle"];
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    if !arguments.iter().all(|part| PARTS.contains(&&**part)) {
+        return Err(format!("expected any of: {}", PARTS.join(", ")).into());
+    }
+    let server = postgres_server::private("shared_buffers = 256MB\nmax_wal_size = 2GB", &[]);
+    let server = &*Box::leak(Box::new(server));
+    for part in PARTS
+        .into_iter()
+        .filter(|part| arguments.is_empty() || arguments.iter().any(|it| it == part))
+    {
+        let table = match part {
+            "rate" => measure::rate(server).await?,
+            "latency" => measure::latency(server).await?,
+            "backlog" => measure::backlog(server).await?,
+            _ => measure::idle(server).await?,
+        };
+        println!("{table}");
+    }
+    Ok(())
+}

@@ -1,0 +1,165 @@
+//! The measurements. Each returns a table.
+
+use std::time::{Duration, Instant};
+
+use sqlx::Row as _;
+use tokio::time::{sleep, timeout};
+
+use crate::Result;
+use crate::engines::{ALL, Engine, Name, Working};
+use crate::postgres_server::{Database, TestServer};
+use crate::table::{grouped, median, table};
+
+const ROUNDS: usize = 5;
+
+async fn open(server: &'static TestServer, name: Name) -> Result<(Database, Engine)> {
+    let database = server.database("jobs").await;
+    let engine = Engine::open(name, &database.url).await?;
+    Ok((database, engine))
+}
+
+async fn next_start(working: &mut Working) -> Result<Instant> {
+    Ok(timeout(Duration::from_secs(120), working.starts.recv())
+        .await?
+        .ok_or("the worker has ended")?)
+}
+
+/// Formats the median with the range.
+fn spread(samples: &[f64]) -> String {
+    let (least, most) =
+        samples.iter().fold((f64::MAX, 0.0_f64), |(a, b), it| (a.min(*it), b.max(*it)));
+    format!("{} ({} to {})", grouped(median(samples.to_vec())), grouped(least), grouped(most))
+}
+
+/// Measures stored jobs per second, from the first start until the last completion is recorded.
+pub async fn rate(server: &'static TestServer) -> Result<String> {
+    const JOBS: usize = 20_000;
+    let mut rows: Vec<Vec<String>> = ALL.iter().map(|name| vec![name.text()]).collect();
+    for concurrency in [100, 2000] {
+        let mut samples = [const { Vec::new() }; ALL.len()];
+        // Each round starts with another engine.
+        for at in (0..ROUNDS * ALL.len()).map(|turn| (turn + turn / ALL.len()) % ALL.len()) {
+            let (database, engine) = open(server, ALL[at]).await?;
+            engine.store(JOBS).await?;
+            database.run("VACUUM ANALYZE").await?;
+            let (mut connection, mut working) =
+                (database.connect().await, engine.work(concurrency).await?);
+            let first = next_start(&mut working).await?;
+            for _ in 1..JOBS {
+                next_start(&mut working).await?;
+            }
+            while sqlx::query(ALL[at].unfinished()).fetch_one(&mut connection).await?.get(0) {
+                sleep(Duration::from_millis(5)).await;
+            }
+            samples[at].push(JOBS as f64 / first.elapsed().as_secs_f64());
+            assert!(working.starts.is_empty(), "a job ran twice");
+            working.stop().await?;
+            drop(engine);
+            server.run(&format!("DROP DATABASE \"{}\" WITH (FORCE)", database.name)).await?;
+        }
+        rows.iter_mut().zip(samples).for_each(|(row, samples)| row.push(spread(&samples)));
+    }
+    Ok(table(&["empty jobs per second", "100 at a time", "2,000 at a time"], &rows))
+}
+
+/// Measures the time from just before a commit until an idle worker starts the job.
+pub async fn latency(server: &'static TestServer) -> Result<String> {
+    const JOBS: usize = 100;
+    let mut engines = Vec::new();
+    for name in ALL {
+        let (database, own) = open(server, name).await?;
+        let (other, working) = (Engine::open(name, &database.url).await?, own.work(100).await?);
+        engines.push((database, [own, other], working, [Vec::new(), Vec::new()]));
+    }
+    sleep(Duration::from_secs(2)).await;
+    for turn in 0..2 * JOBS {
+        for (_, pools, working, samples) in &mut engines {
+            let commit = pools[turn % 2].store(1).await?;
+            samples[turn % 2].push((next_start(working).await? - commit).as_secs_f64() * 1e3);
+            sleep(Duration::from_millis(40)).await;
+        }
+    }
+    let mut rows = Vec::new();
+    for (name, (_database, _, working, samples)) in ALL.into_iter().zip(engines) {
+        working.stop().await?;
+        let cells = samples.map(|mut samples| {
+            samples.sort_by(f64::total_cmp);
+            format!("{:.1} / {:.1}", samples[JOBS / 2], samples[JOBS * 95 / 100])
+        });
+        rows.push([name.text()].into_iter().chain(cells).collect());
+    }
+    Ok(table(
+        &["ms to the start, median / p95", "stored by the worker's pool", "by another pool"],
+        &rows,
+    ))
+}
+
+/// Measures the rate of the next 10,000 jobs, with few and with many that are due.
+pub async fn backlog(server: &'static TestServer) -> Result<String> {
+    const JOBS: usize = 10_000;
+    let mut cases = Vec::new();
+    for waiting in [JOBS, 1_000_000] {
+        let (database, engine) = open(server, Name::Doudou).await?;
+        engine.store(1).await?;
+        database
+            .run("CREATE TABLE model AS SELECT * FROM doudou_jobs; TRUNCATE doudou_jobs")
+            .await?;
+        cases.push((waiting, database, engine, Vec::new()));
+    }
+    for round in 0..2 * ROUNDS {
+        for (waiting, database, engine, samples) in &mut cases {
+            // Storing a million one by one would take minutes.
+            let refill = format!(
+                "INSERT INTO doudou_jobs SELECT copy.* FROM model, \
+                 generate_series(1, {waiting} - (SELECT count(*) FROM doudou_jobs)) AS n, \
+                 jsonb_populate_record(model, jsonb_build_object('due_at', model.due_at - 1000000 + n, \
+                 'id', lpad(({round} * 1000000 + n)::text, 36, '0'))) AS copy"
+            );
+            database.run(&refill).await?;
+            database.run("VACUUM ANALYZE doudou_jobs").await?;
+            let mut working = engine.work(100).await?;
+            let first = next_start(&mut working).await?;
+            let mut last = first;
+            for _ in 1..JOBS {
+                last = next_start(&mut working).await?;
+            }
+            samples.push(JOBS as f64 / (last - first).as_secs_f64());
+            working.stop().await?;
+        }
+    }
+    let ratios = |samples: &[f64]| {
+        median(samples.iter().zip(&cases[0].3).map(|(own, few)| own / few).collect())
+    };
+    let rows = cases.iter().map(|(waiting, _, _, samples)| {
+        vec![grouped(*waiting as f64), spread(samples), format!("{:.2}", ratios(samples))]
+    });
+    Ok(table(&["waiting jobs", "jobs per second", "ratio"], &rows.collect::<Vec<_>>()))
+}
+
+/// Counts the statements of idle workers in the server's log.
+pub async fn idle(server: &'static TestServer) -> Result<String> {
+    const TIME: Duration = Duration::from_secs(30);
+    server.run("ALTER SYSTEM SET log_line_prefix = '%d '").await?;
+    server.run("SELECT pg_reload_conf()").await?;
+    let mut workers = Vec::new();
+    for name in ALL {
+        let database = server.database("idle").await;
+        server
+            .run(&format!("ALTER DATABASE \"{}\" SET log_statement = 'all'", database.name))
+            .await?;
+        workers.push((name, Engine::open(name, &database.url).await?.work(100).await?, database));
+    }
+    let log = server.process.as_ref().ok_or("the server isn't private")?.home.join("log");
+    sleep(Duration::from_secs(5)).await;
+    let before = std::fs::read_to_string(&log)?.len();
+    sleep(TIME).await;
+    let (log, mut rows) = (std::fs::read_to_string(&log)?, Vec::new());
+    for (name, working, database) in workers {
+        let start = format!("{} LOG:", database.name);
+        assert!(log[..before].contains(&start), "statements aren't logged");
+        let count = log[before..].lines().filter(|line| line.starts_with(&start)).count();
+        rows.push(vec![name.text(), format!("{:.2}", count as f64 / TIME.as_secs_f64())]);
+        working.stop().await?;
+    }
+    Ok(table(&["an idle worker", "statements per second"], &rows))
+}

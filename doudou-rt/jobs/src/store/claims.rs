@@ -71,7 +71,7 @@ impl Store {
         Ok((times.next().flatten().unwrap_or_default(), times.collect()))
     }
 
-    async fn tune(&self, may_be_lost: bool) -> Result<()> {
+    pub(super) async fn tune(&self, may_be_lost: bool) -> Result<()> {
         match self.dialect.tune {
             Some(sql) => self.db.execute(sql, (may_be_lost,)).await.map(drop),
             None => Ok(()),

@@ -44,6 +44,7 @@ impl Store {
         ticks: &[i64],
     ) -> Result<bool> {
         self.transaction(|store| async move {
+            store.tune(false).await?;
             let sql = format!(
                 "UPDATE {} SET cron = ?, zone = ?, stored_until = ? \
                  WHERE kind = ? AND stored_until = ?",

@@ -24,12 +24,15 @@ pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 pub struct Worker {
     kinds: Vec<Kind>,
     lease: Duration,
+    poll: Duration,
     redact: Option<Redact>,
 }
 
 impl Default for Worker {
     fn default() -> Self {
-        Self { kinds: Vec::new(), lease: Duration::from_secs(30), redact: None }
+        // The poll leaves room for the heartbeat of `Db::release` within one query a second.
+        let (lease, poll) = (Duration::from_secs(30), Duration::from_millis(1020));
+        Self { kinds: Vec::new(), lease, poll, redact: None }
     }
 }
 
@@ -51,6 +54,12 @@ impl Worker {
     #[doc(hidden)]
     pub fn lease(self, lease: Duration) -> Self {
         Self { lease, ..self }
+    }
+
+    /// Sets the time between two polls, for tests of the wake-ups.
+    #[doc(hidden)]
+    pub fn poll(self, poll: Duration) -> Self {
+        Self { poll, ..self }
     }
 
     /// Sets the redaction of errors.

@@ -17,10 +17,11 @@ use super::Prepared;
 use crate::signals::Signal;
 use crate::store::{Change, Claimed, Lease, duration};
 
-/// The time between two polls, and the pause after an error of the database. It leaves room for the
-/// heartbeat of `Db::release` within one query a second.
-const POLL: Duration = Duration::from_millis(1020);
-/// The most jobs in one claim.
+/// The pause after an error of the database.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The time limit of a read or write. A connection to a server that has vanished may never fail.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The most jobs in one claim, and the most results in one write.
 const BATCH: usize = 1024;
 /// The time for the last write of a stop whose grace has run out.
 const LAST_WRITE: Duration = Duration::from_secs(2);
@@ -153,7 +154,7 @@ impl Supervisor {
                     }
                 }
                 signal = signals.recv() => self.on_signal(signal),
-                () = sleep_until(wake.unwrap_or(now + POLL)) => {}
+                () = sleep_until(wake.unwrap_or(now + PATIENCE)) => {}
             }
         }
     }
@@ -209,7 +210,7 @@ impl Supervisor {
         if let Some((_, at)) = self.tick_time().filter(|(time, _)| *time <= now) {
             let worker = Arc::clone(&self.worker);
             self.ticking.is_busy = true;
-            self.statements.spawn(async move { Event::Ticked(at, worker.tick(at).await) });
+            self.statements.spawn(async move { Event::Ticked(at, limited(worker.tick(at)).await) });
         }
     }
 
@@ -218,20 +219,21 @@ impl Supervisor {
         self.reading.is_busy = true;
         let claim = self.claimable().find(|(_, due)| *due <= now).filter(|_| now < self.next_poll);
         let Some((at, _)) = claim else {
-            self.statements.spawn(async move { Event::Peeked(worker.peek().await) });
+            self.statements.spawn(async move { Event::Peeked(limited(worker.peek()).await) });
             return;
         };
         let asked = (self.lanes[at].reached, self.room(at));
         // A signal during the claim sets it again.
         (self.lanes[at].due, self.served) = (None, at);
         self.statements.spawn(async move {
-            let jobs = worker.store.claim(&worker.kinds()[at].name, asked, worker.lease()).await;
-            Event::Claimed(at, asked, jobs)
+            let jobs = worker.store.claim(&worker.kinds()[at].name, asked, worker.lease());
+            Event::Claimed(at, asked, limited(jobs).await)
         });
     }
 
     fn begin_write(&mut self, now: Instant) {
-        let (worker, keys) = (Arc::clone(&self.worker), std::mem::take(&mut self.ended));
+        let worker = Arc::clone(&self.worker);
+        let keys = Vec::from_iter(self.ended.drain(..self.ended.len().min(BATCH)));
         let ended = keys.iter().filter_map(|key| self.held.get(key));
         let mut changes: Vec<_> =
             ended.filter_map(|it| Some((it.lease.clone(), it.change.clone()?))).collect();
@@ -242,7 +244,11 @@ impl Supervisor {
         }
         self.writing.is_busy = true;
         self.statements.spawn(async move {
-            Event::Written(keys, renewal, worker.store.write(&changes, worker.lease()).await)
+            Event::Written(
+                keys,
+                renewal,
+                limited(worker.store.write(&changes, worker.lease())).await,
+            )
         });
     }
 
@@ -307,18 +313,20 @@ impl Supervisor {
                 (|it| &mut it.writing, result)
             }
         };
-        *turn(self) = Turn { is_busy: false, resumes: result.is_err().then(|| now + POLL) };
+        *turn(self) = Turn { is_busy: false, resumes: result.is_err().then(|| now + PAUSE) };
         if let Err(error) = result {
             self.warn(&error);
         }
     }
 
     fn on_peek(&mut self, time: i64, due: &[Option<i64>], now: Instant) {
-        (self.clock, self.next_poll) = (Some((time, now)), now + POLL);
+        (self.clock, self.next_poll) = (Some((time, now)), now + self.worker.worker.poll);
         for (at, due) in due.iter().enumerate() {
             self.lanes[at].reached = 0;
             // The next poll finds the later ones, unless another process has run them by then.
-            if let Some(due) = due.and_then(|due| self.local(due)).filter(|it| *it <= now + POLL) {
+            if let Some(due) =
+                due.and_then(|due| self.local(due)).filter(|it| *it <= self.next_poll)
+            {
                 self.expect(at, due);
             }
         }
@@ -375,6 +383,11 @@ impl Supervisor {
         }
         self.held.values().filter(|it| it.change.is_none()).count()
     }
+}
+
+async fn limited<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    let silent = |_| Error::Connection(format!("the database gave no answer within {PATIENCE:?}"));
+    timeout(PATIENCE, work).await.map_err(silent)?
 }
 
 /// Adds a duration, which is cut to a year so that the sum can't overflow.

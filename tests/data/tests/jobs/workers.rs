@@ -4,13 +4,14 @@ use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use doudou_db::{Backend, Db, Error};
 use doudou_jobs::{Attempt, Failure, Kind, Running, State, Store, TestWorker, cancel};
 use tokio::sync::Semaphore;
+use tracing_subscriber::layer::{Context, SubscriberExt as _};
 
-use crate::{HOUR, SECOND, counts, effects, job, open, record, recorder, until, worker};
+use crate::{HOUR, SECOND, counts, effects, job, open, open_with, record, recorder, until, worker};
 
 on_each!(
     replicas_share_the_jobs_and_run_each_once,
@@ -19,7 +20,9 @@ on_each!(
     a_lease_is_renewed_until_its_worker_dies,
     a_paused_worker_changes_nothing_after_a_takeover,
     jobs_leave_connections_to_requests,
-    an_open_transaction_holds_up_no_other_job,
+    a_commit_wakes_workers_without_a_poll,
+    an_idle_worker_sends_one_query_a_second,
+    a_worker_outlasts_the_loss_of_its_table,
 );
 
 /// Holds attempts up until the test opens it.
@@ -166,11 +169,30 @@ async fn jobs_leave_connections_to_requests(url: &str) {
     until(async || counts(&db).await.is_empty()).await;
 }
 
-async fn an_open_transaction_holds_up_no_other_job(url: &str) {
-    let (db, other) = (open(url).await, open(url).await);
-    if db.backend() == Backend::Sqlite {
-        return;
+#[tokio::test]
+async fn an_open_transaction_holds_up_no_other_job_on_a_server() {
+    for server in crate::server::servers() {
+        run_jobs_beside_an_open_transaction(&server.database("jobs").await.url).await;
     }
+    for server in crate::postgres_server::servers() {
+        run_jobs_beside_an_open_transaction(&server.database("jobs").await.url).await;
+    }
+}
+
+#[tokio::test]
+async fn jobs_run_behind_a_pooler() {
+    let server = &crate::postgres_server::servers()[0];
+    let (database, pooler) = (server.database("jobs").await, server.pooler(""));
+    let [direct, pooled] =
+        [server.process.as_ref().unwrap(), &pooler].map(|it| format!(":{}/", it.port));
+    let url = database.url.replace(&direct, &pooled);
+    // It would never return on a direct connection.
+    open(&url).await.listen("doudou_jobs", &|_| {}).await.unwrap();
+    run_jobs_beside_an_open_transaction(&url).await;
+}
+
+async fn run_jobs_beside_an_open_transaction(url: &str) {
+    let (db, other) = (open(url).await, open(url).await);
     let _running = Running::start(recorder(), other.clone()).await.unwrap();
     let slow = async |db: Db| {
         job(9).later(&db).unique("key").await?;
@@ -181,20 +203,64 @@ async fn an_open_transaction_holds_up_no_other_job(url: &str) {
     assert_eq!(db.transaction(slow).await.unwrap(), [0, 1, 2, 3, 4]);
 }
 
-#[tokio::test]
-async fn a_commit_notifies_other_processes_on_postgres() {
-    for server in &crate::postgres_server::servers()[..1] {
-        let database = server.database("jobs").await;
-        let (db, other) = (open(&database.url).await, open(&database.url).await);
-        let heard = std::sync::Mutex::new(Vec::new());
-        let receive = |payload: &str| heard.lock().unwrap().push(payload.to_owned());
-        let store = until(async || {
-            store(&db, 1).await;
-            heard.lock().unwrap().iter().any(|payload| payload.ends_with(" work"))
-        });
-        tokio::select! {
-            end = other.listen("doudou_jobs", &receive) => panic!("{end:?}"),
-            () = store => {}
+async fn a_commit_wakes_workers_without_a_poll(url: &str) {
+    let db = open(url).await;
+    store(&db, 1).await;
+    let _running = Running::start(recorder().poll(HOUR), db.clone()).await.unwrap();
+    // The first poll has found this job, and no other follows.
+    until(async || counts(&db).await.is_empty()).await;
+    store(&db, 1).await;
+    job(1).later(&db).delay(SECOND / 10).await.unwrap();
+    until(async || effects(&db).await == [0, 0, 1]).await;
+
+    // Only the first server is known not to be a pooler.
+    if db.backend() == Backend::Postgres
+        && url.starts_with(&crate::postgres_server::servers()[0].url)
+    {
+        let other = open(url).await;
+        // The listener may still be connecting.
+        until(async || job(2).later(&other).await.is_ok() && effects(&db).await.contains(&2)).await;
+    }
+}
+
+async fn a_worker_outlasts_the_loss_of_its_table(url: &str) {
+    let (db, gate) = (open(url).await, Gate::new());
+    store(&db, 2).await;
+    let kind = gate.before(record).concurrency(1);
+    let _running = Running::start(worker(kind).lease(HOUR), db.clone()).await.unwrap();
+    until(async || gate.arrived() == 1).await;
+    db.execute("ALTER TABLE doudou_jobs RENAME TO away", ()).await.unwrap();
+    gate.open();
+    until(async || effects(&db).await.len() == 1).await;
+    // The first write of the result fails meanwhile.
+    tokio::time::sleep(SECOND / 5).await;
+    db.execute("ALTER TABLE away RENAME TO doudou_jobs", ()).await.unwrap();
+    until(async || counts(&db).await.is_empty()).await;
+    assert_eq!(effects(&db).await, [0, 1]);
+}
+
+async fn an_idle_worker_sends_one_query_a_second(url: &str) {
+    /// Counts the lines of the log.
+    struct Lines(Arc<AtomicUsize>);
+    impl<S: tracing::Subscriber> tracing_subscriber::Layer<S> for Lines {
+        fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
+            self.0.fetch_add(event.metadata().target().starts_with("doudou_db").into(), SeqCst);
         }
     }
+    // Every statement is logged as slow.
+    let db = open_with(url, |options| options.slow = Duration::ZERO).await;
+    let kinds = recorder().with(Kind::new("other", record));
+    let mut running = Running::prepare(kinds, &db).await.unwrap();
+    job(1).later(&db).delay(HOUR).await.unwrap();
+    let unknown = "INSERT INTO doudou_jobs (id, kind, format, payload, context, created_at, due_at, \
+                   attempts) VALUES ('a', 'unknown', 1, '{}', '{}', 0, 0, 0)";
+    db.execute(unknown, ()).await.unwrap();
+    let (queries, start) = (Arc::new(AtomicUsize::new(0)), Instant::now());
+    let _log = tracing::subscriber::set_default(
+        tracing_subscriber::registry().with(Lines(Arc::clone(&queries))),
+    );
+    running.begin();
+    until(async || queries.load(SeqCst) >= 3).await;
+    // A busy machine only lowers the rate.
+    assert!(queries.load(SeqCst) as u64 <= start.elapsed().as_secs() + 1);
 }

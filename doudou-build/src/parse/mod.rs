@@ -90,6 +90,8 @@ pub(crate) fn parse_trait(
     options: &Options,
 ) -> (Modules, Service) {
     let mut types = Types::new(modules, options);
+    // No code names the types, so they may be private.
+    types.in_signature = false;
     let methods = service::read_methods(&mut types, root, item, options);
     let service = assemble(&mut types, root, item, package, methods);
     let (modules, service) = finish(types, Some(service));

@@ -9,7 +9,7 @@ use doudou_rt::{Result, db::Db};
 pub struct Mail { pub to: String }
 
 #[derive(serde::Serialize, serde::Deserialize)]
-pub enum Tone { Plain, Warm }
+enum Tone { Plain, Warm }
 
 #[doudou_rt::jobs]
 pub trait Chores {
@@ -51,7 +51,7 @@ fn diff_reports_what_stored_jobs_would_not_survive() {
 fn ddl_creates_the_tables_of_jobs_and_never_prunes_them() {
     let folder = Folder::project("shop");
     let ddl =
-        |command| format!("DB_PREFIX=a_ DATABASE_URL='sqlite:a.db?mode=rwc' doudou ddl {command}");
+        |command| format!("DATABASE_URL='sqlite:a.db?mode=rwc' doudou ddl --pre=a_ {command}");
     assert!(!folder.run(0, &ddl("sync")).contains("doudou_jobs"));
     let manifest = folder.read("Cargo.toml");
     folder.write(

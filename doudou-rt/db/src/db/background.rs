@@ -8,6 +8,7 @@ use doudou_schema::jobs;
 
 use super::handle::Db;
 use super::sync::failed;
+use super::sync_messages::command;
 use crate::backend;
 use crate::driver::Script;
 use crate::error::{Error, Result};
@@ -79,14 +80,15 @@ impl Db {
             let mut connection = db.admin().await?;
             let prefix = &db.shared.options.prefix;
             let missing = jobs::missing(&mut connection, prefix).await.map_err(failed)?;
+            let command = command(&db.shared.options);
             let result = match missing.first() {
                 Some(table) if mode != SyncMode::Apply => Err(Error::Schema(format!(
-                    "jobs need the table `{}`, which is missing or may not be read; run `doudou \
-                     ddl sync`, or start with DB_SYNC=apply",
+                    "jobs need the table `{}`, which is missing or may not be read; run \
+                     {command}, or start with DB_SYNC=apply",
                     table.name
                 ))),
                 _ => jobs::create(&mut connection, &missing).await.map_err(|error| {
-                    failed(format!("{error}; run `doudou ddl sync` with an account that may"))
+                    failed(format!("{error}; run {command} with an account that may"))
                 }),
             };
             connection.close().await.map_err(failed).and(result)

@@ -77,7 +77,7 @@ pub(super) fn warn_unrecorded(error: &plan::Error) {
     );
 }
 
-fn command(options: &Options) -> String {
+pub(super) fn command(options: &Options) -> String {
     match &*options.prefix {
         "" => "`doudou ddl sync`".to_owned(),
         prefix => format!("`doudou ddl --pre={prefix} sync`"),

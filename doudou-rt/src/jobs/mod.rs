@@ -25,6 +25,7 @@
 //! The guide `docs/guides/jobs.md` in the repository states each guarantee and its limit.
 
 mod arguments;
+mod metrics;
 mod outcome;
 mod queue;
 
@@ -33,7 +34,8 @@ pub use arguments::Arguments;
 pub use doudou_jobs::{Attempt, Job, Later, Run, TestWorker, Worker, cancel};
 #[doc(hidden)]
 pub use doudou_jobs::{Failure, Kind, Missed, Running, Store, prepare};
+pub(crate) use metrics::gather;
 pub use outcome::GiveUp;
 #[doc(hidden)]
 pub use outcome::outcome;
-pub(crate) use queue::{Queue, gather};
+pub(crate) use queue::Queue;

@@ -1,0 +1,41 @@
+//! The Prometheus metrics of jobs.
+
+use std::time::Duration;
+
+use doudou_jobs::Count;
+use prometheus::core::Collector as _;
+use prometheus::proto::MetricFamily;
+use prometheus::{GaugeVec, Opts};
+
+use super::queue::Queue;
+
+/// The time after which the metrics are served without those of the stored jobs.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Returns the metrics of the attempts in this process, and of the jobs in the queues.
+pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFamily>> {
+    let stored =
+        GaugeVec::new(Opts::new("job_stored", "Jobs in the database."), &["kind", "state"])?;
+    let oldest =
+        Opts::new("job_oldest_due_seconds", "Time for which the oldest due job has waited.");
+    let oldest = GaugeVec::new(oldest, &["kind"])?;
+    for queue in queues {
+        let counts = tokio::time::timeout(PATIENCE, queue.counts()).await;
+        let Ok(Ok(counts)) = counts else {
+            tracing::warn!("the metrics lack the stored jobs, which can't be counted now");
+            continue;
+        };
+        for Count { kind, due, delayed, running, failed, oldest: millis } in counts {
+            let states =
+                [("due", due), ("delayed", delayed), ("running", running), ("failed", failed)];
+            for (state, count) in states {
+                stored.with_label_values(&[&*kind, state]).add(count as f64);
+            }
+            let age = oldest.with_label_values(&[&*kind]);
+            age.set(age.get().max(millis as f64 / 1000.0));
+        }
+    }
+    let mut families = [doudou_jobs::gather(), stored.collect(), oldest.collect()].concat();
+    families.retain(|family| !family.get_metric().is_empty());
+    Ok(families)
+}

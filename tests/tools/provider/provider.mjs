@@ -14,6 +14,7 @@ const audience = "https://orders.example.com";
 
 // Settings that a test may assign. `redirect` and `methods` take effect with `rebuild()`.
 let outage = false;
+let published = null; // replaces the list of public keys
 let lifetime = 3600;
 let redirect = "http://127.0.0.1:1/signed-in";
 let methods = ["client_secret_basic", "client_secret_post", "none"];
@@ -31,6 +32,7 @@ const server = createServer((request, response) => {
   const { pathname } = new URL(request.url, url);
   counts[pathname] = count(pathname) + 1;
   if (outage) request.socket.destroy();
+  else if (published && pathname === "/jwks") response.end(JSON.stringify({ keys: published }));
   else handle(request, response);
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
@@ -105,16 +107,18 @@ async function signIn(user, scope) {
   return (await fetch(`${url}/token`, { method: "POST", body: new URLSearchParams(form) })).json();
 }
 
+const publicPem = () => Buffer.from(createPublicKey(keys[0].key).export({ type: "spki", format: "pem" }));
+const publicJwk = () => createPublicKey(keys[0].key).export({ format: "jwk" });
+
 // Makes a token that the provider would not issue. Without arguments, it is valid.
 function token(claims = {}, header = {}) {
   const exp = Math.floor(Date.now() / 1000) + 3600;
   const all = { iss: issuer, aud: audience, sub: "ada", scope: "orders:read", exp, ...claims };
   const { kid, key } = keys[0];
   if (header.alg === "none") return new UnsecuredJWT(all).encode();
-  // A verifier that trusts the header would take the public key for the secret.
-  const secret = Buffer.from(createPublicKey(key).export({ type: "spki", format: "pem" }));
   const signer = new SignJWT(all).setProtectedHeader({ alg: "RS256", typ: "at+jwt", kid, ...header });
-  return signer.sign(header.alg === "HS256" ? secret : key);
+  // A verifier that trusts the header would take the public key for the secret.
+  return signer.sign(header.alg === "HS256" ? publicPem() : key);
 }
 
 rotate();

@@ -4,7 +4,6 @@
 #![allow(clippy::print_stdout, reason = "the table is the output")]
 
 #[path = "../../../guides/tests/tokens/process.rs"]
-#[expect(dead_code, reason = "the tests use the rest")]
 mod process;
 
 use std::ffi::OsStr;

@@ -8,6 +8,7 @@ mod own;
 mod page;
 mod process;
 mod provider;
+mod schemes;
 
 use std::time::{Duration, Instant};
 

@@ -167,3 +167,28 @@ async fn the_url_may_differ_from_the_issuer_by_a_slash_or_by_a_setting() {
     let tokens = verifier(&provider, &[("JWT_PROVIDER", &alias), ("JWT_ISSUER", &issuer)]);
     assert_eq!(call(&tokens, &token).await, ACCEPTED);
 }
+
+#[tokio::test]
+#[ignore = "run by `tests/run tokens`"]
+async fn only_public_signing_keys_are_used() {
+    let mut provider = Provider::start("");
+    provider.ask(concat!(
+        "published = [{ kty: 'new' }, { kty: 'oct', kid: 'oct', k: publicPem().toString('base64url') }, ",
+        "{ ...publicJwk(), kid: 'enc', use: 'enc' }, { ...publicJwk(), kid: 'oaep', alg: 'RSA-OAEP' }]",
+    ));
+    let error = verifier(&provider, &[]).ready()().await.unwrap_err();
+    assert_has(&error, &["no supported signing key"]);
+    provider.ask("published.push({ ...publicJwk(), kid: 'plain' })");
+    let tokens = verifier(&provider, &[]);
+    for (header, expected) in [
+        ("kid: 'plain'", ACCEPTED),
+        ("kid: 'plain', alg: 'PS256'", ACCEPTED),
+        ("kid: 'plain', alg: 'HS256'", "401"),
+        ("kid: 'oct', alg: 'HS256'", "401"),
+        ("kid: 'enc'", "401"),
+        ("kid: 'oaep'", "401"),
+    ] {
+        let token = provider.text(&format!("token({{}}, {{ {header} }})"));
+        assert_has(&call(&tokens, &token).await, &[expected]);
+    }
+}

@@ -2,10 +2,7 @@
 
 use crate::error::Chain;
 use crate::{Error, Problem, ProblemType};
-use bytes::Bytes;
-use http::{HeaderMap, StatusCode};
-
-use super::undecoded::Undecoded;
+use http::StatusCode;
 
 /// An error from creating a client.
 ///
@@ -135,26 +132,6 @@ impl<E> ClientError<E> {
         match self {
             Self::Retried { last, .. } => last,
             error => error,
-        }
-    }
-
-    /// Returns the body of a [`Problem`](Self::Problem) or [`Decode`](Self::Decode) error's
-    /// response. Returns `None` for a streamed body, and for an error body above 64 KiB.
-    pub fn body(&self) -> Option<&Bytes> {
-        match self.last() {
-            Self::Problem(problem) => problem.body(),
-            Self::Decode { source, .. } => Undecoded::of(source)?.body.as_ref(),
-            _ => None,
-        }
-    }
-
-    /// Returns the headers of a [`Problem`](Self::Problem) or [`Decode`](Self::Decode) error's
-    /// response.
-    pub fn headers(&self) -> Option<&HeaderMap> {
-        match self.last() {
-            Self::Problem(problem) => problem.headers(),
-            Self::Decode { source, .. } => Some(&Undecoded::of(source)?.headers),
-            _ => None,
         }
     }
 }

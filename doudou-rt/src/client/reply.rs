@@ -5,7 +5,7 @@ use super::answer::{has_html_type, media_type};
 use super::balance::Pick;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
-use super::undecoded::{self, Undecoded};
+use super::undecoded;
 use crate::body::shape;
 use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
@@ -128,7 +128,7 @@ impl Answer {
                 Ok(value) => return Ok(value),
                 Err(error) => match empty_container(json, &error) {
                     Some(empty) => json = empty,
-                    None => return Err(self.wrong(self.explain(&error))),
+                    None => return Err(self.wrong(self.explain(error))),
                 },
             }
         }
@@ -174,8 +174,8 @@ impl Answer {
     /// Replaces the parser's error if the body is not JSON at all. Damaged JSON is not quoted,
     /// because it may contain secrets.
     #[cold]
-    fn explain(&self, error: &serde_json::Error) -> serde_json::Error {
-        let located = || Error::custom(undecoded::locate(error, shape::without_bom(self.bytes())));
+    fn explain(&self, error: serde_json::Error) -> serde_json::Error {
+        let located = || undecoded::locate(error, shape::without_bom(self.bytes()));
         match self.bytes().iter().find(|byte| byte.is_ascii_graphic()) {
             _ if self.bytes().is_empty() => Error::custom("the body is empty, not JSON"),
             Some(b'{' | b'[' | b'"') => located(),
@@ -248,15 +248,7 @@ impl Answer {
     }
 
     fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {
-        ClientError::Decode { status: self.status, source: self.attach(source) }
-    }
-
-    #[cold]
-    #[expect(clippy::needless_pass_by_value, reason = "the callers are compiled for each type")]
-    fn attach(&self, error: serde_json::Error) -> serde_json::Error {
-        let body =
-            if let Content::Whole(bytes) = &self.content { Some(bytes.clone()) } else { None };
-        Undecoded { message: error.to_string(), headers: self.headers.clone(), body }.into_error()
+        ClientError::Decode { status: self.status, source }
     }
 }
 

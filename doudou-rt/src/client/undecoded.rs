@@ -1,53 +1,17 @@
-//! Says where a response couldn't be decoded, and keeps that response in the error.
+//! Says where a response couldn't be decoded.
 
-use std::error::Error;
-use std::{fmt, io};
-
-use bytes::Bytes;
-use http::HeaderMap;
+use serde::de::Error as _;
 
 use crate::codec::pointer;
 
-/// The response of a [`Decode`](super::ClientError::Decode) error.
-#[derive(thiserror::Error)]
-#[error("{message}")]
-pub(super) struct Undecoded {
-    pub(super) message: String,
-    pub(super) headers: HeaderMap,
-    /// `None` for a streamed body.
-    pub(super) body: Option<Bytes>,
-}
-
-impl Undecoded {
-    /// Returns an error that carries the response. The variant `Decode` can't get
-    /// another field, and only an I/O error of `serde_json` has room for a value.
-    pub(super) fn into_error(self) -> serde_json::Error {
-        serde_json::Error::io(io::Error::new(io::ErrorKind::InvalidData, Carrier(self)))
-    }
-
-    pub(super) fn of(error: &serde_json::Error) -> Option<&Self> {
-        error.source()?.downcast_ref()
-    }
-}
-
-/// Omits the content, which may have secrets.
-impl fmt::Debug for Undecoded {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("..")
-    }
-}
-
-/// `serde_json` exposes only the source of an I/O error's value, so the response is that source.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct Carrier(#[source] Undecoded);
-
-/// Returns the message of an error in `json`, after the pointer to the value that it concerns.
-pub(super) fn locate(error: &serde_json::Error, json: &[u8]) -> String {
-    let message = error.to_string();
+/// Puts the pointer to the value that an error in `json` concerns before its message.
+///
+/// The error keeps its category, and its position, which `custom` reads from the end of the message.
+pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error {
     if !error.is_data() {
-        return message;
+        return error;
     }
+    let message = error.to_string();
     let lines = json.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
     let end = lines.map(<[u8]>::len).sum::<usize>() + error.column();
     // serde_json reports an unwanted list or object before it, and all else after the value.
@@ -56,10 +20,10 @@ pub(super) fn locate(error: &serde_json::Error, json: &[u8]) -> String {
     // chrono's text for a date-time without an offset reads like a broken connection.
     let message =
         message.replace("premature end of input", "the date, time or offset is incomplete");
-    match pointer::prefix(&at, &message) {
+    serde_json::Error::custom(match pointer::prefix(&at, &message) {
         located if located.starts_with("at `") => format!("body {located}"),
         message => message,
-    }
+    })
 }
 
 /// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
@@ -131,7 +95,10 @@ mod tests {
             (r#"{"a": ["#, "EOF while parsing"),
         ] {
             let error = serde_json::from_str::<BTreeMap<String, Vec<Job>>>(json).unwrap_err();
-            let message = super::locate(&error, json.as_bytes());
+            let facts = |it: &serde_json::Error| (it.classify(), it.line(), it.column());
+            let (before, located) = (facts(&error), super::locate(error, json.as_bytes()));
+            assert_eq!(facts(&located), before, "{json}");
+            let message = located.to_string();
             assert!(message.starts_with(expected), "{json}: {message}");
         }
     }

@@ -251,8 +251,6 @@ async fn a_success_of_another_type_says_where_it_differs() {
     assert_eq!(error.status().unwrap(), 200);
     let cause = std::error::Error::source(&error).unwrap().to_string();
     assert_eq!(cause, "body at `/1`: invalid type: string \"2\", expected u8 at line 1 column 6");
-    assert_eq!(error.body().unwrap(), "[1,\"2\"]");
-    assert!(error.headers().unwrap().contains_key("content-length"));
     let message = format!("couldn't decode the response with status 200: {cause}");
     assert_eq!(error.to_string(), message);
     assert_eq!(format!("{:?}", Error::from(error)), message);

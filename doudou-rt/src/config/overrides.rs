@@ -50,10 +50,7 @@ impl Overrides {
         config: &Config,
         owns_process: bool,
     ) -> Result<Option<usize>, ConfigError> {
-        let is_development = match &*config.env.to_lowercase() {
-            "" => cfg!(debug_assertions),
-            profile => ["dev", "development", "local", "test"].contains(&profile),
-        };
+        let is_development = doudou_text::dotenv::is_development(&config.env);
         let auto = owns_process && config.manage_enable && is_development;
         let is_on = self.parsed("GDD_RECORD", parse::switch_or_auto)?.flatten().unwrap_or(auto);
         let limit = self.parsed("GDD_RECORD_LIMIT", parse::record_limit)?;

@@ -230,3 +230,11 @@ pub fn is_secret_name(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     endings.iter().any(|ending| name.ends_with(ending))
 }
+
+/// Whether a profile is one for development. Without a profile, a debug build is.
+pub fn is_development(profile: &str) -> bool {
+    match &*profile.trim().to_lowercase() {
+        "" => cfg!(debug_assertions),
+        profile => ["dev", "development", "local", "test"].contains(&profile),
+    }
+}

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 pub(crate) use doudou_schema::target::Target;
 use doudou_schema::target::Variable;
+use doudou_text::dotenv::is_development;
 use doudou_text::parse_duration;
 
 use crate::error::{Error, Result};
@@ -148,9 +149,7 @@ impl Options {
         let chosen = Target::from_variables(&|name| Ok(lookup(name))).map_err(invalid)?;
         warn(chosen.warnings.into_iter().chain(chosen.doubt));
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
-        let development = get("GDD_ENV").map_or(cfg!(debug_assertions), |profile| {
-            ["dev", "development", "local", "test"].contains(&&*profile.trim().to_lowercase())
-        });
+        let development = is_development(&get("GDD_ENV").unwrap_or_default());
         let base = Self::defaults(chosen.target, development);
         let millis = |millis: u32| Duration::from_millis(millis.into());
         Ok(Self {

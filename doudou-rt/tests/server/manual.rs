@@ -72,7 +72,8 @@ async fn the_deployment_examples_use_real_settings_and_pages() {
     })
     .await;
     let mut wire = Wire::connect(&server.address).await;
-    for path in words().filter(|word| word.starts_with("/go-doudou/")) {
+    // This server has no worker, and so no page of jobs.
+    for path in words().filter(|word| word.starts_with("/go-doudou/") && !word.ends_with("/jobs")) {
         assert_eq!(wire.get(path).await.status, 200, "{path}");
     }
 }

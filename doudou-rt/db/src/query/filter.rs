@@ -71,8 +71,7 @@ impl<T: Table, P: Presence> Filter<T, P> {
 
     /// Creates a condition from SQL, with a `?` for each argument.
     ///
-    /// The text can be built at run time, but values from outside belong in `arguments`. Write
-    /// `Condition::raw` unless it is a side of `and` or `or`, or its type is known.
+    /// The text can be built at run time, but values from outside belong in `arguments`.
     pub fn raw(sql: &str, arguments: impl Arguments) -> Self {
         Self::new(Node::Raw(sql.into(), arguments.into_arguments()))
     }

@@ -9,6 +9,7 @@ use super::column::{Aggregate, Column};
 use super::expr::Expr;
 use super::filter::Filter;
 use super::having::Having;
+use super::inference::Settled;
 use super::operand::Operand;
 use super::order::Order;
 use crate::backend::Backend;
@@ -47,7 +48,10 @@ impl<T: Table, R: Read> IntoQuery for Query<T, R> {
     }
 }
 
-impl<T: Table, P> IntoQuery for Filter<T, P> {
+impl<T: Table, P> IntoQuery for Filter<T, P>
+where
+    (): Settled<P>,
+{
     type Table = T;
     type Row = T;
 
@@ -135,7 +139,10 @@ impl<T: Table> Query<T> {
     }
 }
 
-impl<T: Table, P> Filter<T, P> {
+impl<T: Table, P> Filter<T, P>
+where
+    (): Settled<P>,
+{
     /// Creates a query that sorts the matching rows. See [`Query::sort`].
     pub fn sort(self, orders: impl IntoIterator<Item = Order<T>>) -> Query<T> {
         self.into_query().sort(orders)

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use doudou_data_tests::dao::user::{self, EMAIL, ID, NAME, SCORE, TEAM_ID};
 use doudou_data_tests::dao::{sample, team};
-use doudou_data_tests::domain::{Sample, User};
+use doudou_data_tests::domain::Sample;
 use doudou_db::{Backend, Column, Db, Error, Filter, Isolation, Result, Transaction};
 use futures_util::future::try_join_all;
 
@@ -161,10 +161,8 @@ async fn a_raw_filter_needs_no_annotation(db: Db) {
         Filter::raw("id < 3", ()).and(NAME.ne("a")).and(Filter::raw("id > 0", ())).select(ID);
     assert_eq!(db.list(query).await.unwrap(), [2]);
     assert_eq!(db.list(ID.eq(1).or(Filter::raw("id = 3", ())).limit(5)).await.unwrap().len(), 2);
+    assert!(!db.exists(TEAM_ID.has(Filter::raw("id > 0", ()))).await.unwrap());
     // A later use still decides, and so does `into`.
-    let none = Filter::<User, _>::raw("id > 9", ());
-    assert_eq!(db.count(none.clone()).await.unwrap(), 0);
-    assert_eq!(db.delete_where(none).await.unwrap(), 0);
     let condition = NAME.ne("c").and(Filter::raw("id > 1", ()));
     assert_eq!(db.delete_where(condition).await.unwrap(), 1);
     assert_eq!(db.count(ID.gt(0).and(Some(ID.eq(1)).into())).await.unwrap(), 1);

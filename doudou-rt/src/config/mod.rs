@@ -38,6 +38,7 @@ pub(crate) use setting::{
     Origin, Setting, all_settings, changed_variables, settings, value_warnings,
 };
 use tracing::Level;
+pub(crate) use unknown::misspelled_variables;
 pub use unknown::{UnknownVariable, unknown_variables};
 pub use variables::{VARIABLES, Variable};
 

@@ -1,11 +1,12 @@
-//! Detection of misspelled `GDD_*` variables.
+//! Detection of misspelled variables.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::fmt;
 
 use doudou_text::dotenv::Files;
 
-use super::VARIABLES;
+use super::{Origin, Setting, VARIABLES, all_settings};
 
 /// A `GDD_*` variable that the runtime does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,9 +33,28 @@ impl fmt::Display for UnknownVariable {
 /// A file that can't be read counts as empty.
 #[must_use]
 pub fn unknown_variables() -> Vec<UnknownVariable> {
-    let files = Files::find().entries;
+    unknown(set_names())
+}
+
+/// Returns the variables that differ in one character from an unset one of the service or of its
+/// database. Those have no prefix by which every unknown name could be recognised.
+pub(crate) fn misspelled_variables() -> Vec<UnknownVariable> {
+    misspelled(set_names(), &all_settings(&[]))
+}
+
+fn set_names() -> impl Iterator<Item = String> {
     let process = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    unknown(process.chain(files.into_keys()))
+    BTreeSet::from_iter(process.chain(Files::find().entries.into_keys())).into_iter()
+}
+
+fn misspelled(names: impl Iterator<Item = String>, known: &[Setting]) -> Vec<UnknownVariable> {
+    // Shorter names are near too many others.
+    let unset = || known.iter().filter(|it| it.origin == Origin::Default && it.name.len() > 5);
+    let near = |name: String| {
+        let meant = unset().find(|it| strsim::osa_distance(&name.to_uppercase(), it.name) <= 1)?;
+        Some(UnknownVariable { name, meant: Some(meant.name) })
+    };
+    names.filter(|name| known.iter().all(|it| it.name != name)).filter_map(near).collect()
 }
 
 fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
@@ -75,6 +95,23 @@ mod tests {
                 "GDD_PROT is not a known variable; did you mean GDD_PORT?",
             ]
         );
+    }
+
+    #[test]
+    fn near_misses_of_unset_variables_are_found() {
+        let setting = |(name, origin)| Setting {
+            name,
+            origin,
+            accepts: "".into(),
+            default: "",
+            doc: "",
+            value: None,
+        };
+        let known = [("DB_SYNC", Origin::Default), ("DB_WAIT", Origin::File)].map(setting);
+        let names = ["DB_SYNK", "db_sync", "DB_SYNC", "DB_WAITS", "DB_HOST"].map(str::to_owned);
+        let found = misspelled(names.into_iter(), &known);
+        let found: Vec<_> = found.iter().map(|it| (&*it.name, it.meant)).collect();
+        assert_eq!(found, [("DB_SYNK", Some("DB_SYNC")), ("db_sync", Some("DB_SYNC"))]);
     }
 
     #[test]

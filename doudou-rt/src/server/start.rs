@@ -46,7 +46,9 @@ impl Server<Layers> {
         let is_json = config.log_format == config::LogFormat::Json;
         panic::install_hook(secret_names, is_json);
         config::log_files();
-        for variable in config::unknown_variables() {
+        for variable in
+            config::unknown_variables().into_iter().chain(config::misspelled_variables())
+        {
             tracing::warn!("{variable}");
         }
         // `main` prints an error to standard error, which a log file or collector may miss.

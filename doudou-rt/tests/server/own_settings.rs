@@ -134,10 +134,13 @@ fn a_mistake_names_its_file_and_a_similar_variable() {
     if env::var_os("DOUDOU_TEST_CHILD").is_some() {
         let error = Shop::from_env().unwrap_err().to_string();
         assert!(error.starts_with(".env:2: PAGE_SIZE is `many`"), "{error}");
-        return assert!(error.ends_with("; .env:1 sets PAYMNET_KEY instead"), "{error}");
+        return assert!(
+            error.contains(".env:1 sets PAYMNET_KEY instead\nGDD_PORT is `x`"),
+            "{error}"
+        );
     }
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join(".env"), "PAYMNET_KEY=a\nPAGE_SIZE=many").unwrap();
+    fs::write(folder.path().join(".env"), "PAYMNET_KEY=a\nPAGE_SIZE=many\nGDD_PORT=x").unwrap();
     run_child("a_mistake_names_its_file_and_a_similar_variable", folder.path(), &[]);
 }
 
@@ -189,7 +192,7 @@ async fn the_page_shows_own_and_database_settings_without_secrets() {
     assert!(page.text().contains("The relay for &lt;b&gt;mails&lt;/b&gt;. Without it"), "{page:?}");
     let listed = wire.get("/go-doudou/config.json").await;
     assert!(!page.text().contains("hunter") && !listed.text().contains("hunter"));
-    let listed: Value = serde_json::from_str(&listed.text()).unwrap();
+    let listed: Value = serde_json::from_str(listed.text()).unwrap();
     for (name, value, from) in expected {
         let found = listed["variables"].as_array().unwrap().iter().filter(|it| it["name"] == name);
         let found: Vec<_> = found.map(|it| (&it["value"], &it["from"])).collect();

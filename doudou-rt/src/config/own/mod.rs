@@ -11,7 +11,7 @@ use doudou_text::dotenv::Files;
 pub use format::{Format, Parsed};
 pub use reader::{Field, Reader};
 
-use super::{ConfigError, Setting};
+use super::{Config, ConfigError, Setting};
 
 /// The fields of all structs that this process has read from its environment.
 static READ: Mutex<Vec<Setting>> = Mutex::new(Vec::new());
@@ -53,11 +53,16 @@ pub trait Settings: Sized {
     ///
     /// # Errors
     ///
-    /// Fails with a list of all missing and invalid values, or if a `.env` file is malformed.
+    /// Fails with a list of all missing and invalid values, also those of `GDD_*`, or if a `.env`
+    /// file is malformed.
     fn from_env() -> Result<Self, ConfigError> {
         let files = super::dotenv::load()?;
         let mut reader = Reader::new(&|name| std::env::var_os(name), &files);
         let settings = Self::read(&mut reader);
+        // The server would report these only later, after the program has changed its tables.
+        if let Err(ConfigError::Values(wrong)) = Config::from_lookup(|name| files.var(name)) {
+            reader.mistakes.extend(wrong.iter().map(ToString::to_string));
+        }
         let (settings, fields) = reader.finish(settings)?;
         let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
         read.retain(|old| fields.iter().all(|new| new.name != old.name));

@@ -36,7 +36,7 @@ pub struct Reader<'a> {
     environment: &'a dyn Fn(&str) -> Option<OsString>,
     files: &'a Files,
     settings: Vec<Setting>,
-    mistakes: Vec<String>,
+    pub(super) mistakes: Vec<String>,
     /// The required variables that are not set, each with its position in `mistakes`.
     missing: Vec<(&'static str, usize)>,
 }
@@ -71,7 +71,7 @@ impl<'a> Reader<'a> {
 
     /// Reads an `Option`. Returns `None` after a mistake.
     pub fn optional<T>(&mut self, field: &Field, format: &Format<T>) -> Option<Option<T>> {
-        self.read(field, format.accepts.clone(), format.is_secret, format.parse)
+        self.read(field, &format.accepts, format.is_secret, format.parse)
     }
 
     /// Reads a `Vec`, which is empty without a value. Returns `None` after a mistake.
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
             let items = text.split([',', '\n']).map(str::trim).filter(|item| !item.is_empty());
             items.map(format.parse).collect()
         };
-        self.read(field, accepts, format.is_secret, parse).map(Option::unwrap_or_default)
+        self.read(field, &accepts, format.is_secret, parse).map(Option::unwrap_or_default)
     }
 
     /// Returns the struct and its fields, or all mistakes.
@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
     fn read<T>(
         &mut self,
         field: &Field,
-        accepts: String,
+        accepts: &str,
         is_secret: bool,
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Option<Option<T>> {
@@ -131,7 +131,7 @@ impl<'a> Reader<'a> {
         };
         self.settings.push(Setting {
             name,
-            accepts: accepts.clone().into(),
+            accepts: accepts.to_owned().into(),
             default: default.map_or("", |text| if shown(text).is_some() { text } else { "…" }),
             doc,
             value: shown(text),

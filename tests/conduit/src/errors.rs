@@ -25,7 +25,8 @@ struct Violation {
 impl From<Problem> for Errors {
     fn from(problem: Problem) -> Self {
         let mut errors = BTreeMap::<String, Vec<String>>::new();
-        for Violation { pointer, detail, min } in problem.get("errors").unwrap_or(Vec::new()) {
+        let violations: Vec<Violation> = problem.get("errors").unwrap_or_default();
+        for Violation { pointer, detail, min } in violations {
             let field = pointer.split('/').nth(2).unwrap_or("body");
             let messages = errors.entry(field.into()).or_default();
             match min {
@@ -42,7 +43,7 @@ impl From<Problem> for Errors {
             (Some("Duplicate"), _) => {
                 (member("index").replace("_idx", ""), "has already been taken")
             }
-            _ if problem.status == 401 => ("token".into(), "is missing"),
+            _ if problem.status == 401 => ("token".into(), detail),
             _ => ("body".into(), detail),
         };
         Self { errors: [(subject, vec![message.into()])].into() }

@@ -74,7 +74,7 @@ pub struct Draft {
     #[garde(length(chars, min = 1))]
     pub body: String,
     #[serde(default)]
-    #[garde(length(max = 20))]
+    #[garde(length(max = 20), inner(length(chars, min = 1, max = 64)))]
     pub tag_list: Vec<String>,
 }
 
@@ -89,7 +89,7 @@ pub struct Edit {
     pub body: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    #[garde(length(max = 20))]
+    #[garde(length(max = 20), inner(inner(length(chars, min = 1, max = 64))))]
     pub tag_list: Option<Vec<String>>,
 }
 

@@ -27,10 +27,10 @@ pub fn is_followed_by(me: Option<Login>) -> Related<User, bool> {
 impl Users for App {
     async fn sign_up(&self, body: OfUser<SignUp>) -> Result<Session> {
         let SignUp { username, email, password } = body.user;
-        let new = user::New { username, email, password_hash: password::hash(password).await? };
+        let (email, password_hash) = (email.to_lowercase(), password::hash(password).await?);
         self.db
             .transaction(async |db| {
-                let user = db.insert(new).await?;
+                let user = db.insert(user::New { username, email, password_hash }).await?;
                 crate::chores::ChoresJobs::send_welcome(user.id).later(&db).await?;
                 self.session(user)
             })
@@ -39,7 +39,7 @@ impl Users for App {
 
     async fn log_in(&self, body: OfUser<Credentials>) -> Result<Session> {
         let Credentials { email, password } = body.user;
-        match self.db.find(user::EMAIL.eq(email)).await? {
+        match self.db.find(user::EMAIL.eq(email.to_lowercase())).await? {
             Some(it) if password::matches(password, &it.password_hash).await? => self.session(it),
             _ => Err(refuse(401, "credentials", "invalid")),
         }
@@ -57,7 +57,7 @@ impl Users for App {
         };
         let changes = [
             user::USERNAME.set_some(username),
-            user::EMAIL.set_some(email),
+            user::EMAIL.set_some(email.map(|email| email.to_lowercase())),
             user::PASSWORD_HASH.set_some(hash),
             user::BIO.set_some(blank_as_null(bio)),
             user::IMAGE.set_some(blank_as_null(image)),

@@ -40,7 +40,6 @@ impl Role {
         Some(match (self, key) {
             (Self::All(Self::PathItem), _) if key.starts_with("x-") => return None,
             (Self::All(role), _) => *role,
-            (Self::Schemas, _) => Self::Schema,
             (Self::Root, "paths") | (Self::Components, "pathItems") => Self::All(&Self::PathItem),
             (Self::Root, "components") => Self::Components,
             (Self::Root, "definitions") | (Self::Components, "schemas") => Self::Schemas,
@@ -60,7 +59,8 @@ impl Role {
             (Self::PathItem, _) if VERBS.contains(&key) => Self::Operation,
             (Self::Operation, "requestBody") => Self::Message,
             (Self::Message, "content") => Self::All(&Self::MediaType),
-            (Self::Message | Self::MediaType, "schema" | "itemSchema" | "items")
+            (Self::Schemas, _)
+            | (Self::Message | Self::MediaType, "schema" | "itemSchema" | "items")
             | (Self::Schema, "additionalProperties" | "items" | "not") => Self::Schema,
             (Self::Schema, "allOf" | "anyOf" | "oneOf" | "prefixItems" | "properties") => {
                 Self::All(&Self::Schema)
@@ -101,9 +101,8 @@ impl Found {
                 let is_in =
                     |section: &str| to.strip_prefix(section).is_some_and(|it| !it.contains('/'));
                 let stays = match role {
-                    Role::Root | Role::Schema => true,
                     Role::Message if is_swagger => is_in("/parameters/") || is_in("/responses/"),
-                    Role::Message => true,
+                    Role::Root | Role::Schema | Role::Message => true,
                     Role::PathItem => !is_swagger && members(value).count() == 1,
                     _ => false,
                 };

@@ -91,7 +91,7 @@ pub fn read_jobs(item: &ItemTrait) -> (Vec<JobSyntax<'_>>, Vec<Error>) {
                 Err(error) => errors.push(error),
             },
             other => {
-                errors.push(Error::new_spanned(other, "a trait of jobs can contain only methods"))
+                errors.push(Error::new_spanned(other, "a trait of jobs can contain only methods"));
             }
         }
     }

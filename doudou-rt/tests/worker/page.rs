@@ -28,7 +28,8 @@ impl Pages {
         for _ in 0..6000 {
             let page =
                 self.text("jobs.json").await.parse::<Value>().unwrap()["databases"][0].take();
-            if page.pointer(pointer).unwrap_or(&Value::Null).to_string() == expected {
+            let found = page.pointer(pointer).unwrap_or(&Value::Null).to_string();
+            if found == expected {
                 return page;
             }
             tokio::time::sleep(Duration::from_millis(20)).await;

@@ -121,7 +121,7 @@ impl Bundle {
                     included.insert(name, contents);
                 }
                 Err(error) => {
-                    _ = self.unread.insert(name, format!("can't be read: {error}").into())
+                    _ = self.unread.insert(name, format!("can't be read: {error}").into());
                 }
             }
         }

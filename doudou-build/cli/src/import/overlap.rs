@@ -81,7 +81,7 @@ impl Union<'_> {
                 Kind::Strings => forms.push(Form::Scalar("string", values())),
                 Kind::Numbers => forms.push(Form::Scalar("number", values())),
                 Kind::Struct { .. } => {
-                    forms.push(Form::Object(Object { id, variant: 0, tag: None }))
+                    forms.push(Form::Object(Object { id, variant: 0, tag: None }));
                 }
                 Kind::Tagged(tag) => {
                     forms.extend(variants.iter().enumerate().map(|(variant, it)| {
@@ -94,10 +94,10 @@ impl Union<'_> {
                             }
                             _ => Object { id, variant, tag },
                         })
-                    }))
+                    }));
                 }
                 Kind::Newtype | Kind::Untagged { .. } => {
-                    pending.extend(self.types[id].fields().map(|it| &it.ty))
+                    pending.extend(self.types[id].fields().map(|it| &it.ty));
                 }
                 _ => forms.push(Form::Any),
             }
@@ -164,10 +164,10 @@ impl Union<'_> {
         for own in self.forms(first) {
             for other in &others {
                 match (&own, other) {
-                    (Form::List(own), Form::List(other)) | (Form::Map(own), Form::Map(other)) => {
-                        if self.is_new(own, other) {
-                            self.cover(own, other);
-                        }
+                    (Form::List(own), Form::List(other)) | (Form::Map(own), Form::Map(other))
+                        if self.is_new(own, other) =>
+                    {
+                        self.cover(own, other);
                     }
                     (Form::List(own) | Form::Map(own), Form::Any) if self.is_new(own, own) => {
                         self.cover(own, &Type::plain(ANY));
@@ -251,7 +251,7 @@ impl Union<'_> {
     fn open(&mut self, object: &Object) {
         if self.opens && !self.is_closed(object) {
             let variant = self.types[object.id].variants.get_mut(object.variant);
-            self.is_open |= variant.is_some_and(|it| it.add_extra());
+            self.is_open |= variant.is_some_and(super::model::Variant::add_extra);
         }
     }
 }
@@ -260,10 +260,10 @@ impl Union<'_> {
 fn keep_text(own: &mut Type, other: &Type) {
     match (&mut own.base, &other.base) {
         (Base::List(own), Base::List(other)) | (Base::Map(own), Base::Map(other)) => {
-            keep_text(own, other)
+            keep_text(own, other);
         }
         (Base::Plain(name), Base::Plain(STRING | ANY)) if *name != ANY && name.contains("::") => {
-            *name = STRING
+            *name = STRING;
         }
         _ => {}
     }

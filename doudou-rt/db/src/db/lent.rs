@@ -12,7 +12,8 @@ use crate::error::{Error, Result};
 pub struct Sqlx<'a, C> {
     lease: Lease,
     /// The borrow ends it before its transaction, whose commit would wait for it.
-    types: PhantomData<(&'a Db, fn() -> C)>,
+    db: PhantomData<&'a Db>,
+    connection: PhantomData<fn() -> C>,
 }
 
 impl<C: sqlx::Connection + 'static> Sqlx<'_, C> {
@@ -44,8 +45,10 @@ impl Db {
     /// [`Error::Unsupported`] if `C` is the connection type of another database.
     pub async fn sqlx<C: sqlx::Connection + 'static>(&self) -> Result<Sqlx<'_, C>> {
         let session = self.session("").await?;
-        let (name, mut lent) =
-            (session.builder.can.name, Sqlx { lease: session.lease, types: PhantomData });
+        let (name, mut lent) = (
+            session.builder.can.name,
+            Sqlx { lease: session.lease, db: PhantomData, connection: PhantomData },
+        );
         if lent.downcast().is_none() {
             let asked = type_name::<C>().rsplit("::").next().unwrap_or_default();
             return Err(Error::Unsupported(format!(

@@ -34,7 +34,7 @@ struct Received {
 #[derive(Clone, Default)]
 struct Recorder {
     requests: Arc<Mutex<Vec<Received>>>,
-    answers: Arc<Mutex<VecDeque<(u16, Option<u32>)>>>,
+    answers: Arc<Mutex<VecDeque<Answer>>>,
 }
 
 impl Recorder {
@@ -236,7 +236,10 @@ async fn a_call_that_cannot_be_stored_is_refused() {
 async fn a_mock_gets_a_stored_call_at_once() {
     let (db, (sender, calls)) =
         (Db::test_on("sqlite::memory:", TABLES).await, std::sync::mpsc::channel());
-    let call = Call::<(), Error>::mocked(move || Ok(sender.send(7).unwrap()));
+    let call = Call::<(), Error>::mocked(move || {
+        sender.send(7).unwrap();
+        Ok(())
+    });
     call.later(&db).await.unwrap();
     assert_eq!(calls.try_recv(), Ok(7));
 }
@@ -256,3 +259,6 @@ async fn the_stored_form_stays_readable() {
     let [Received { line, headers, body }] = recorder.take().try_into().unwrap();
     assert_eq!((&*line, headers["h"].as_bytes(), &*body), ("PUT /a?q=1", &b"2"[..], &b"[3]"[..]));
 }
+
+/// A status, and the seconds of `Retry-After`.
+type Answer = (u16, Option<u32>);

@@ -86,7 +86,7 @@ async fn many_rows_are_upserted_as_one_by_one(db: Db) {
         fails!(db.upsert_many(rows.map(mailed), index), Error::Duplicate(user::unique::EMAIL_IDX));
     }
     assert_eq!(db.list(EMAIL.is_not_null().select(NAME)).await.unwrap(), ["f"]);
-    assert!(db.upsert_many([named("x"); 0], index).await.unwrap().is_empty());
+    assert!(db.upsert_many(Vec::<user::New>::new(), index).await.unwrap().is_empty());
 
     // The default collation of MySQL takes these for one name.
     let teams = ["web", "WEB", "app"].map(|name| team::New { name: name.into() });

@@ -31,7 +31,6 @@ macro_rules! on_each {
 }
 
 mod attempts;
-#[allow(dead_code, reason = "other test programs use the rest")]
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;
 mod schedules;

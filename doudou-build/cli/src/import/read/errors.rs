@@ -80,7 +80,7 @@ impl Reader<'_> {
         for method in &self.api.methods {
             match method.error.and_then(rejection) {
                 Some((_, own)) if key(own) == common && origin.is_empty() => {
-                    origin.clone_from(&method.origin)
+                    origin.clone_from(&method.origin);
                 }
                 Some((status, own)) if key(own) != common && is_exact(status) => {
                     let note = "an invalid request gets the API's most common error body instead of this operation's";

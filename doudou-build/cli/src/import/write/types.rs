@@ -140,7 +140,7 @@ impl Writer<'_> {
         let mut others = Vec::new();
         match &ty.kind {
             Kind::Struct { closed: true } if self.is_service() => {
-                serde.push("deny_unknown_fields".into())
+                serde.push("deny_unknown_fields".into());
             }
             Kind::Tagged(_) if is_open => serde.push("remote = \"Self\"".into()),
             Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),

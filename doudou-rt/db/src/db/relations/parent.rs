@@ -17,7 +17,7 @@ use crate::value::{Field, Read};
 pub struct Parent<T, V, R> {
     step: Step,
     filter: Option<Rows>,
-    types: PhantomData<fn() -> Column<T, V, R>>,
+    types: PhantomData<Column<T, V, R>>,
 }
 
 /// Returns the relation from a row to the one that `column` refers to.

@@ -1,6 +1,7 @@
 //! Seeded random rows of related tables, on every database and on a model.
 //!
 //! The tables have a prefix, and some rows of each are soft-deleted.
+#![allow(clippy::print_stdout, reason = "the output of a failed test names the seed")]
 
 use std::cmp::Reverse;
 
@@ -118,7 +119,8 @@ async fn filters(db: &Db, model: &Model, least: i32) {
         model.country(it).is_some()
             && model.cities().any(|c| c.country == it.country && on_large(c))
     };
-    let cases: [(Condition<City>, &dyn Fn(&City) -> bool); 6] = [
+    type Model<'a> = &'a dyn Fn(&City) -> bool;
+    let cases: [(Condition<City>, Model<'_>); 6] = [
         (RIVERS.any(large()), &on_large),
         (RIVERS.any(Condition::raw("size >= ? AND id > 0", (least,))), &on_large),
         (RIVERS.any(Condition::every_row()), &|it| !model.rivers(it).is_empty()),

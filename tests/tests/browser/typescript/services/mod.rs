@@ -35,8 +35,9 @@ impl Served {
     pub(super) fn start(site: &'static Path) -> Self {
         let runtime = Runtime::new().unwrap();
         let db = runtime.block_on(database::open("sqlite::memory:")).unwrap();
-        runtime.block_on(doudou_rt::jobs::prepare(&db)).unwrap();
-        let app = App { site, restart: Arc::default(), db: db.clone(), runs: Arc::default() };
+        let keys = runtime.block_on(Db::connect("sqlite::memory:")).unwrap();
+        runtime.block_on(doudou_rt::jobs::prepare(&keys)).unwrap();
+        let app = App { site, restart: Arc::default(), db: keys, runs: Arc::default() };
         let services = (
             UsersvcServer::new(Users::new(db)),
             ShopServer::new(Memory::new(), Door),

@@ -5,13 +5,13 @@ use super::replies::encode::Access;
 use super::replies::{decode, encode};
 use crate::model::{ErrorDef, ErrorVariant, Service};
 
-pub(super) fn emit(service: &Service, errors: &[&ErrorDef], code: &mut Code) {
+pub(super) fn emit(service: &Service, errors: &[&ErrorDef], serves: bool, code: &mut Code) {
     for error in errors {
-        push_error(service, error, code);
+        push_error(service, error, serves, code);
     }
 }
 
-fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
+fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code) {
     lines!(
         code,
         "
@@ -23,11 +23,13 @@ fn push_error(service: &Service, error: &ErrorDef, code: &mut Code) {
     for variant in &error.variants {
         push_write(variant, code);
     }
-    for (variant, field) in &error.causes {
+    // A client's copy of the enum may lack the internal variants.
+    let causes = if serves { &error.causes[..] } else { &[] };
+    for (variant, field) in causes {
         let convert = "::doudou_rt::codec::of_cause(self, cause)";
         lines!(code, "Self::{variant} {{ {field}: cause, .. }} => {convert},");
     }
-    if error.has_others {
+    if error.has_others || causes.len() < error.causes.len() {
         code.push("_ => ::doudou_rt::Problem::internal(self),");
     }
     code.push("}\n}\n\n");

@@ -122,7 +122,7 @@ pub(crate) fn rust(
     if products.server {
         server::emit(service, products, &mut code);
     }
-    errors::emit(service, errors, &mut code);
+    errors::emit(service, errors, products.server, &mut code);
     envelope::emit(service, products, &mut code);
     shapes::emit(service, products.server, &mut code);
     if products.client {

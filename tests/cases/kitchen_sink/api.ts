@@ -682,7 +682,7 @@ export interface Problem {
   instance?: string;
   code?: string;
   /** The invalid parts of the request. */
-  errors?: { detail: string; pointer?: string; parameter?: string; in?: string; rule?: string }[];
+  errors?: { detail: string; pointer?: string; parameter?: string; in?: string; rule?: string; min?: number; max?: number }[];
 }
 
 /** An error response with the code `C`, the body `B` and the declared headers `H`. */

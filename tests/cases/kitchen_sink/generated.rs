@@ -832,7 +832,7 @@ impl ::doudou_rt::ProblemType for crate::cases::kitchen_sink::svc::ShopError {
             Self::Closed => ::doudou_rt::Problem::new(503)
                 .with_code("Closed")
                 .with_detail(self),
-            _ => ::doudou_rt::Problem::internal(self),
+            Self::Storage { 0: cause, .. } => ::doudou_rt::codec::of_cause(self, cause),
         }
     }
 

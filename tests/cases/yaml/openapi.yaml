@@ -177,6 +177,12 @@ components:
               rule:
                 type: string
                 description: The violated rule
+              min:
+                type: number
+                description: The lower bound that the value or its length is below
+              max:
+                type: number
+                description: The upper bound that the value or its length is above
               detail:
                 type: string
                 description: A description of the error

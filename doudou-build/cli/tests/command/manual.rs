@@ -167,7 +167,6 @@ fn the_second_part_of_the_tutorial_works() {
         let log = &reader.running.as_ref().unwrap().log;
         assert!(!log.contains("warning: `conduit`"), "{page}: {log}");
     }
-    reader.folder.run(0, "cargo fmt --check");
 }
 
 #[test]

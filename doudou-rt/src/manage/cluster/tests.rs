@@ -302,7 +302,8 @@ async fn member_metadata_cannot_inject_html_or_scripts() {
                 .any(|ours| link.starts_with(ours));
             let is_ours = is_ours
                 || link.starts_with('#')
-                || ["data:,", "prometheus", "tables", "tables.json"].contains(&link);
+                || ["data:,", "prometheus", "requests", "requests.json", "tables", "tables.json"]
+                    .contains(&link);
             assert!(is_ours, "{link}");
         }
     }

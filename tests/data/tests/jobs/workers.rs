@@ -240,11 +240,13 @@ async fn a_worker_outlasts_the_loss_of_its_table(url: &str) {
 }
 
 async fn an_idle_worker_sends_one_query_a_second(url: &str) {
-    /// Counts the lines of the log.
+    /// Counts the warnings of the data layer.
     struct Lines(Arc<AtomicUsize>);
     impl<S: tracing::Subscriber> tracing_subscriber::Layer<S> for Lines {
         fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
-            self.0.fetch_add(event.metadata().target().starts_with("doudou_db").into(), SeqCst);
+            let is_warning = *event.metadata().level() == tracing::Level::WARN;
+            let is_statement = is_warning && event.metadata().target().starts_with("doudou_db");
+            self.0.fetch_add(is_statement.into(), SeqCst);
         }
     }
     // Every statement is logged as slow.

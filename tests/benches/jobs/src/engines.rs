@@ -75,7 +75,9 @@ impl Engine {
     pub async fn open(name: Name, url: &str) -> Result<Self> {
         Ok(match name {
             Name::Doudou => {
-                let db = Db::connect(url).await?;
+                let mut options = doudou_db::Options::new(url)?;
+                options.sync = doudou_db::SyncMode::Apply;
+                let db = Db::connect_with(options).await?;
                 doudou_jobs::prepare(&db).await?;
                 Self::Doudou(db)
             }
@@ -125,7 +127,7 @@ impl Engine {
     pub async fn work(&self, concurrency: usize) -> Result<Working> {
         let ((sender, starts), (stop, stopped)) =
             (mpsc::unbounded_channel(), oneshot::channel::<()>());
-        let note = Arc::new(move || drop(sender.send(Instant::now())));
+        let note = Arc::new(move || _ = sender.send(Instant::now()));
         let task = match self.clone() {
             Self::Doudou(db) => {
                 let kind = doudou_jobs::Kind::new(KIND, move |attempt: doudou_jobs::Attempt| {
@@ -174,7 +176,9 @@ impl Engine {
                     let _ = stopped.await;
                     Ok::<_, WorkerError>(())
                 };
-                tokio::spawn(async move { Ok(worker.run_until(signal).await?) })
+                // rustc can't prove that this future is `Send`, so it gets a thread of its own.
+                let runtime = tokio::runtime::Handle::current();
+                tokio::task::spawn_blocking(move || Ok(runtime.block_on(worker.run_until(signal))?))
             }
         };
         Ok(Working { starts, stop, task })

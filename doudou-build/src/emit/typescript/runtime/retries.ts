@@ -19,7 +19,7 @@ async function sendKeyed<T>(
   }
   const signal = anySignal([client.signal, options.signal]);
   const limit = options.timeout ?? operation.timeout ?? client.timeout ?? 0;
-  const deadline = limit > 0 ? performance.now() + limit : Infinity;
+  const deadline = limit > 0 ? performance.now() + limit : Number.POSITIVE_INFINITY;
   for (let count = 1, timeout = limit; ; count++) {
     let isSent = false;
     const transport = (url: string, init: RequestInit) => {

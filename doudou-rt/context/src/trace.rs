@@ -117,6 +117,11 @@ impl TraceContext {
         self.child()
     }
 
+    /// Returns a context with the same trace id, and the span id plus `offset`.
+    pub(crate) fn shifted(&self, offset: u64) -> Self {
+        Self { parent: SpanId(self.parent.0.wrapping_add(offset).max(1)), ..self.clone() }
+    }
+
     /// Whether both have the same trace id and span id.
     #[doc(hidden)]
     pub fn is_same_span(&self, other: &Self) -> bool {

@@ -2,6 +2,8 @@
 
 use doudou_context::recording::{self, Kind, OpenSpan, Outcome, X_REQUEST_CALLER};
 
+use crate::context::TraceContext;
+
 /// Begins the span of an attempt, and names it in the request. Returns `None` unless the current
 /// request is recorded.
 #[inline]
@@ -18,6 +20,13 @@ fn begin_span(request: &mut reqwest::Request) -> Option<OpenSpan> {
     if let Some(caller) = span.caller() {
         // Fails only if the header map is full.
         let _ = request.headers_mut().try_insert(X_REQUEST_CALLER, caller);
+    }
+    // A trace that the program has chosen for the call stays.
+    if let Some(trace) = span.trace()
+        && TraceContext::from_headers(request.headers())
+            .is_none_or(|it| it.trace_id() == trace.trace_id())
+    {
+        trace.write(request.headers_mut());
     }
     Some(span)
 }

@@ -2,6 +2,8 @@
 
 mod filter;
 mod members;
+#[cfg(feature = "otlp")]
+mod otlp;
 mod part;
 mod subscriber;
 mod waterfall;
@@ -20,6 +22,7 @@ pub(crate) use waterfall::{Row, Waterfall};
 use crate::config::host_name;
 use crate::context::secrets::SecretNames;
 use crate::registry::Registry;
+use crate::service::BoxFuture;
 use crate::{Config, Description, Route};
 
 /// Maximum number of entries of one request id that a node returns.
@@ -40,7 +43,7 @@ pub(crate) struct Records {
 }
 
 impl Records {
-    /// Creates a recorder of `limit` bytes. In a cluster, it also answers the other members.
+    /// Creates a recorder that keeps `limit` bytes. In a cluster, it also answers the other members.
     pub(crate) fn new(
         config: &Config,
         limit: usize,
@@ -68,6 +71,23 @@ impl Records {
         });
         records.answer_members();
         records
+    }
+
+    /// Whether spans go to a collector, which needs a recorder even if that keeps nothing.
+    pub(crate) fn are_exported() -> bool {
+        #[cfg(feature = "otlp")]
+        return otlp::is_wanted();
+        #[cfg(not(feature = "otlp"))]
+        false
+    }
+
+    /// Starts the export, if it is wanted. Returns a future that sends the last spans.
+    pub(crate) fn export(self: &Arc<Self>) -> Option<BoxFuture<()>> {
+        #[cfg(feature = "otlp")]
+        if otlp::is_wanted() {
+            return otlp::start(self);
+        }
+        None
     }
 
     /// Returns the name of this node.

@@ -124,7 +124,7 @@ impl Listening {
         config.check()?;
         services.check()?;
         let timeouts = services.timeouts()?;
-        let Options { end_guard, defaults, layered, hooks, mut checks, per_core, .. } = options;
+        let Options { end_guard, defaults, layered, mut hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
         let overrides = options.overrides;
         let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
@@ -167,11 +167,13 @@ impl Listening {
             metrics.show(cluster.metrics()?)?;
         }
         let health = Arc::new(Health::new(checks, config.ready_timeout));
-        let records = record_limit.map(|limit| {
-            let members = cluster.as_ref().map(|it| (it.registry(), it.questions()));
+        let records = record_limit.or(Records::are_exported().then_some(0)).map(|limit| {
+            let members =
+                cluster.as_ref().filter(|_| limit > 0).map(|it| (it.registry(), it.questions()));
             let routes: Vec<_> = services.routes().collect();
             Records::new(&config, limit, descriptions, &routes, members)
         });
+        hooks.extend(records.as_ref().and_then(Records::export));
         let manage = metrics.clone().map(|metrics| {
             let registry = cluster.as_ref().map(Cluster::registry);
             Manage::new(
@@ -183,7 +185,7 @@ impl Listening {
                 health.clone(),
                 registry,
             )
-            .with_records(records.clone())
+            .with_records(record_limit.and(records.clone()))
         });
         #[cfg(feature = "jobs")]
         let manage = manage.map(|pages| pages.with_jobs(jobs.queues.clone()));

@@ -4,6 +4,8 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use super::export::Traced;
+
 /// The duration from which a request or a span is kept in preference to others.
 pub const SLOW: Duration = Duration::from_millis(100);
 
@@ -126,6 +128,8 @@ pub struct Entry {
     pub spans: Vec<Span>,
     /// The number of spans that didn't fit.
     pub omitted: u64,
+    /// The place in a trace, while an exporter needs it.
+    pub(super) traced: Option<Box<Traced>>,
     text: Vec<u8>,
 }
 
@@ -143,6 +147,7 @@ impl Entry {
             outcome: Outcome::Unfinished,
             spans: Vec::new(),
             omitted: 0,
+            traced: None,
             text: Vec::with_capacity(512),
         };
         entry.id = entry.push(id);

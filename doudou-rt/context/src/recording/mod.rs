@@ -8,11 +8,13 @@
 
 mod activity;
 mod entry;
+mod export;
 mod recorder;
 mod scope;
 
 pub use activity::{INTERVAL, INTERVALS, Interval};
 pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text};
+pub use export::{Exporter, Traced};
 pub use recorder::{Recorder, Root, job};
 pub use scope::{OpenSpan, Recording, Scope, add, begin, is_active};
 

@@ -2,12 +2,14 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use super::activity::{Activity, Interval};
 use super::entry::{Entry, Kind, Origin, Outcome, SLOW};
+use super::export::{Exporter, Traced};
 use super::scope::{Recording, Scope, add};
+use crate::current::Current;
 use crate::random::random;
 
 /// Bytes counted per entry for its place in a queue and for the allocator's own data.
@@ -24,6 +26,7 @@ pub struct Recorder {
     started: Instant,
     next_key: AtomicU64,
     kept: Mutex<Kept>,
+    exporter: OnceLock<Box<dyn Exporter>>,
 }
 
 #[derive(Debug, Default)]
@@ -50,32 +53,43 @@ impl Recorder {
             started: Instant::now(),
             next_key: AtomicU64::new(random()),
             kept: Mutex::default(),
+            exporter: OnceLock::new(),
         });
         *OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner) = Arc::downgrade(&recorder);
         recorder
     }
 
-    /// Begins to record a request.
+    /// Sets the exporter. Only the first call has an effect.
+    pub fn export_to(&self, exporter: Box<dyn Exporter>) {
+        let _ = self.exporter.set(exporter);
+    }
+
+    /// Begins to record a request. With an exporter, its span becomes the trace of `current`.
     pub fn request<'a>(
         self: &Arc<Self>,
         origin: Origin,
-        id: &[u8],
+        current: &mut Current,
         method: &str,
         target: &str,
         headers: impl Iterator<Item = (&'a str, &'a [u8])>,
     ) -> Root {
-        let mut entry = self.entry(origin, id, method);
+        let mut entry = self.entry(origin, current, method);
         entry.set_head(target, headers);
         self.begin(entry)
     }
 
-    fn entry(&self, origin: Origin, id: &[u8], name: &str) -> Entry {
+    fn entry(&self, origin: Origin, current: &mut Current, name: &str) -> Entry {
         let key = self.next_key.fetch_add(1, Ordering::Relaxed);
-        match id {
-            // The server may have its request ids switched off.
-            [] => Entry::new(key, origin, format!("{key:x}").as_bytes(), name),
-            id => Entry::new(key, origin, id, name),
+        let mut entry = match &current.id {
+            Some(id) => Entry::new(key, origin, id.as_bytes(), name),
+            // The server has its request ids switched off.
+            None => Entry::new(key, origin, format!("{key:x}").as_bytes(), name),
+        };
+        if let Some(own) = self.exporter.get().and_then(|it| it.begin(current.trace.as_deref())) {
+            let parent = current.trace.replace(Box::new(own.clone())).map(|it| it.parent_id());
+            entry.traced = Some(Box::new(Traced { own, parent }));
         }
+        entry
     }
 
     fn begin(self: &Arc<Self>, entry: Entry) -> Root {
@@ -89,6 +103,11 @@ impl Recorder {
         let now = Instant::now();
         let took = now - entry.start;
         (entry.duration, entry.outcome) = (Some(took), outcome);
+        if let (Some(traced), Some(exporter)) = (entry.traced.take(), self.exporter.get())
+            && traced.own.is_sampled()
+        {
+            exporter.end(&entry, &traced);
+        }
         let (origin, size) = (entry.origin, entry.heap_size() + size_of::<Recording>() + OVERHEAD);
         drop(entry);
 
@@ -134,10 +153,10 @@ impl Recorder {
 }
 
 /// Begins to record an attempt of a job. The result records nothing if no server does.
-pub fn job(kind: &str, request_id: &str, attempt: u32) -> Root {
+pub fn job(kind: &str, current: &mut Current, attempt: u32) -> Root {
     let recorder = OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
     let begin = |recorder: Arc<Recorder>| {
-        recorder.begin(recorder.entry(Origin::Job { attempt }, request_id.as_bytes(), kind))
+        recorder.begin(recorder.entry(Origin::Job { attempt }, current, kind))
     };
     recorder.map(begin).unwrap_or_default()
 }
@@ -191,7 +210,8 @@ mod tests {
 
     fn request(recorder: &Arc<Recorder>, id: &str) -> Root {
         let origin = Origin::Request { route: 0, peer: [127, 0, 0, 1].into() };
-        recorder.request(origin, id.as_bytes(), "GET", "/", std::iter::empty())
+        let mut current = Current { id: id.parse().ok(), ..Current::NOTHING };
+        recorder.request(origin, &mut current, "GET", "/", std::iter::empty())
     }
 
     fn size(recorder: &Recorder) -> usize {

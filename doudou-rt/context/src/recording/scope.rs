@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use http::HeaderValue;
 
 use super::entry::{Entry, Kind, Outcome, Span, Text};
+use crate::trace::TraceContext;
 
 thread_local! {
     static ACTIVE: RefCell<Scope> = const { RefCell::new(Scope { recording: None, parent: None }) };
@@ -130,6 +131,11 @@ impl OpenSpan {
         with_active(|scope| {
             Arc::ptr_eq(scope.recording.as_ref()?, &self.recording).then(|| scope.parent = parent)
         });
+    }
+
+    /// Returns the trace context of this span, if spans are exported.
+    pub fn trace(&self) -> Option<TraceContext> {
+        Some(self.recording.entry().traced.as_ref()?.span(self.index.into()))
     }
 
     /// Returns the value of [`X_REQUEST_CALLER`](super::X_REQUEST_CALLER) for this span.

@@ -42,7 +42,7 @@ impl Prepared {
         METRICS.waits.with_label_values(&[name]).observe(waited.as_secs_f64());
         let context = Context::read(&job.context);
         let mut current = context.current(id, start.checked_add(kind.timeout));
-        let mut root = recording::job(name, current.request_id().unwrap_or(id), attempt);
+        let mut root = recording::job(name, &mut current, attempt);
         let (request_id, trace_id) = (current.request_id(), current.trace_id());
         // The span has the highest level, so that every line that is logged has its fields.
         let span = tracing::error_span!("job", kind = name, id, attempt, request_id, trace_id);

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::task::Poll;
 
 use doudou_context::recording::{Origin, Outcome, Root};
-use http::{HeaderValue, Request};
+use http::Request;
 
 use super::{Arrival, Pipeline};
 use crate::Response;
@@ -19,13 +19,12 @@ impl Pipeline {
         &self,
         request: &Request<B>,
         input: &Input,
-        arrival: &Arrival,
+        arrival: &mut Arrival,
         peer: IpAddr,
     ) -> Option<Root> {
         let recorder = self.recorder.as_ref()?;
         let route = arrival.route.map_or(self.services, |route| route.min(self.services));
         let origin = Origin::Request { route, peer: arrival.peer().map_or(peer, |it| it.ip()) };
-        let id = arrival.current.id.as_ref().map_or(&[][..], HeaderValue::as_bytes);
         // Readers redact the query and the headers. Only the route tells the secrets of a path.
         let hidden = self.has_secret_paths.then(|| {
             let (path, query) = input.target().split_at(input.path().len());
@@ -37,7 +36,7 @@ impl Pipeline {
             request.headers().iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
         Some(recorder.request(
             origin,
-            id,
+            &mut arrival.current,
             request.method().as_str(),
             target,
             headers.chain(authority),

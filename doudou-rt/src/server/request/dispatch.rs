@@ -135,7 +135,7 @@ impl Dispatcher {
         let recording = if is_management {
             None
         } else {
-            shared.pipeline.record(&request, &input, &arrival, connection.peer.ip())
+            shared.pipeline.record(&request, &input, &mut arrival, connection.peer.ip())
         };
         let mut work = if is_management {
             self.manage(request, manage.is_some(), &arrival)

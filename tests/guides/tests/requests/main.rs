@@ -2,7 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
-#[path = "../../src/program.rs"]
+mod otlp;
+#[path = "../../../src/program.rs"]
 #[allow(dead_code, reason = "other test programs use the rest")]
 mod program;
 

@@ -1,0 +1,218 @@
+//! Sends the recorded spans to an OpenTelemetry collector.
+//!
+//! The SDK's batch processor sends from its own thread, and drops spans while its queue is full.
+
+use std::env;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, SystemTime};
+
+use doudou_context::recording::{Entry, Exporter, Origin, Traced};
+use opentelemetry::trace::{
+    Event, SpanContext, SpanId, SpanKind, Status, TraceContextExt, TraceFlags, TraceId,
+};
+use opentelemetry::{Context, InstrumentationScope, Key, KeyValue};
+use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::trace::{
+    BatchSpanProcessor, Config, SamplingDecision, SpanData, SpanEvents, SpanLinks, SpanProcessor,
+};
+
+use super::Records;
+use super::part::{Part, Span};
+use crate::context::TraceContext;
+use crate::service::BoxFuture;
+
+/// The time for which a stopping server waits for the collector.
+const FLUSH: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+struct Otlp {
+    records: Weak<Records>,
+    processor: Arc<BatchSpanProcessor>,
+    /// The sampler of `OTEL_TRACES_SAMPLER`, and the generator of ids.
+    config: Config,
+    scope: InstrumentationScope,
+}
+
+/// Whether the environment names a collector.
+pub(super) fn is_wanted() -> bool {
+    let get = |name| env::var(name).unwrap_or_default().trim().to_ascii_lowercase();
+    let endpoints = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
+    endpoints.into_iter().any(|name| !get(name).is_empty())
+        && get("OTEL_SDK_DISABLED") != "true"
+        && get("OTEL_TRACES_EXPORTER") != "none"
+}
+
+/// Starts to export. Returns a future that sends the last spans. A wrong setting is only logged,
+/// because the service can work without traces.
+pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
+    let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
+    let exporter = exporter.inspect_err(|error| {
+        tracing::error!(%error, "no spans are exported; check the variables OTEL_EXPORTER_OTLP_*");
+    });
+    let mut processor = BatchSpanProcessor::builder(exporter.ok()?).build();
+    let mut resource = Resource::builder();
+    let name = Resource::builder().build().get(&Key::from_static_str("service.name"));
+    if name.is_none_or(|name| name.as_str().starts_with("unknown_service")) {
+        resource = resource.with_service_name(records.service.clone());
+    }
+    processor.set_resource(&resource.build());
+    let processor = Arc::new(processor);
+    records.recorder.export_to(Box::new(Otlp {
+        records: Arc::downgrade(records),
+        processor: processor.clone(),
+        config: Config::default(),
+        scope: InstrumentationScope::builder("doudou")
+            .with_version(env!("CARGO_PKG_VERSION"))
+            .build(),
+    }));
+    Some(Box::pin(async move {
+        let end = tokio::task::spawn_blocking(move || processor.shutdown_with_timeout(FLUSH)).await;
+        if let Ok(Err(error)) = end {
+            tracing::warn!(%error, "the last spans didn't reach the collector");
+        }
+    }))
+}
+
+impl Exporter for Otlp {
+    fn begin(&self, parent: Option<&TraceContext>) -> Option<TraceContext> {
+        let Config { sampler, id_generator: ids, .. } = &self.config;
+        let remote = parent.map(|parent| span_context(parent, true));
+        let trace = remote.as_ref().map_or_else(|| ids.new_trace_id(), SpanContext::trace_id);
+        let context = remote.map(|remote| Context::new().with_remote_span_context(remote));
+        let result =
+            sampler.should_sample(context.as_ref(), trace, "", &SpanKind::Server, &[], &[]);
+        let flags = u8::from(result.decision == SamplingDecision::RecordAndSample);
+        let state = parent.and_then(|parent| parent.state()?.parse().ok());
+        TraceContext::of_recorded_span(trace.to_bytes(), ids.new_span_id().to_bytes(), flags, state)
+    }
+
+    fn end(&self, entry: &Entry, traced: &Traced) {
+        let Some(records) = self.records.upgrade() else { return };
+        let part = records.part(entry, "");
+        let zero = SystemTime::now() - entry.start.elapsed();
+        let time = |millis: f64| zero + Duration::from_secs_f64(millis / 1000.0);
+        let (name, span_kind, attributes) = describe_root(entry, &part, records.scheme);
+        let root = SpanData {
+            span_context: span_context(&traced.own, false),
+            parent_span_id: traced
+                .parent
+                .map_or(SpanId::INVALID, |id| SpanId::from_bytes(id.to_bytes())),
+            parent_span_is_remote: traced.parent.is_some(),
+            span_kind,
+            name: name.into(),
+            start_time: zero,
+            end_time: time(part.summary.duration_ms),
+            attributes,
+            dropped_attributes_count: 0,
+            events: SpanEvents::default(),
+            links: SpanLinks::default(),
+            status: status(part.summary.failed),
+            instrumentation_scope: self.scope.clone(),
+        };
+        // The root is at 0, and each span is one after its index. A log line is an event.
+        let mut all = vec![Some(root)];
+        for (index, span) in part.spans.iter().enumerate() {
+            let parent = all.get_mut(span.parent.map_or(0, |parent| parent + 1));
+            let data = match parent.and_then(Option::as_mut) {
+                Some(parent) if span.kind == "log" => {
+                    let event = Event::new(span.name.clone(), time(span.start_ms), Vec::new(), 0);
+                    parent.events.events.push(event);
+                    None
+                }
+                Some(parent) => {
+                    let (name, span_kind, attributes) = describe(span);
+                    Some(SpanData {
+                        span_context: span_context(&traced.span(index), false),
+                        parent_span_id: parent.span_context.span_id(),
+                        parent_span_is_remote: false,
+                        span_kind,
+                        name: name.to_owned().into(),
+                        start_time: time(span.start_ms),
+                        end_time: time(span.start_ms + span.duration_ms),
+                        attributes,
+                        dropped_attributes_count: 0,
+                        events: SpanEvents::default(),
+                        links: SpanLinks::default(),
+                        status: status(span.failed || span.status >= Some(400)),
+                        instrumentation_scope: self.scope.clone(),
+                    })
+                }
+                None => None,
+            };
+            all.push(data);
+        }
+        all.into_iter().flatten().for_each(|span| self.processor.on_end(span));
+    }
+}
+
+fn span_context(trace: &TraceContext, is_remote: bool) -> SpanContext {
+    SpanContext::new(
+        TraceId::from_bytes(trace.trace_id().to_bytes()),
+        SpanId::from_bytes(trace.parent_id().to_bytes()),
+        TraceFlags::new(trace.flags()),
+        is_remote,
+        trace.state().and_then(|state| state.parse().ok()).unwrap_or_default(),
+    )
+}
+
+fn status(failed: bool) -> Status {
+    if failed { Status::error("") } else { Status::Unset }
+}
+
+/// Returns the attributes of an HTTP status, and of a failure.
+fn outcome(status: Option<u16>, failed: bool) -> impl Iterator<Item = KeyValue> {
+    let code = status.map(|it| KeyValue::new("http.response.status_code", i64::from(it)));
+    let error = || status.map_or_else(|| "_OTHER".to_owned(), |it| it.to_string());
+    code.into_iter().chain(failed.then(|| KeyValue::new("error.type", error())))
+}
+
+/// Returns the name, kind and attributes of a request or a job, as the semantic conventions say.
+fn describe_root(
+    entry: &Entry,
+    part: &Part,
+    scheme: &'static str,
+) -> (String, SpanKind, Vec<KeyValue>) {
+    let (summary, name) = (&part.summary, entry.text(entry.name).into_owned());
+    let mut attributes = vec![KeyValue::new("doudou.request_id", summary.id.clone())];
+    attributes.extend(outcome(summary.status, summary.failed));
+    let Origin::Request { peer, .. } = entry.origin else {
+        return (name, SpanKind::Consumer, attributes);
+    };
+    let path = summary.path.as_deref().and_then(|it| it.split('?').next()).unwrap_or_default();
+    let route = summary.route.split_once(' ').map(|(_, route)| route);
+    attributes.extend(route.map(|route| KeyValue::new("http.route", route.to_owned())));
+    attributes.extend([
+        KeyValue::new("http.request.method", name.clone()),
+        KeyValue::new("url.path", path.to_owned()),
+        KeyValue::new("url.scheme", scheme),
+        KeyValue::new("client.address", peer.to_canonical().to_string()),
+    ]);
+    // Without a route the method is the caller's text, which must not become a name.
+    let name = route.map_or_else(|| "HTTP".to_owned(), |route| format!("{name} {route}"));
+    (name, SpanKind::Server, attributes)
+}
+
+/// Returns the name, kind and attributes of a span.
+fn describe(span: &Span) -> (&str, SpanKind, Vec<KeyValue>) {
+    let first_word = span.name.split_whitespace().next().unwrap_or_default();
+    let mut attributes: Vec<_> =
+        outcome(span.status, span.failed || span.status >= Some(400)).collect();
+    match &*span.kind {
+        "call" => {
+            attributes.push(KeyValue::new("http.request.method", first_word.to_owned()));
+            let authority = span.origin().and_then(|it| it.split_once("://")?.1.rsplit_once(':'));
+            if let Some((host, port)) = authority {
+                let host = host.trim_matches(['[', ']']).to_owned();
+                attributes.push(KeyValue::new("server.address", host));
+                attributes.extend(port.parse::<i64>().map(|it| KeyValue::new("server.port", it)));
+            }
+            (first_word, SpanKind::Client, attributes)
+        }
+        "statement" | "transaction" => {
+            attributes.push(KeyValue::new("db.system.name", "other_sql"));
+            attributes.push(KeyValue::new("db.query.text", span.name.clone()));
+            (first_word, SpanKind::Client, attributes)
+        }
+        _ => (&span.name, SpanKind::Internal, attributes),
+    }
+}

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::Permissions;
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -147,10 +147,17 @@ fn mariadbd() -> String {
 }
 
 /// Returns a free port below the ephemeral range, so that no outgoing connection takes it.
+///
+/// A server that a test has killed needs its port again. So the same port of UDP stays bound until
+/// the process ends, which tells all test programs that it is taken.
 pub(crate) fn free_port() -> u16 {
     let first = 20_000 + u16::try_from(std::process::id() % 10_000).unwrap();
-    let free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
-    (first..32_000).find(free).expect("a free port below 32000")
+    let reserve = |port: &u16| {
+        let address = ("127.0.0.1", *port);
+        let mark = UdpSocket::bind(address);
+        mark.and_then(|mark| TcpListener::bind(address).map(|_| std::mem::forget(mark))).is_ok()
+    };
+    (first..32_000).find(reserve).expect("a free port below 32000")
 }
 
 impl TestServer {

@@ -36,7 +36,8 @@ fn node_calls_the_services() {
 fn a_page_calls_its_own_origin_and_other_origins() {
     let served = Served::start(compiled());
     let (_example, users) = start("example-svc", &served.url);
-    let (_shop, shop) = start("kitchen-sink", &served.url);
+    // Chromium omits `Origin` after a redirect while requests are intercepted, as they are here.
+    let (_shop, shop) = start("kitchen-sink", "*");
     let (_closed, closed) = start("kitchen-sink", "");
     let url = format!("{}/site/page.html?users={users}&shop={shop}&closed={closed}", served.url);
     let seen =

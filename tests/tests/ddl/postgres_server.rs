@@ -58,9 +58,14 @@ pub(crate) fn encrypted() -> &'static TestServer {
 
 /// Starts a server with lines for `postgresql.conf`, and with files in its data directory.
 pub(crate) fn private(settings: &str, files: &[(&str, &str)]) -> TestServer {
-    let create = "echo secret >password && initdb -D data -U doudou --pwfile=password -A scram-sha-256 \
-                  -E UTF8 --locale=C.UTF-8 --no-sync";
-    start(create, settings, files)
+    // The password `secret` with one round of SCRAM. The usual 4,096 are slow without optimisation.
+    let password = "SCRAM-SHA-256$1:ZG91ZG91$MPXw5MuN9MqVVUA1u6cCOtUmbKUsJ6yPBRCj4pUEs+g=:\
+                    N2Y89SB0LMIwOMgKkrULvhX6NBXLC/fsPqdmEZCeX6U=";
+    let create = format!(
+        "echo '{password}' >password && initdb -D data -U doudou --pwfile=password \
+         -A scram-sha-256 -E UTF8 --locale=C.UTF-8 --no-sync"
+    );
+    start(&create, settings, files)
 }
 
 fn start(create: &str, settings: &str, files: &[(&str, &str)]) -> TestServer {

@@ -42,9 +42,7 @@ impl Database {
     }
 
     pub(super) async fn postgres() -> Self {
-        // Without optimisation, 60 logins with SCRAM at once can all time out on a busy machine.
-        let files = [("pg_hba.conf", "host all all 127.0.0.1/32 password\n")];
-        let server = postgres_server::private("synchronous_commit = on", &files);
+        let server = postgres_server::private("synchronous_commit = on", &[]);
         let server = &*Box::leak(Box::new(server));
         for sql in ["CREATE DATABASE east", "CREATE DATABASE west"] {
             server.run(sql).await.unwrap();

@@ -73,18 +73,24 @@ impl Records {
         records
     }
 
-    /// Whether spans go to a collector, which needs a recorder even if that keeps nothing.
+    /// Whether spans go to a collector, which needs a recorder even if that keeps nothing. Warns if
+    /// the environment names one that this program can't use.
     pub(crate) fn are_exported() -> bool {
-        #[cfg(feature = "otlp")]
-        return otlp::is_wanted();
-        #[cfg(not(feature = "otlp"))]
-        false
+        let is_wanted = names_a_collector();
+        // A program with the `otel` layer has an exporter of its own.
+        if is_wanted && !cfg!(any(feature = "otlp", feature = "otel")) {
+            tracing::warn!(
+                "OTEL_EXPORTER_OTLP_ENDPOINT is set, but doudou sends no spans without its feature; \
+                 run `cargo add doudou-rt -F otlp`, or set OTEL_TRACES_EXPORTER=none"
+            );
+        }
+        is_wanted && cfg!(feature = "otlp")
     }
 
     /// Starts the export, if it is wanted. Returns a future that sends the last spans.
     pub(crate) fn export(self: &Arc<Self>) -> Option<BoxFuture<()>> {
         #[cfg(feature = "otlp")]
-        if otlp::is_wanted() {
+        if names_a_collector() {
             return otlp::start(self);
         }
         None
@@ -144,4 +150,14 @@ impl Records {
         let routes = self.recorder.activity().into_iter();
         routes.map(|(route, intervals)| (self.route(route), intervals)).collect()
     }
+}
+
+/// Whether the environment asks for an export, by the variables that OpenTelemetry specifies.
+fn names_a_collector() -> bool {
+    let get = |name| std::env::var(name).unwrap_or_default().trim().to_ascii_lowercase();
+    let endpoints = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
+    let exporters = get("OTEL_TRACES_EXPORTER");
+    endpoints.into_iter().any(|name| !get(name).is_empty())
+        && get("OTEL_SDK_DISABLED") != "true"
+        && (exporters.is_empty() || exporters.split(',').any(|it| it.trim() == "otlp"))
 }

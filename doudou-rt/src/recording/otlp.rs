@@ -2,7 +2,6 @@
 //!
 //! The SDK's batch processor sends from its own thread, and drops spans while its queue is full.
 
-use std::env;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime};
 
@@ -31,15 +30,6 @@ struct Otlp {
     /// The sampler of `OTEL_TRACES_SAMPLER`, and the generator of ids.
     config: Config,
     scope: InstrumentationScope,
-}
-
-/// Whether the environment names a collector.
-pub(super) fn is_wanted() -> bool {
-    let get = |name| env::var(name).unwrap_or_default().trim().to_ascii_lowercase();
-    let endpoints = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"];
-    endpoints.into_iter().any(|name| !get(name).is_empty())
-        && get("OTEL_SDK_DISABLED") != "true"
-        && get("OTEL_TRACES_EXPORTER") != "none"
 }
 
 /// Starts to export. Returns a future that sends the last spans. A wrong setting is only logged,
@@ -120,7 +110,7 @@ impl Exporter for Otlp {
                     None
                 }
                 Some(parent) => {
-                    let (name, span_kind, attributes) = describe(span);
+                    let (name, span_kind, attributes) = describe(span, entry.spans[index].system);
                     Some(SpanData {
                         span_context: span_context(&traced.span(index), false),
                         parent_span_id: parent.span_context.span_id(),
@@ -193,7 +183,7 @@ fn describe_root(
 }
 
 /// Returns the name, kind and attributes of a span.
-fn describe(span: &Span) -> (&str, SpanKind, Vec<KeyValue>) {
+fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValue>) {
     let first_word = span.name.split_whitespace().next().unwrap_or_default();
     let mut attributes: Vec<_> =
         outcome(span.status, span.failed || span.status >= Some(400)).collect();
@@ -208,8 +198,8 @@ fn describe(span: &Span) -> (&str, SpanKind, Vec<KeyValue>) {
             }
             (first_word, SpanKind::Client, attributes)
         }
-        "statement" | "transaction" => {
-            attributes.push(KeyValue::new("db.system.name", "other_sql"));
+        "statement" => {
+            attributes.push(KeyValue::new("db.system.name", system.to_ascii_lowercase()));
             attributes.push(KeyValue::new("db.query.text", span.name.clone()));
             (first_word, SpanKind::Client, attributes)
         }

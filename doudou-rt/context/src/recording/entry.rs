@@ -93,6 +93,8 @@ pub struct Span {
     pub parent: Option<u16>,
     /// The SQL, the name or the log line.
     pub text: Text,
+    /// The name of a statement's database system. Empty for other kinds.
+    pub system: &'static str,
     /// The time at which the work began.
     pub start: Instant,
     /// The total time of all runs; `None` until the span ends.
@@ -101,6 +103,14 @@ pub struct Span {
     pub count: u32,
     /// The result.
     pub outcome: Outcome,
+}
+
+impl Span {
+    /// Creates a span that has not ended.
+    pub(super) fn new(kind: Kind, start: Instant) -> Self {
+        let (text, outcome) = (Text::default(), Outcome::Unfinished);
+        Self { kind, parent: None, text, system: "", start, duration: None, count: 1, outcome }
+    }
 }
 
 /// The record of one request or job.

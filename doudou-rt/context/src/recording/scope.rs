@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use http::HeaderValue;
 
-use super::entry::{Entry, Kind, Outcome, Span, Text};
+use super::entry::{Entry, Kind, Outcome, Span};
 use crate::trace::TraceContext;
 
 thread_local! {
@@ -62,17 +62,8 @@ impl Scope {
         });
     }
 
-    fn add(
-        &self,
-        kind: Kind,
-        text: &str,
-        start: Instant,
-        duration: Option<Duration>,
-        outcome: Outcome,
-    ) -> Option<u16> {
-        let (recording, parent) = (self.recording.as_ref()?, self.parent);
-        let span = Span { kind, parent, text: Text::default(), start, duration, count: 1, outcome };
-        recording.entry().add(span, text)
+    fn add(&self, span: Span, text: &str) -> Option<u16> {
+        self.recording.as_ref()?.entry().add(Span { parent: self.parent, ..span }, text)
     }
 }
 
@@ -90,14 +81,25 @@ pub fn is_active() -> bool {
 
 /// Adds a span that has ended to the current recording.
 pub fn add(kind: Kind, text: &str, start: Instant, duration: Duration, is_ok: bool) {
-    with_active(|scope| scope.add(kind, text, start, Some(duration), Outcome::of(is_ok)));
+    add_ended(Span::new(kind, start), text, duration, is_ok);
+}
+
+/// Adds a statement that has ended. `system` is the name of the database system.
+pub fn add_statement(system: &'static str, sql: &str, start: Instant, took: Duration, is_ok: bool) {
+    add_ended(Span { system, ..Span::new(Kind::Statement, start) }, sql, took, is_ok);
+}
+
+#[inline]
+fn add_ended(span: Span, text: &str, duration: Duration, is_ok: bool) {
+    let span = Span { duration: Some(duration), outcome: Outcome::of(is_ok), ..span };
+    with_active(|scope| scope.add(span, text));
 }
 
 /// Begins a span in the current recording. Returns `None` if there is none, or if it is full.
 pub fn begin(kind: Kind, text: &str) -> Option<OpenSpan> {
     with_active(|scope| {
         let recording = scope.recording.clone()?;
-        let index = scope.add(kind, text, Instant::now(), None, Outcome::Unfinished)?;
+        let index = scope.add(Span::new(kind, Instant::now()), text)?;
         Some(OpenSpan { recording, index, parent: scope.parent, outcome: Outcome::Unfinished })
     })
 }

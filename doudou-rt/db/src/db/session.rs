@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use doudou_context::recording::{self, Kind};
+use doudou_context::recording;
 
 use super::handle::Shared;
 use super::lease::Lease;
@@ -38,7 +38,7 @@ impl Session<'_> {
         if !is_ok {
             METRICS.errors.with_label_values(&[table, operation]).inc();
         }
-        recording::add(Kind::Statement, sql, start, elapsed, is_ok);
+        recording::add_statement(self.builder.can.name, sql, start, elapsed, is_ok);
         tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
         if elapsed >= self.shared.options.slow {
             let message = format!("slow statement: {sql:.2000}");

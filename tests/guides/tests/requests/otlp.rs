@@ -84,6 +84,7 @@ fn a_collector_gets_the_spans_with_their_parents() {
     assert!(value(&request.attributes, "http.route").contains("\"/home\""));
     assert!(value(&request.attributes, "http.response.status_code").contains("200"));
     assert!(value(&statement.attributes, "db.query.text").contains("WHERE n<?)"));
+    assert!(value(&statement.attributes, "db.system.name").contains("\"sqlite\""));
     // Exporting doesn't turn the page on.
     assert_eq!(home.requests("")["status"], 404);
 }

@@ -56,6 +56,7 @@ mod postgres;
 mod postgres_server;
 mod proxy;
 mod rebuild;
+mod recording;
 mod relations;
 mod releases;
 mod running;

@@ -42,27 +42,28 @@ fn start(ip: &str, next: Option<&Node>, variables: &[(&str, &str)]) -> Node {
     Node { program, url }
 }
 
+/// Starts a member of the cluster whose seed is at the address `seed`.
+fn member(name: &str, ip: &str, seed: &str, next: Option<&Node>, more: &[(&str, &str)]) -> Node {
+    let seed = format!("{seed}:7946");
+    let own = [
+        ("GDD_MODE", "micro"),
+        ("GDD_SERVICE_NAME", name),
+        ("GDD_MEM_NAME", name),
+        ("GDD_MEM_PORT", "7946"),
+        ("GDD_MEM_SEED", &*seed),
+        ("GDD_MEM_DEAD_TIMEOUT", "1h"),
+    ];
+    start(ip, next, &[&own, more].concat())
+}
+
 /// Starts `home`, `shelf` and `ranking` as one cluster. `ranking` gets further variables.
 fn cluster(of_all: &[(&str, &str)], of_ranking: &[(&str, &str)]) -> [Node; 3] {
-    let seed_ip = program::new_ip();
-    let seed = format!("{seed_ip}:7946");
-    let member = |name, ip: &str, next: Option<&Node>, more: &[(&str, &str)]| {
-        let own = [
-            ("GDD_MODE", "micro"),
-            ("GDD_SERVICE_NAME", name),
-            ("GDD_MEM_NAME", name),
-            ("GDD_MEM_PORT", "7946"),
-            ("GDD_MEM_SEED", &*seed),
-            ("GDD_MEM_DEAD_TIMEOUT", "1h"),
-        ];
-        start(ip, next, &[&own, of_all, more].concat())
-    };
-    let ranking = member("ranking", &seed_ip, None, of_ranking);
-    let shelf = member("shelf", &program::new_ip(), Some(&ranking), &[]);
-    let home = member("home", &program::new_ip(), Some(&shelf), &[]);
+    let seed = program::new_ip();
+    let ranking = member("ranking", &seed, &seed, None, &[of_all, of_ranking].concat());
+    let shelf = member("shelf", &program::new_ip(), &seed, Some(&ranking), of_all);
+    let home = member("home", &program::new_ip(), &seed, Some(&shelf), of_all);
     for node in [&home, &shelf] {
-        let knows = |other: &Node| node.get("/go-doudou/registry.json", &[]).contains(&other.url);
-        eventually(|| [&home, &shelf, &ranking].into_iter().all(knows));
+        eventually(|| [&home, &shelf, &ranking].into_iter().all(|other| node.knows(other)));
     }
     [home, shelf, ranking]
 }
@@ -83,6 +84,10 @@ impl Node {
             .arg(format!("{}{path}", self.url));
         curl.args(headers.iter().flat_map(|header| ["-H", header]));
         String::from_utf8(curl.output().unwrap().stdout).unwrap()
+    }
+
+    fn knows(&self, other: &Self) -> bool {
+        self.get("/go-doudou/registry.json", &[]).contains(&other.url)
     }
 
     fn requests(&self, query: &str) -> Value {
@@ -120,7 +125,13 @@ fn rows<'a>(waterfall: &'a Value, kind: &str) -> Vec<&'a Value> {
 
 #[test]
 fn one_call_through_three_processes_is_one_waterfall() {
-    let [home, shelf, ranking] = cluster(&[KEY], &[]);
+    // The clock of the last node is 400 days behind.
+    let clock = [
+        ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1"),
+        ("FAKETIME", "-400d"),
+        ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+    ];
+    let [home, shelf, ranking] = cluster(&[KEY], &clock);
     let note = format!("x-note: it's {MARKUP}");
     let path = "/home?reader=%3Cimg%20src=x%20onerror=alert(1)%3E&token=hunter2";
     assert_eq!(
@@ -138,6 +149,8 @@ fn one_call_through_three_processes_is_one_waterfall() {
         [4, "ranking", "GET /ranking"]
     ]);
     assert_eq!(json!(places), expected, "{found}");
+    let year = |node: &Node| node.requests("")["requests"][0]["time"].to_string()[..5].to_owned();
+    assert!(year(&ranking) < year(&home), "the clocks agree; apt-get install faketime");
     let start = |row: &Value| row["start_ms"].as_f64().unwrap();
     let end = |row: &Value| start(row) + row["duration_ms"].as_f64().unwrap();
     for (call, request) in calls.iter().zip(&requests[1..]) {
@@ -208,6 +221,34 @@ fn one_call_through_three_processes_is_one_waterfall() {
     drop(shelf);
     home.waterfall_with("missing", "shelf ");
     assert_eq!(rows(&home.waterfall_with("request", "GET /ranking"), "request").len(), 2);
+}
+
+#[test]
+fn a_large_cluster_is_searched_along_the_calls() {
+    let nodes = cluster(&[KEY], &[]);
+    let seed = nodes[2].url.trim_start_matches("http://").split(':').next().unwrap();
+    let idle = |number| member(&format!("idle{number}"), &program::new_ip(), seed, None, &[KEY]);
+    let others: Vec<Node> = (0..14).map(idle).collect();
+    for node in [&nodes[0], &nodes[2]] {
+        eventually(|| nodes.iter().chain(&others).all(|other| node.knows(other)));
+    }
+    // This request has the same id, but no call connects it with the other.
+    others[0].get("/catalog", &["x-request-id: r-1"]);
+    nodes[0].get("/home?reader=ada", &["x-request-id: r-1"]);
+    assert_eq!(rows(&nodes[0].waterfall_with("statement", "WITH RECURSIVE"), "request").len(), 3);
+    assert_eq!(rows(&nodes[2].waterfall_with("request", "GET /home"), "request").len(), 3);
+}
+
+#[test]
+fn each_attempt_of_a_call_is_a_span() {
+    let closed = [(); 2].map(|()| format!("http://{}:1", program::new_ip()));
+    let node = start(&program::new_ip(), None, &[("SHELVES", &closed.join(","))]);
+    node.get("/home?reader=ada", &["x-request-id: r-1"]);
+    let found = node.waterfall_with("call", "GET ");
+    for url in closed {
+        let is_attempt = |it: &&Value| it["name"] == format!("GET {url}") && it["failed"] == true;
+        assert!(rows(&found, "call").iter().any(is_attempt), "{found}");
+    }
 }
 
 #[test]

@@ -24,8 +24,8 @@ pub struct Run {
 
 /// A worker that runs jobs only when a test tells it to, one after another.
 ///
-/// It stops the clock that the jobs of its database go by. Other clocks, such as the time limit of
-/// an attempt and `now()` in SQL, go on. Its methods panic if the database fails.
+/// Delays and schedules follow its clock, which moves only with [`advance`](Self::advance). The time
+/// limit of an attempt and `now()` in SQL keep real time. Its methods panic if the database fails.
 #[derive(Debug)]
 pub struct TestWorker(Prepared);
 

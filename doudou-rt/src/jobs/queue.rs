@@ -35,7 +35,8 @@ impl Queue {
     /// Returns a payload without its secrets. Those of another service are unknown, so the payload
     /// of a kind that doesn't run here isn't shown at all.
     pub(crate) fn shown(&self, kind: &str, payload: &str) -> Option<String> {
-        self.runs(kind).then(|| Redactor::new(Arc::clone(&self.names)).text(payload))
+        let redactor = Redactor::new(Arc::clone(&self.names));
+        self.runs(kind).then(|| redactor.text(&without_encoded_body(payload)))
     }
 
     /// Counts the jobs of each kind that is stored or runs here.
@@ -48,5 +49,15 @@ impl Queue {
         }
         counts.sort_by(|a, b| a.kind.cmp(&b.kind));
         Ok(counts)
+    }
+}
+
+/// Hides the body of a stored call if it is in base64, where redaction would find no secret.
+fn without_encoded_body(payload: &str) -> String {
+    const START: &str = r#""body":{"base64":""#;
+    let parts = payload.split_once(START);
+    match parts.and_then(|(before, rest)| Some((before, rest.split_once('"')?.1))) {
+        Some((before, after)) => format!("{before}{START}***\"{after}"),
+        None => payload.to_owned(),
     }
 }

@@ -3,15 +3,26 @@
 use std::future::pending;
 use std::time::Duration;
 
-use doudou_rt::Server;
-use doudou_rt::jobs::Job;
-use serde_json::Value;
+use doudou_rt::client::outbox;
+use doudou_rt::db::Db;
+use doudou_rt::jobs::{Job, Worker};
+use doudou_rt::{Error, Server, http, testing};
+use serde_json::{Value, json};
 
 use crate::{App, ChoresJobs, ChoresWorker, HOUR, Nothing, config, database};
 
 struct Pages(reqwest::Client, String);
 
 impl Pages {
+    async fn serve(worker: impl Into<Worker>, db: &Db) -> Self {
+        let server = Server::new(Nothing).config(config(HOUR));
+        let server = server.jobs(worker, db.clone()).bind().await.unwrap();
+        let url = format!("http://{}/go-doudou/", server.local_addr());
+        tokio::spawn(server.serve(pending()));
+        let client = reqwest::Client::builder().no_proxy();
+        Self(client.redirect(reqwest::redirect::Policy::none()).build().unwrap(), url)
+    }
+
     async fn text(&self, path: &str) -> String {
         self.0.get(format!("{}{path}", self.1)).send().await.unwrap().text().await.unwrap()
     }
@@ -41,12 +52,8 @@ impl Pages {
 #[tokio::test]
 async fn an_operator_sees_retries_and_cancels_jobs() {
     let db = database().await;
-    let server = Server::new(Nothing).config(config(HOUR));
-    let server = server.jobs(ChoresWorker::new(App::default()), db.clone()).bind().await.unwrap();
-    let origin = format!("http://{}", server.local_addr());
-    let client = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none());
-    let pages = Pages(client.build().unwrap(), format!("{origin}/go-doudou/"));
-    tokio::spawn(server.serve(pending()));
+    let pages = Pages::serve(ChoresWorker::new(App::default()), &db).await;
+    let origin = pages.1.replace("/go-doudou/", "");
 
     let id = ChoresJobs::sign_in("ada".into(), "hunter2".into()).later(&db).await.unwrap().unwrap();
     pages.until("/waiting/0/errors/0/attempt", "1").await;
@@ -90,4 +97,24 @@ async fn an_operator_sees_retries_and_cancels_jobs() {
     pages.until("/failed/0/kind", "\"shop.mail\"").await;
     assert_eq!(pages.post("failed/cancel?kind=shop.mail", &[]).await, 200);
     pages.until("/failed/0", "null").await;
+}
+
+#[tokio::test]
+async fn the_arguments_of_a_stored_call_are_redacted() {
+    let db = database().await;
+    let (client, delivery) = outbox("shop.accounts", testing::client(Nothing));
+    let pages = Pages::serve(delivery, &db).await;
+    let post = || client.request(http::Method::POST).literal("/users");
+    for request in [
+        post().json(&json!({ "user": { "name": "ada", "password": "hunter2" } })),
+        post().form("name", "ada").form("password", "hunter2"),
+        post().query("name", "ada").query("token", "hunter2"),
+        post().query("name", "ada").text_body("password=hunter2"),
+    ] {
+        request.send_empty::<Error>().later(&db).delay(HOUR).await.unwrap();
+    }
+    let page = pages.until("/kinds/0/delayed", "4").await.to_string();
+    assert_eq!(page.matches(r#"\"ada\""#).count(), 4, "{page}");
+    // The second text is the last body in base64.
+    assert!(!page.contains("hunter2") && !page.contains("cGFzc3dvcmQ9aHVudGVyMg"), "{page}");
 }

@@ -1,9 +1,11 @@
 //! A generated client with client credentials.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bookshop::orders::{self, api::OrdersClient};
-use doudou_rt::client::{ClientCredentials, ClientError};
+use doudou_rt::client::{ClientCredentials, ClientError, outbox};
+use doudou_rt::db::Db;
+use doudou_rt::jobs::{Run, TestWorker};
 use futures_util::future::join_all;
 
 use crate::process::Provider;
@@ -80,4 +82,21 @@ async fn a_failure_has_its_reason_and_does_not_flood_the_provider() {
     assert!(matches!(client.get_orders().await, Err(ClientError::Token(_))));
     provider.ask("outage = false");
     until(async || client.get_orders().await.is_ok()).await;
+}
+
+#[tokio::test]
+#[ignore = "run by `tests/run tokens`"]
+async fn a_stored_call_gets_its_token_at_delivery() {
+    let mut provider = Provider::start("");
+    let (client, delivery) = outbox("shop.orders", connect(&provider, SECRET).await);
+    let db = Db::test_on("sqlite::memory:", bookshop::dao::TABLES).await;
+    let jobs = TestWorker::new(delivery, &db).await;
+    client.get_orders().later(&db).await.unwrap();
+    assert_eq!(provider.ask(REQUESTS), 0);
+
+    provider.ask("outage = true");
+    assert!(jobs.run_due().await[0].error.is_some());
+    provider.ask("outage = false");
+    let is_delivered = |run: &Run| run.error.is_none();
+    until(async || jobs.advance(Duration::from_secs(1)).await.iter().any(is_delivered)).await;
 }

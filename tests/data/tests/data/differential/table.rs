@@ -104,7 +104,7 @@ fn define(_: &str) -> declared::Table {
     table
 }
 
-/// Adds a foreign key that makes each row its own parent. The databases don't know of it.
+/// Declares a foreign key from `id` to itself, for queries through relations. It is never created.
 fn define_related(prefix: &str) -> declared::Table {
     let (mut table, id) = (define(prefix), || vec!["id".to_owned()]);
     let parent = table.full_name();

@@ -53,14 +53,54 @@ fn of_database(error: &DbError) -> Option<Problem> {
             problem(409, "ForeignKey", detail.to_owned())
         }
         DbError::Invalid { message, .. } => {
-            problem(422, "Invalid", message.clone()).with("reason", message)
+            let reason = without_value(message);
+            problem(422, "Invalid", reason.clone()).with("reason", reason)
         }
         _ => return None,
     })
+}
+
+/// Hides the value that a database quotes in a message. It may be a stored one, of another user.
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+fn without_value(message: &str) -> String {
+    let is_value = |at: &usize| [": ", "value "].iter().any(|it| message[..*at].ends_with(it));
+    let Some(start) = message.match_indices(['"', '\'']).map(|(at, _)| at).find(is_value) else {
+        return message.to_owned();
+    };
+    let (quote, rest) = message[start..].split_at(1);
+    let after = rest.rsplit_once(quote).map_or("", |(_, after)| after);
+    format!("{}***{after}", &message[..start])
 }
 
 /// Without the data layer, no error is one of the database.
 #[cfg(not(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
 fn of_database(never: &std::convert::Infallible) -> Option<Problem> {
     match *never {}
+}
+
+#[cfg(all(test, any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_in_the_message_of_a_database_is_not_sent() {
+        for (message, shown) in [
+            (
+                r#"invalid input syntax for type bigint: "a"b""#,
+                "invalid input syntax for type bigint: ***",
+            ),
+            (
+                r#"value "99999" is out of range for type smallint"#,
+                "value *** is out of range for type smallint",
+            ),
+            ("Truncated incorrect DOUBLE value: 'ada's'", "Truncated incorrect DOUBLE value: ***"),
+            (
+                "Data too long for column 'name' at row 1",
+                "Data too long for column 'name' at row 1",
+            ),
+        ] {
+            let problem = of_database(&doudou_db::__private::invalid(message.to_owned())).unwrap();
+            assert_eq!(problem.detail.as_deref(), Some(shown));
+        }
+    }
 }

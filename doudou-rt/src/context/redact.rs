@@ -125,7 +125,7 @@ impl Redactor {
     /// Remembers the values of secret headers, and the tokens, cookies and passwords in them.
     pub(crate) fn remember_headers(&self, headers: &HeaderMap) {
         for (name, value) in headers {
-            if value.is_sensitive() || self.names.contains(name.as_str()) {
+            if value.is_sensitive() || self.names.has_header(name.as_str()) {
                 self.remember_header(name.as_str(), &String::from_utf8_lossy(value.as_bytes()));
             }
         }
@@ -154,7 +154,7 @@ impl Redactor {
     pub(crate) fn headers(&self, headers: &HeaderMap) -> String {
         self.remember_headers(headers);
         let lines = headers.iter().map(|(name, value)| {
-            if value.is_sensitive() || self.names.contains(name.as_str()) {
+            if value.is_sensitive() || self.names.has_header(name.as_str()) {
                 format!("{name}: {HIDDEN}")
             } else {
                 format!("{name}: {}", self.text(&String::from_utf8_lossy(value.as_bytes())))

@@ -43,6 +43,12 @@ impl SecretNames {
         template.split(['{', '}']).skip(1).step_by(2).any(|name| self.contains(name))
     }
 
+    /// Whether a header is secret. Its name may have words before a listed one, as `x-auth-token` has.
+    pub(crate) fn has_header(&self, name: &str) -> bool {
+        let ends = name.match_indices(['-', '_']).map(|(at, _)| &name[at + 1..]);
+        std::iter::once(name).chain(ends).any(|end| self.contains(end))
+    }
+
     /// Whether `name`, or a part of a nested name like `user[password]`, is secret.
     pub(crate) fn contains(&self, name: &str) -> bool {
         const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];

@@ -134,10 +134,8 @@ fn one_call_through_three_processes_is_one_waterfall() {
     let [home, shelf, ranking] = cluster(&[KEY], &clock);
     let note = format!("x-note: it's {MARKUP}");
     let path = "/home?reader=%3Cimg%20src=x%20onerror=alert(1)%3E&token=hunter2";
-    assert_eq!(
-        home.get(path, &["x-request-id: r-1", "authorization: Bearer hunter2", &note]),
-        "[]"
-    );
+    let secrets = ["authorization: Bearer hunter2", "x-auth-token: hunter2-b"];
+    assert_eq!(home.get(path, &["x-request-id: r-1", secrets[0], secrets[1], &note]), "[]");
 
     let found = home.waterfall_with("statement", "WITH RECURSIVE");
     let (requests, calls) = (rows(&found, "request"), rows(&found, "call"));
@@ -176,7 +174,9 @@ fn one_call_through_three_processes_is_one_waterfall() {
     let words =
         String::from_utf8(Command::new("sh").args(["-c", &curl]).output().unwrap().stdout).unwrap();
     assert!(
-        words.contains(&format!("\n{note}\n")) && words.contains("\nauthorization: ***\n"),
+        words.contains(&format!("\n{note}\n"))
+            && words.contains("\nauthorization: ***\n")
+            && words.contains("\nx-auth-token: ***\n"),
         "{words}"
     );
 

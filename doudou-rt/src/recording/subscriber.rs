@@ -38,6 +38,10 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for RecordingLayer {
 
     fn on_exit(&self, id: &Id, context: Context<'_, S>) {
         with_span(id, &context, OpenSpan::exit);
+        // The span may still be current: sqlx enters the current span once more.
+        if let Some(current) = context.current_span().id() {
+            with_span(current, &context, OpenSpan::enter);
+        }
     }
 
     fn on_close(&self, id: Id, context: Context<'_, S>) {
@@ -103,5 +107,36 @@ impl Visit for Line {
         // If the value's `Debug` fails, the text so far is recorded.
         let _ = write!(text, "{value:?}");
         self.record_str(field, &text);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use doudou_context::Current;
+    use doudou_context::recording::{Origin, Recorder};
+    use tracing_subscriber::layer::SubscriberExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_span_that_is_entered_twice_stays_the_parent() {
+        let recorder = Recorder::new("shop", 1 << 20);
+        let origin = Origin::Job { attempt: 1 };
+        let mut root = recorder.request(origin, &mut Current::get(), "", "", std::iter::empty());
+        let statement = || recording::add_statement("", "", Instant::now(), Duration::ZERO, true);
+        let subscriber = tracing_subscriber::registry().with(RecordingLayer(Arc::default()));
+        let _subscriber = tracing::subscriber::set_default(subscriber);
+        root.during(|| {
+            let span = tracing::info_span!("load");
+            span.in_scope(|| {
+                span.in_scope(statement);
+                statement();
+            });
+            statement();
+        });
+        drop(root);
+        let entry = recorder.recordings()[0].entry().clone();
+        let parents: Vec<_> = entry.spans.iter().map(|span| span.parent).collect();
+        assert_eq!(parents, [None, Some(0), Some(0), None]);
     }
 }

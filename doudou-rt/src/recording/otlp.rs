@@ -2,6 +2,7 @@
 //!
 //! The SDK's batch processor sends from its own thread, and drops spans while its queue is full.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime};
 
@@ -11,8 +12,10 @@ use opentelemetry::trace::{
 };
 use opentelemetry::{Context, InstrumentationScope, Key, KeyValue};
 use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{
-    BatchSpanProcessor, Config, SamplingDecision, SpanData, SpanEvents, SpanLinks, SpanProcessor,
+    BatchSpanProcessor, Config, SamplingDecision, SpanData, SpanEvents, SpanExporter, SpanLinks,
+    SpanProcessor,
 };
 
 use super::Records;
@@ -32,6 +35,34 @@ struct Otlp {
     scope: InstrumentationScope,
 }
 
+/// An exporter that logs the start and the end of an outage, instead of every lost batch.
+#[derive(Debug)]
+struct Collector {
+    exporter: opentelemetry_otlp::SpanExporter,
+    is_down: AtomicBool,
+}
+
+impl SpanExporter for Collector {
+    async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
+        let result = self.exporter.export(batch).await;
+        match (self.is_down.swap(result.is_err(), Ordering::Relaxed), result) {
+            (false, Err(error)) => tracing::warn!(
+                %error,
+                "spans are dropped until the collector takes them. OTEL_EXPORTER_OTLP_ENDPOINT must \
+                 name its port for HTTP, usually 4318, not 4317 for gRPC; https needs the feature \
+                 `client-tls`"
+            ),
+            (true, Ok(())) => tracing::info!("the collector takes spans again"),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn set_resource(&mut self, resource: &Resource) {
+        self.exporter.set_resource(resource);
+    }
+}
+
 /// Starts to export. Returns a future that sends the last spans. A wrong setting is only logged,
 /// because the service can work without traces.
 pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
@@ -39,7 +70,9 @@ pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
     let exporter = exporter.inspect_err(|error| {
         tracing::error!(%error, "no spans are exported; check the variables OTEL_EXPORTER_OTLP_*");
     });
-    let mut processor = BatchSpanProcessor::builder(exporter.ok()?).build();
+    let mut processor =
+        BatchSpanProcessor::builder(Collector { exporter: exporter.ok()?, is_down: false.into() })
+            .build();
     let mut resource = Resource::builder();
     let name = Resource::builder().build().get(&Key::from_static_str("service.name"));
     if name.is_none_or(|name| name.as_str().starts_with("unknown_service")) {

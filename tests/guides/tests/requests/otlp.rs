@@ -123,3 +123,17 @@ fn a_stopping_server_sends_its_last_spans() {
     // A very busy machine may need more than the two seconds that the server waits.
     eventually(|| has_arrived() || node.program.log().contains("didn't reach the collector"));
 }
+
+#[test]
+fn an_absent_collector_is_reported_once_with_advice() {
+    let url = format!("http://{}:1", program::new_ip());
+    let variables = [("OTEL_EXPORTER_OTLP_ENDPOINT", &*url), ("OTEL_BSP_SCHEDULE_DELAY", "1")];
+    let mut node = start(&program::new_ip(), None, &variables);
+    node.get("/catalog", &[]);
+    node.program.wait_for_log("usually 4318");
+    node.get("/catalog", &[]);
+    node.program.signal("TERM");
+    node.program.wait();
+    let log = node.program.log();
+    assert!(log.matches("usually 4318").count() == 1 && !log.contains("ERROR"), "{log}");
+}

@@ -41,12 +41,16 @@ async fn fetch(arguments: &Requests) -> Result<Value> {
         let failure = failure!("can't read the requests of {}: {error}", client.base_url());
         match error.status().map(|status| status.as_u16()) {
             Some(400) => failure,
+            // The message says all that there is to do.
+            Some(404) if error.to_string().contains("remembers") => failure,
             Some(401 | 403) => {
                 failure.help("export the service's GDD_MANAGE_USER and GDD_MANAGE_PASS")
             }
             Some(_) => failure
                 .help("the service needs GDD_MANAGE_ENABLE=on, and in production GDD_RECORD=on"),
-            None => failure.help("start the service, or give its address with --url"),
+            None => failure.help(
+                "start the service and run this command in its folder, or give its address with --url",
+            ),
         }
     })
 }
@@ -57,7 +61,8 @@ fn client(url: Option<&str>) -> Result<Client> {
     let (url, user, password) = match url {
         Some(url) => {
             let exported = |name| env::var(name).unwrap_or_default();
-            (url.to_owned(), exported("GDD_MANAGE_USER"), exported("GDD_MANAGE_PASS"))
+            let scheme = if url.contains("://") { "" } else { "http://" };
+            (format!("{scheme}{url}"), exported("GDD_MANAGE_USER"), exported("GDD_MANAGE_PASS"))
         }
         None => {
             let config = Config::from_env().context("can't read the settings")?;

@@ -18,8 +18,10 @@ fn requests_are_listed_filtered_and_shown() {
     folder.expect(0, "doudou requests --status 4xx", &["404", "unmatched  /books?token=***"]);
     folder.expect(0, "doudou requests --slow 1h", &["no recorded request matches"]);
     folder.expect(2, "doudou requests --slow 100", &["a duration like `100ms`"]);
+    let unknown = folder.run(2, "doudou requests nope");
+    assert!(unknown.contains("no node remembers") && !unknown.contains("help:"), "{unknown}");
     // The password of `.env` isn't sent to an address from the command line.
-    let elsewhere = format!("doudou requests --url http://127.0.0.1:{port}");
+    let elsewhere = format!("doudou requests --url 127.0.0.1:{port}");
     folder.expect(2, &elsewhere, &["export the service's GDD_MANAGE_USER"]);
 
     let json =

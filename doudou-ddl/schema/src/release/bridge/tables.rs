@@ -120,7 +120,7 @@ fn superseded(own: &Table, part: Bridge, successor: &Version) -> Bridge {
         bridge.differences.push(difference);
     }
     if bridge.differences.is_empty() {
-        bridge.note(own, "return to this version's struct".to_owned(), left);
+        bridge.note(own, "the differences from this version's struct".to_owned(), left);
     }
     bridge
 }

@@ -84,7 +84,10 @@ pub enum Error {
     #[error("deadlock; `Transaction::retries` repeats the transaction")]
     Deadlock,
     /// Another transaction held a lock for too long.
-    #[error("timed out waiting for a lock of another transaction")]
+    #[error(
+        "timed out waiting for a lock of another transaction; keep transactions short, and pass a \
+         transaction's `db` to the tasks that it waits for"
+    )]
     LockTimeout,
     /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped.
     ///

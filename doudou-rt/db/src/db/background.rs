@@ -2,7 +2,6 @@
 
 use std::any::Any;
 use std::sync::Arc;
-use std::time::Instant;
 
 use doudou_schema::jobs;
 
@@ -10,7 +9,6 @@ use super::handle::Db;
 use super::sync::failed;
 use super::sync_messages::command;
 use crate::backend;
-use crate::driver::Script;
 use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode};
 use crate::value::Bound;
@@ -46,18 +44,19 @@ impl Db {
         &self,
         sql: &str,
         arguments: Vec<Bound>,
-        committed: Box<dyn FnOnce() + Send>,
+        committed: impl FnOnce() + Clone + Send + 'static,
     ) -> Result<u64> {
-        let mut session = self.session("execute").await?;
-        let script = Script { text: sql.to_owned(), arguments, fetch: false };
-        let start = Instant::now();
-        let result = session.lease.connection()?.run_script(script).await;
-        session.record("", sql, start, result.is_ok());
-        let affected = result?.affected;
-        if affected > 0 {
-            session.lease.connection()?.after_commit(committed);
-        }
-        Ok(affected)
+        let (access, sql) = (self.access(sql), sql.to_owned());
+        self.write("execute", access, move |session| {
+            Box::pin(async move {
+                let affected = session.run_script(&sql, arguments, false).await?.affected;
+                if affected > 0 {
+                    session.lease.connection()?.after_commit(Box::new(committed));
+                }
+                Ok(affected)
+            })
+        })
+        .await
     }
 
     /// Passes the notifications of a channel to `receive`, on a connection outside the pool.

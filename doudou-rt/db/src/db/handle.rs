@@ -9,6 +9,7 @@ use std::time::Instant;
 use doudou_context::recording::{self, Kind};
 
 use super::lease::{Lease, Slot};
+use super::queue::Queue;
 use super::running::Started;
 use super::session::Session;
 use crate::backend::{self, Backend};
@@ -38,6 +39,7 @@ pub(super) struct Shared {
     pub(super) pool: Arc<Pool>,
     pub(super) options: Options,
     pub(super) uses_returning: bool,
+    pub(super) queue: Queue,
     /// The versions that stay recorded until the pool is closed.
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
@@ -69,8 +71,9 @@ impl Db {
 
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
-        let (started, cleanup, job_state) = Default::default();
-        let shared = Shared { pool, options, uses_returning: true, started, cleanup, job_state };
+        let (queue, started, cleanup, job_state) = Default::default();
+        let shared =
+            Shared { pool, options, uses_returning: true, queue, started, cleanup, job_state };
         Self { pinned: None, shared: Arc::new(shared) }
     }
 
@@ -140,14 +143,31 @@ impl Db {
             .map_or(Arc::as_ptr(&self.shared).addr(), |(slot, _)| Arc::as_ptr(slot).addr())
     }
 
+    /// Returns whether a transaction that was begun on this handle encloses the caller.
+    pub(super) fn is_outside(&self) -> bool {
+        OUTSIDE.try_with(|outside| outside.contains(&self.identity())).unwrap_or(false)
+    }
+
     /// Reserves the connection for an operation.
-    pub(super) async fn session(&self, operation: &'static str) -> Result<Session<'_>> {
-        if OUTSIDE.try_with(|outside| outside.contains(&self.identity())).unwrap_or(false) {
+    pub(super) fn session(
+        &self,
+        operation: &'static str,
+    ) -> impl Future<Output = Result<Session<'_>>> {
+        self.reserve(operation, false)
+    }
+
+    /// Reserves the connection, and for `writes` on the pool the turn among its writers.
+    pub(super) async fn reserve(
+        &self,
+        operation: &'static str,
+        writes: bool,
+    ) -> Result<Session<'_>> {
+        if self.is_outside() {
             return Err(Error::Outside);
         }
         let Shared { pool, options, .. } = &*self.shared;
         let pinned = self.pinned.clone().or_else(|| self.joined()?.pinned);
-        let (mut lease, depth) = if let Some((slot, depth)) = pinned {
+        let (lease, depth) = if let Some((slot, depth)) = pinned {
             let guard = tokio::time::timeout(options.wait, slot.lock_owned()).await;
             let mut lease = Lease::Nested(guard.map_err(|_| Error::PoolTimeout)?);
             // A nested transaction that was dropped has left its savepoint open.
@@ -155,29 +175,33 @@ impl Db {
             (lease, depth)
         } else {
             let start = Instant::now();
-            let connection = pool.acquire(start).await;
-            let waited = start.elapsed();
-            METRICS.waits.observe(waited.as_secs_f64());
-            // Taking an idle connection is no wait.
-            if waited.as_millis() > 0 {
-                recording::add(
-                    Kind::Wait,
-                    "wait for a connection",
-                    start,
-                    waited,
-                    connection.is_ok(),
-                );
-            }
+            let connection = pool.acquire(start, writes).await;
+            record_wait(start, connection.is_ok());
             (Lease::Pooled(connection?), 0)
         };
+        self.shared.session(lease, operation, depth).await
+    }
+}
+
+impl Shared {
+    pub(super) async fn session(
+        &self,
+        mut lease: Lease,
+        operation: &'static str,
+        depth: usize,
+    ) -> Result<Session<'_>> {
         lease.connection()?.refresh().await?;
-        Ok(Session {
-            lease,
-            builder: pool.source.builder(),
-            shared: &self.shared,
-            operation,
-            depth,
-        })
+        Ok(Session { lease, builder: self.pool.source.builder(), shared: self, operation, depth })
+    }
+}
+
+/// Records a wait for a connection, which has lasted from `start` until now.
+pub(super) fn record_wait(start: Instant, is_ok: bool) {
+    let waited = start.elapsed();
+    METRICS.waits.observe(waited.as_secs_f64());
+    // Taking an idle connection is no wait.
+    if waited.as_millis() > 0 {
+        recording::add(Kind::Wait, "wait for a connection", start, waited, is_ok);
     }
 }
 

@@ -3,7 +3,8 @@
 use std::time::Instant;
 
 use super::handle::Db;
-use crate::driver::{Outcome, Script};
+use super::session::Session;
+use crate::driver::{Access, Outcome, Script};
 use crate::error::Result;
 use crate::value::{Arguments, Bound, Read};
 
@@ -35,10 +36,33 @@ impl Db {
         arguments: Vec<Bound>,
         fetch: bool,
     ) -> Result<Outcome> {
-        let mut session = self.session(operation).await?;
+        let access = self.access(sql);
+        if access == Access::Unqueued {
+            return self.session(operation).await?.run_script(sql, arguments, fetch).await;
+        }
+        let sql = sql.to_owned();
+        self.write(operation, access, move |session| {
+            Box::pin(async move { session.run_script(&sql, arguments, fetch).await })
+        })
+        .await
+    }
+
+    /// Returns the needs of handwritten SQL on this handle.
+    pub(super) fn access(&self, sql: &str) -> Access {
+        if self.is_queued() { self.shared.pool.source.access(sql) } else { Access::Unqueued }
+    }
+}
+
+impl Session<'_> {
+    pub(super) async fn run_script(
+        &mut self,
+        sql: &str,
+        arguments: Vec<Bound>,
+        fetch: bool,
+    ) -> Result<Outcome> {
         let (script, start) = (Script { text: sql.to_owned(), arguments, fetch }, Instant::now());
-        let result = session.lease.connection()?.run_script(script).await;
-        session.record("", sql, start, result.is_ok());
+        let result = self.lease.connection()?.run_script(script).await;
+        self.record("", sql, start, result.is_ok());
         result
     }
 }

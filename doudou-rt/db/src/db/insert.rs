@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 
 use super::handle::Db;
 use super::session::Session;
+use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Change, Changes, Function, Node, Projection, Rows, Select, Term};
@@ -16,6 +17,8 @@ use crate::value::{Bound, Fetched};
 /// Limits of one statement of `insert_many`, below those of the database.
 const MAX_ROWS: usize = 1000;
 const MAX_BYTES: usize = 32 << 20;
+/// The largest `insert_many` that shares a transaction with other writes.
+const MAX_SHARED_ROWS: usize = 100;
 
 /// Removes the values of a new row that are left to the database: an `auto` column that is 0, and
 /// the generated columns of a whole row.
@@ -45,9 +48,14 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
 impl Db {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     pub async fn insert<I: IntoInsert>(&self, row: I) -> Result<I::Table> {
-        let (row, mut session) = (row.into_insert().0, self.session("insert").await?);
-        let inserted = session.insert(I::Table::shape(), row, None).await;
-        session.end_with_row(inserted).await
+        let (shape, row) = (I::Table::shape(), row.into_insert().0);
+        self.write("insert", Access::Shared, move |session| {
+            Box::pin(async move {
+                let inserted = session.insert(shape, row, None).await;
+                session.end_with_row(inserted).await
+            })
+        })
+        .await
     }
 
     /// Inserts all rows in order, or none. Returns their number.
@@ -63,17 +71,23 @@ impl Db {
     }
 
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
-        let mut session = self.session("insert_many").await?;
-        let layout = session.builder.layout(shape);
-        for row in &mut rows {
-            omit_computed(row, &layout.columns);
-        }
-        if !shape.lost_defaults().is_empty() {
-            rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
-        }
-        let batches = batches(&mut rows, &session.builder.can);
-        let inserted = session.insert_batches(shape, batches, None).await;
-        session.end(inserted).await
+        // A write that shares a transaction is copied, and its neighbours wait for it.
+        let access = if rows.len() <= MAX_SHARED_ROWS { Access::Shared } else { Access::Alone };
+        self.write("insert_many", access, move |session| {
+            Box::pin(async move {
+                let layout = session.builder.layout(shape);
+                for row in &mut rows {
+                    omit_computed(row, &layout.columns);
+                }
+                if !shape.lost_defaults().is_empty() {
+                    rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
+                }
+                let batches = batches(&mut rows, &session.builder.can);
+                let inserted = session.insert_batches(shape, batches, None).await;
+                session.end(inserted).await
+            })
+        })
+        .await
     }
 }
 

@@ -10,6 +10,7 @@ mod joined;
 mod lease;
 mod lent;
 mod page;
+mod queue;
 mod read;
 mod relations;
 mod release;

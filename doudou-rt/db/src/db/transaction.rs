@@ -142,7 +142,7 @@ impl Db {
     }
 
     async fn open(&self, settings: Transaction) -> Result<Open> {
-        let mut session = self.session("").await?;
+        let mut session = self.reserve("", true).await?;
         if session.depth > 0 && settings.isolation.is_some() {
             return Err(Error::Unsupported(
                 "set the isolation level on the outermost transaction".into(),

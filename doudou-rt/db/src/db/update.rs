@@ -5,7 +5,7 @@ use std::slice;
 use super::handle::Db;
 use super::session::Session;
 use super::unindexed::warn_if_unindexed;
-use crate::driver::Outcome;
+use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select};
@@ -31,10 +31,15 @@ impl Db {
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> Result<T> {
         let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
-        let mut session = self.session("patch").await?;
-        let patched =
-            session.patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes).await;
-        session.end_with_row(patched).await
+        self.write("patch", Access::Shared, move |session| {
+            Box::pin(async move {
+                let patched = session
+                    .patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes)
+                    .await;
+                session.end_with_row(patched).await
+            })
+        })
+        .await
     }
 
     /// Stores a whole row under its key, or fails with [`Error::NotFound`].
@@ -91,12 +96,18 @@ impl Db {
         if changes.as_ref().is_some_and(|changes| changes.0.is_empty()) {
             return self.count_rows(operation, &Select::new(rows)).await;
         }
-        let mut session = self.session(operation).await?;
-        let result = match &changes {
-            Some(changes) => session.update(&rows, changes, false).await,
-            None => session.write(session.builder.delete(&rows)?, false, &[], Some(&rows)).await,
-        };
-        session.end(result.map(|done| done.affected)).await
+        self.write(operation, Access::Shared, move |session| {
+            Box::pin(async move {
+                let result = match &changes {
+                    Some(changes) => session.update(&rows, changes, false).await,
+                    None => {
+                        session.write(session.builder.delete(&rows)?, false, &[], Some(&rows)).await
+                    }
+                };
+                session.end(result.map(|done| done.affected)).await
+            })
+        })
+        .await
     }
 
     /// Like [`Self::change_rows`], for a condition of the caller.

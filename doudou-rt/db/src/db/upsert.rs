@@ -6,6 +6,7 @@ use sea_query::BinOper;
 use super::handle::Db;
 use super::insert::omit_computed;
 use super::session::Session;
+use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::{IntoInsert, Set, changes};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
@@ -81,10 +82,14 @@ impl Db {
     }
 
     async fn upsert_row<T: Table>(&self, row: Changes, index: Index, update: Update) -> Result<T> {
-        let mut session = self.session("upsert").await?;
-        let upsert = session.plan(T::shape(), row, index, update, key_of::<T>)?;
-        let stored = session.contend(Write::Upsert(&upsert)).await;
-        session.end_with_row(stored).await
+        self.write("upsert", Access::Shared, move |session| {
+            Box::pin(async move {
+                let upsert = session.plan(T::shape(), row, index, update, key_of::<T>)?;
+                let stored = session.contend(Write::Upsert(&upsert)).await;
+                session.end_with_row(stored).await
+            })
+        })
+        .await
     }
 
     /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
@@ -92,9 +97,13 @@ impl Db {
     /// Other errors are not ignored. A soft-deleted row with the values stays deleted.
     pub async fn insert_or_ignore<I: IntoInsert>(&self, row: I) -> Result<Option<I::Table>> {
         let (shape, row) = (I::Table::shape(), row.into_insert().0);
-        let mut session = self.session("insert_or_ignore").await?;
-        let inserted = session.contend(Write::Insert(shape, &row)).await;
-        match session.end_with_row(inserted).await {
+        let inserted = self.write("insert_or_ignore", Access::Shared, move |session| {
+            Box::pin(async move {
+                let inserted = session.contend(Write::Insert(shape, &row)).await;
+                session.end_with_row(inserted).await
+            })
+        });
+        match inserted.await {
             // A trigger can meet a duplicate in another table.
             Err(Error::Duplicate(index)) if index.table == shape.name() => Ok(None),
             other => other.map(Some),

@@ -24,6 +24,33 @@ pub(crate) trait Source: Any + Send + Sync {
 
     /// Ends the source after its connections were closed.
     fn close(&self) -> BoxFuture<'_, ()>;
+
+    /// Returns whether the writers of a pool take turns, because the database has one write lock.
+    fn queues_writers(&self) -> bool {
+        false
+    }
+
+    /// Returns the needs of handwritten SQL. It is asked only if writers take turns.
+    fn access(&self, _sql: &str) -> Access {
+        Access::Unqueued
+    }
+
+    /// Returns whether a constraint is checked only at the commit, as of the last
+    /// [`Link::refresh`]. It is asked only if writers take turns.
+    fn defers_checks(&self) -> bool {
+        false
+    }
+}
+
+/// The needs of an operation where writers take turns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// It runs beside the writer, as reads do.
+    Unqueued,
+    /// It can share a transaction with other writes, and can be repeated if that is rolled back.
+    Shared,
+    /// It needs a turn of its own.
+    Alone,
 }
 
 /// A connection. After a future of it was dropped, only [`Link::stop`] may be called.
@@ -34,6 +61,7 @@ pub(crate) trait Link: Any + Send {
     /// Runs handwritten SQL. It fails if the SQL would end a transaction or leaves one open.
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome>;
 
+    /// Runs a step. A commit that fails and may have taken effect is [`Error::Connection`].
     fn control(&mut self, step: Step) -> Attempt<'_, ()>;
 
     /// Returns sqlx's connection.

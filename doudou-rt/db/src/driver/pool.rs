@@ -42,6 +42,9 @@ pub(crate) struct Pool {
     permits: Semaphore,
     /// One permit per connection that background work may use. It takes one of `permits` too.
     background: Arc<Semaphore>,
+    /// The one permit to write, if writers take turns. They wait for it without a connection, so
+    /// that the others remain for readers.
+    turn: Option<Arc<Semaphore>>,
     size: u32,
     /// The longest wait for a connection.
     wait: Duration,
@@ -60,7 +63,14 @@ struct Idle {
 }
 
 /// The right to hold one connection. Dropping it wakes the next waiting caller.
-pub(super) struct Place(pub(super) Arc<Pool>, Option<OwnedSemaphorePermit>);
+pub(super) struct Place(pub(super) Arc<Pool>, Extras);
+
+/// The further permits that the user of a connection holds.
+#[derive(Default)]
+struct Extras {
+    _background: Option<OwnedSemaphorePermit>,
+    _turn: Option<OwnedSemaphorePermit>,
+}
 
 impl Drop for Place {
     fn drop(&mut self) {
@@ -99,6 +109,7 @@ async fn sweep_regularly(pool: Weak<Pool>) {
 impl Pool {
     pub(crate) fn new(source: Box<dyn Source>, size: u32, options: &Options) -> Arc<Self> {
         Arc::new(Self {
+            turn: source.queues_writers().then(|| Arc::new(Semaphore::new(1))),
             source,
             permits: Semaphore::new(size as usize),
             background: Arc::new(Semaphore::new(share_of(size) as usize)),
@@ -117,7 +128,7 @@ impl Pool {
 
     fn place(self: &Arc<Self>, permit: SemaphorePermit<'_>) -> Place {
         permit.forget();
-        Place(Arc::clone(self), None)
+        Place(Arc::clone(self), Extras::default())
     }
 
     /// Returns the number of connections that background work may use.
@@ -125,15 +136,35 @@ impl Pool {
         share_of(self.size)
     }
 
-    pub(crate) async fn acquire(self: &Arc<Self>, start: Instant) -> Result<Connection> {
+    pub(crate) fn queues_writers(&self) -> bool {
+        self.turn.is_some()
+    }
+
+    /// Waits for a permit of background work, if the caller is such work.
+    pub(crate) async fn admit(&self) -> Result<Option<OwnedSemaphorePermit>> {
         if self.is_closed.load(Ordering::Relaxed) {
             return Err(closed());
         }
-        let mut share = None;
-        if BACKGROUND.try_with(|()| ()).is_ok() {
-            let permit = Arc::clone(&self.background).acquire_owned();
-            let waited = Box::pin(tokio::time::timeout(self.wait, permit)).await;
-            share = waited.map_err(|_| Error::PoolTimeout)?.ok();
+        if BACKGROUND.try_with(|()| ()).is_err() {
+            return Ok(None);
+        }
+        let permit = Arc::clone(&self.background).acquire_owned();
+        let waited = Box::pin(tokio::time::timeout(self.wait, permit)).await;
+        Ok(waited.map_err(|_| Error::PoolTimeout)?.ok())
+    }
+
+    /// Returns a connection to a caller that has waited since `start`. If it `writes` and writers
+    /// take turns, it has the turn until the connection is back in the pool.
+    pub(crate) async fn acquire(
+        self: &Arc<Self>,
+        start: Instant,
+        writes: bool,
+    ) -> Result<Connection> {
+        let mut extras = Extras { _background: self.admit().await?, _turn: None };
+        if let Some(turn) = self.turn.as_ref().filter(|_| writes) {
+            let left = self.wait.saturating_sub(start.elapsed());
+            let waited = Box::pin(tokio::time::timeout(left, Arc::clone(turn).acquire_owned()));
+            extras._turn = waited.await.map_err(|_| Error::LockTimeout)?.ok();
         }
         let mut place = match self.permits.try_acquire() {
             Ok(permit) => self.place(permit),
@@ -144,7 +175,7 @@ impl Pool {
                 self.place(waited.map_err(|_| Error::PoolTimeout)?.map_err(|_| closed())?)
             }
         };
-        place.1 = share;
+        place.1 = extras;
         loop {
             let Some(Idle { mut link, since, .. }) = self.idle().pop() else { break };
             let idle = start.saturating_duration_since(since);
@@ -186,6 +217,10 @@ impl Pool {
     /// Closes all connections, after waiting for those that are in use.
     pub(crate) async fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
+        // The writers in the queue have no connection yet.
+        if let Some(turn) = &self.turn {
+            drop(turn.acquire().await);
+        }
         let _all = self.permits.acquire_many(self.size).await;
         self.permits.close();
         let idle = std::mem::take(&mut *self.idle());

@@ -71,14 +71,18 @@ impl Store {
     }
 
     /// Returns a function that tells the workers of a job that is due after `delay`.
-    pub(super) fn announcement(&self, kind: &str, delay: i64) -> Box<dyn FnOnce() + Send> {
+    pub(super) fn announcement(
+        &self,
+        kind: &str,
+        delay: i64,
+    ) -> impl FnOnce() + Clone + Send + use<> {
         let (signals, kind) = (Arc::clone(self.signals()), Arc::<str>::from(kind));
         let notify = self.dialect.notify.filter(|_| delay <= 0).map(|sql| (self.db.pool(), sql));
-        Box::new(move || {
+        move || {
             signals.wake(Arc::clone(&kind), duration(delay));
             if let Some((db, sql)) = notify {
                 signals.notify(db, sql, kind);
             }
-        })
+        }
     }
 }

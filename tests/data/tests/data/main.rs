@@ -55,6 +55,7 @@ mod postgres;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;
 mod proxy;
+mod queue;
 mod rebuild;
 mod recording;
 mod relations;

@@ -18,13 +18,14 @@ use crate::options::Target;
 pub(in crate::backend) struct SqliteAdmin;
 
 impl Admin for SqliteAdmin {
-    /// No other connection would see a database in memory.
+    /// No other connection would see a database in memory. It takes no turn of the writers, who
+    /// must go on between the transactions of a long sync.
     fn connect<'a>(
         &'a self,
         pool: &'a Arc<Pool>,
     ) -> BoxFuture<'a, Result<doudou_schema::Connection>> {
         Box::pin(async move {
-            let pooled = Box::new(pool.acquire(Instant::now()).await?);
+            let pooled = Box::new(pool.acquire(Instant::now(), false).await?);
             Ok(doudou_schema::Connection::Sqlite(sqlite::Connection::borrow(pooled)))
         })
     }

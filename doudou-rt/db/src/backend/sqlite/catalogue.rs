@@ -34,6 +34,8 @@ pub(super) enum Stored {
 pub(super) struct Catalogue {
     /// The `schema_version` at which it was read.
     version: Option<i64>,
+    /// Whether a foreign key is checked only at the commit.
+    pub(super) has_deferred_key: bool,
     /// By name in lower case: the `CREATE TABLE` statement, and its columns once they are needed.
     tables: HashMap<String, (String, OnceLock<HashMap<String, Stored>>)>,
 }
@@ -47,8 +49,9 @@ impl Catalogue {
         }
         let sql = "SELECT lower(name), sql FROM sqlite_master WHERE type = 'table'";
         let tables: Vec<(String, String)> = sqlx::query_as(sql).fetch_all(link).await?;
+        let has_deferred_key = tables.iter().any(|(_, sql)| has_deferred_key(sql));
         let tables = tables.into_iter().map(|(name, sql)| (name, (sql, OnceLock::new())));
-        Ok(Some(Self { version: Some(version), tables: tables.collect() }))
+        Ok(Some(Self { version: Some(version), has_deferred_key, tables: tables.collect() }))
     }
 
     pub(super) fn has_table(&self, lower_case_name: &str) -> bool {
@@ -60,6 +63,13 @@ impl Catalogue {
         let (sql, columns) = self.tables.get(&table.to_ascii_lowercase())?;
         columns.get_or_init(|| read_columns(sql)).get(&name.to_ascii_lowercase())
     }
+}
+
+fn has_deferred_key(sql: &str) -> bool {
+    sql.to_ascii_lowercase().contains("deferred")
+        && tokens::split(sql, SYNTAX)
+            .windows(2)
+            .any(|it| it[0].is("INITIALLY") && it[1].is("DEFERRED"))
 }
 
 fn read_columns(sql: &str) -> HashMap<String, Stored> {

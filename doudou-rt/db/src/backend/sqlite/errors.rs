@@ -38,6 +38,14 @@ pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Fai
     errors::classify(error, |error| recognize(error, shape))
 }
 
+/// Returns whether a commit that failed with this error may have taken effect.
+pub(super) fn may_have_committed(error: &sqlx::Error) -> bool {
+    let code = error.as_database_error().and_then(|it| it.code()?.parse::<u32>().ok());
+    // These come before the commit is written: no transaction, a lock, a read-only file, a full
+    // disk, a constraint and a failed write. A failed flush, for example, comes after it.
+    !code.is_some_and(|code| matches!(code & 0xff, 1 | 5 | 6 | 8 | 13 | 19) || code == 778)
+}
+
 /// Returns whether a message ends in `table.column`, for a column that the table's struct lacks.
 fn lacks_column(shape: &Shape, message: &str) -> bool {
     let (message, table) = (message.to_lowercase(), format!("{}.", shape.name().to_lowercase()));

@@ -10,18 +10,27 @@ use sqlx::{SqliteConnection, SqlitePool};
 use super::catalogue::Catalogue;
 use super::dialect::SqliteDialect;
 use super::errors::classify;
+use super::handwritten;
 use super::link::SqliteLink;
-use crate::driver::{Link, Source};
+use crate::driver::{Access, Link, Source};
 use crate::error::Result;
 use crate::sql::Builder;
 
 /// The time after which a change of the tables by another process is noticed.
 const REFRESH_AFTER: Duration = Duration::from_millis(100);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Disk,
+    /// The only connection of a database in memory.
+    Memory,
+    /// Other code made the pool, so its connections lack our collations.
+    Adopted,
+}
+
 pub(super) struct File {
     pool: SqlitePool,
-    /// Whether other code made the pool, so that its connections lack our collations.
-    pub(super) is_adopted: bool,
+    pub(super) origin: Origin,
     /// Whether other code uses the pool, so that idle connections must return to it.
     pub(super) is_shared: AtomicBool,
     known: Mutex<Known>,
@@ -34,11 +43,11 @@ struct Known {
 }
 
 impl File {
-    pub(super) fn new(pool: SqlitePool, prefix: &str, is_adopted: bool) -> Arc<Self> {
+    pub(super) fn new(pool: SqlitePool, prefix: &str, origin: Origin) -> Arc<Self> {
         let catalogue = Arc::new(Catalogue::default());
         let builder = Builder::new(SqliteDialect::new(Some(Arc::clone(&catalogue))), prefix);
         let known = Mutex::new(Known { catalogue, builder, checked: None });
-        Arc::new(Self { pool, is_adopted, is_shared: is_adopted.into(), known })
+        Arc::new(Self { pool, origin, is_shared: (origin == Origin::Adopted).into(), known })
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -96,5 +105,19 @@ impl Source for Arc<File> {
 
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.pool.close())
+    }
+
+    /// Memory has nothing to flush. The owner of an adopted pool writes through it too, and would
+    /// rarely find a gap in a queue.
+    fn queues_writers(&self) -> bool {
+        self.origin == Origin::Disk
+    }
+
+    fn access(&self, sql: &str) -> Access {
+        handwritten::access(sql)
+    }
+
+    fn defers_checks(&self) -> bool {
+        self.known().catalogue.has_deferred_key
     }
 }

@@ -7,7 +7,7 @@ use super::arguments;
 use super::catalogue::Catalogue;
 use super::dialect::CAPABILITIES;
 use super::link::{Results, SqliteLink};
-use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
+use crate::driver::{Access, Damage, Failure, Link as _, Outcome, Script, Step};
 use crate::error::Result;
 use crate::sql::tokens::{self, Marks, Syntax, Token, is_at};
 use crate::value::{Bound, Fetched};
@@ -61,6 +61,24 @@ fn changes_rows(statement: &[Token<'_>]) -> bool {
     is_write(0) || is_at(statement, 0, "WITH") && (0..statement.len()).any(is_write)
 }
 
+/// Returns whether a statement only reads or changes rows.
+fn is_plain(statement: &[Token<'_>]) -> bool {
+    is_at(statement, 0, QUERIES) || is_at(statement, 0, WRITES)
+}
+
+/// `PRAGMA` and `VACUUM` take no turn, so that a check or a backup doesn't stop the writers.
+pub(super) fn access(sql: &str) -> Access {
+    let tokens = tokens::split(sql, SYNTAX);
+    let statements = statements(&tokens);
+    if !statements.iter().any(|it| changes_rows(it) || is_at(it, 0, "CREATE ALTER DROP")) {
+        Access::Unqueued
+    } else if statements.iter().all(|it| is_plain(it)) {
+        Access::Shared
+    } else {
+        Access::Alone
+    }
+}
+
 pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome, Failure> {
     let Script { text, arguments, fetch } = script;
     let tokens = split(&text).map_err(Failure::refused)?;
@@ -74,7 +92,7 @@ pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome
         return Err(Failure::refused(tokens::would_end_transaction(&text)));
     }
     let has_control = starts(CONTROL).next().is_some();
-    let is_plain = starts(QUERIES).count() + starts(WRITES).count() == statements.len();
+    let is_plain = statements.iter().all(|statement| is_plain(statement));
     // The driver notes the columns of `*` once, from the tables as the connection last saw them.
     let has_star = tokens::has_star(&tokens);
     let is_wrapped = (has_star || statements.len() > 1)

@@ -16,11 +16,11 @@ use sqlx::{
     SqliteConnection,
 };
 
-use super::errors::classify;
-use super::file::File;
+use super::errors::{classify, may_have_committed};
+use super::file::{File, Origin};
 use super::{collations, handwritten};
 use crate::driver::{Attempt, Damage, Failure, Keep, Link, Outcome, Prepared, Script, Step};
-use crate::error::BoxError;
+use crate::error::{BoxError, Error};
 use crate::sql::Statement;
 use crate::table::Shape;
 use crate::value::Fetched;
@@ -50,7 +50,7 @@ impl SqliteLink {
     ) -> sqlx::Result<Self> {
         let is_stopping = Arc::new(AtomicBool::new(false));
         // The owner of an adopted pool may have hooks of its own.
-        if !file.is_adopted {
+        if file.origin != Origin::Adopted {
             let flag = Arc::clone(&is_stopping);
             let goes_on = move || !flag.load(Ordering::Relaxed);
             let mut handle = inner.lock_handle().await?;
@@ -82,7 +82,7 @@ impl SqliteLink {
         if keep == Keep::Alone {
             self.inner().clear_cached_statements().await?;
         }
-        if self.file.is_adopted && text.as_str().contains("COLLATE") {
+        if self.file.origin == Origin::Adopted && text.as_str().contains("COLLATE") {
             let mut handle = self.inner().lock_handle().await?;
             collations::ALL
                 .into_iter()
@@ -186,6 +186,10 @@ impl Link for SqliteLink {
             };
             let Some(sql) = sql else { return Ok(()) };
             if let Err(error) = self.send(sql).await {
+                if step == Step::Commit && may_have_committed(&error) {
+                    let message = format!("the commit failed, and may have taken effect: {error}");
+                    return Err(Error::Connection(message).into());
+                }
                 return Err(self.failure(error, None).await);
             }
             self.is_in_transaction = !matches!(step, Step::Commit | Step::Rollback);

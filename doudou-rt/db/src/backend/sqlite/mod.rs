@@ -21,7 +21,7 @@ use sqlx::{ConnectOptions as _, SqlitePool};
 
 pub(super) use self::admin::SqliteAdmin;
 use self::dialect::SqliteDialect;
-use self::file::File;
+use self::file::{File, Origin};
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::{Options, Target};
@@ -50,7 +50,8 @@ pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
     }
     // A database in memory lives as long as its only connection.
     let in_memory = url.contains(":memory:") || url.contains("mode=memory");
-    let size = if in_memory { 1 } else { options.pool_size };
+    let (origin, size) =
+        if in_memory { (Origin::Memory, 1) } else { (Origin::Disk, options.pool_size) };
     let pool = PoolOptions::new()
         .max_connections(size)
         .acquire_timeout(options.wait)
@@ -58,7 +59,7 @@ pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
         .idle_timeout(None)
         .max_lifetime(None)
         .connect_lazy_with(driver);
-    Ok(Pool::new(Box::new(File::new(pool, &options.prefix, false)), size, options))
+    Ok(Pool::new(Box::new(File::new(pool, &options.prefix, origin)), size, options))
 }
 
 /// Wraps a pool that other code made and also uses.
@@ -67,7 +68,10 @@ pub(crate) fn adopt(pool: SqlitePool) -> (Arc<Pool>, Options) {
     let mut options = Options::defaults(Target::Sqlite(url), cfg!(debug_assertions));
     options.pool_size = pool.options().get_max_connections();
     options.wait = pool.options().get_acquire_timeout();
-    (Pool::new(Box::new(File::new(pool, "", true)), options.pool_size, &options), options)
+    (
+        Pool::new(Box::new(File::new(pool, "", Origin::Adopted)), options.pool_size, &options),
+        options,
+    )
 }
 
 /// Returns sqlx's pool for use by other code, if the database is SQLite.

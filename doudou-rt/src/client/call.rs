@@ -27,6 +27,7 @@ pub(super) type Exchange =
 pub struct Call<T, E> {
     state: State,
     shape: Option<&'static Shape>,
+    keeps_response: bool,
     read: fn(Answer) -> Result<T, ClientError<E>>,
 }
 
@@ -44,14 +45,19 @@ impl<T, E> Call<T, E> {
         mode: ReadMode,
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
-        Self { state: State::Waiting(Some(request), mode), shape: None, read }
+        Self {
+            state: State::Waiting(Some(request), mode),
+            shape: None,
+            keeps_response: false,
+            read,
+        }
     }
 
     pub(super) fn of_mock(
         exchange: Exchange,
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
-        Self { state: State::Mocked(exchange), shape: None, read }
+        Self { state: State::Mocked(exchange), shape: None, keeps_response: false, read }
     }
 
     /// Sets the timeout. See [`Request::timeout`].
@@ -77,7 +83,14 @@ impl<T, E> Call<T, E> {
     /// Returns the response without decoding it. An error response is a
     /// [`Problem`](ClientError::Problem), which has the headers and the body.
     pub fn raw(self) -> Call<Answer, crate::Error> {
-        Call { state: self.state, shape: None, read: Ok }
+        Call { state: self.state, shape: None, keeps_response: false, read: Ok }
+    }
+
+    /// Makes a [`Decode`](ClientError::Decode) error keep the response, for [`ClientError::body`]
+    /// and [`ClientError::headers`]. Its `source` then has only a message, without a category or a
+    /// position. The clients that `doudou client` writes set this for every call.
+    pub fn keep_response(self) -> Self {
+        Self { keeps_response: true, ..self }
     }
 
     /// Sets the key by which the service recognises a repeat. See [`Request::idempotency_key`].
@@ -147,7 +160,7 @@ impl<T, E: ProblemType> Future for Call<T, E> {
         };
         let mut answer = ready!(exchange.as_mut().poll(context));
         if let Ok(answer) = &mut answer {
-            answer.shape = self.shape;
+            (answer.shape, answer.is_kept) = (self.shape, self.keeps_response);
         }
         Poll::Ready(answer.map_err(ClientError::typed).and_then(self.read))
     }

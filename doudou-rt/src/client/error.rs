@@ -1,8 +1,10 @@
 //! Client errors.
 
+use super::undecoded::Undecoded;
 use crate::error::Chain;
 use crate::{Error, Problem, ProblemType};
-use http::StatusCode;
+use bytes::Bytes;
+use http::{HeaderMap, StatusCode};
 
 /// An error from creating a client.
 ///
@@ -132,6 +134,26 @@ impl<E> ClientError<E> {
         match self {
             Self::Retried { last, .. } => last,
             error => error,
+        }
+    }
+
+    /// Returns the response body of a [`Problem`](Self::Problem), or of a [`Decode`](Self::Decode)
+    /// error after [`keep_response`](super::Call::keep_response). Returns `None` for a streamed body,
+    /// and for a problem's body above 64 KiB.
+    pub fn body(&self) -> Option<&Bytes> {
+        match self.last() {
+            Self::Problem(problem) => problem.body(),
+            Self::Decode { source, .. } => Undecoded::of(source)?.body.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// Returns the response headers of the errors that have a [`body`](Self::body).
+    pub fn headers(&self) -> Option<&HeaderMap> {
+        match self.last() {
+            Self::Problem(problem) => problem.headers(),
+            Self::Decode { source, .. } => Some(&Undecoded::of(source)?.headers),
+            _ => None,
         }
     }
 }

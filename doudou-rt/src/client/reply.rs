@@ -5,7 +5,7 @@ use super::answer::{has_html_type, media_type};
 use super::balance::Pick;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
-use super::undecoded;
+use super::undecoded::{self, Undecoded};
 use crate::body::shape;
 use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
@@ -32,6 +32,8 @@ pub struct Answer {
     content: Content,
     /// Set if the content is decoded under the work limit.
     pub(super) shape: Option<&'static Shape>,
+    /// Whether a decoding error carries the response.
+    pub(super) is_kept: bool,
     /// The index of the declared variant that the response matches.
     variant: Option<u16>,
 }
@@ -55,11 +57,25 @@ enum Content {
 
 impl Answer {
     pub(super) fn whole(status: StatusCode, headers: HeaderMap, bytes: Bytes) -> Self {
-        Self { status, headers, content: Content::Whole(bytes), shape: None, variant: None }
+        Self {
+            status,
+            headers,
+            content: Content::Whole(bytes),
+            shape: None,
+            is_kept: false,
+            variant: None,
+        }
     }
 
     pub(super) fn stream(status: StatusCode, headers: HeaderMap, body: Body) -> Self {
-        Self { status, headers, content: Content::Stream(body), shape: None, variant: None }
+        Self {
+            status,
+            headers,
+            content: Content::Stream(body),
+            shape: None,
+            is_kept: false,
+            variant: None,
+        }
     }
 
     pub(super) fn mocked(result: Box<dyn Any + Send>) -> Self {
@@ -248,7 +264,17 @@ impl Answer {
     }
 
     fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {
-        ClientError::Decode { status: self.status, source }
+        ClientError::Decode { status: self.status, source: self.attach(source) }
+    }
+
+    #[cold]
+    fn attach(&self, error: serde_json::Error) -> serde_json::Error {
+        if !self.is_kept {
+            return error;
+        }
+        let body =
+            if let Content::Whole(bytes) = &self.content { Some(bytes.clone()) } else { None };
+        Undecoded { message: error.to_string(), headers: self.headers.clone(), body }.into_error()
     }
 }
 

@@ -1,8 +1,48 @@
-//! Says where a response couldn't be decoded.
+//! Says where a response couldn't be decoded, and keeps that response in the error.
 
+use std::error::Error;
+use std::{fmt, io};
+
+use bytes::Bytes;
+use http::HeaderMap;
 use serde::de::Error as _;
 
 use crate::codec::pointer;
+
+/// The response of a [`Decode`](super::ClientError::Decode) error.
+#[derive(thiserror::Error)]
+#[error("{message}")]
+pub(super) struct Undecoded {
+    pub(super) message: String,
+    pub(super) headers: HeaderMap,
+    /// `None` for a streamed body.
+    pub(super) body: Option<Bytes>,
+}
+
+impl Undecoded {
+    /// Returns an error that carries the response. The variant `Decode` can't get another field, and
+    /// only an I/O error of `serde_json` has room for a value. That has no category and position,
+    /// which released programs read, so a call must ask for it.
+    pub(super) fn into_error(self) -> serde_json::Error {
+        serde_json::Error::io(io::Error::new(io::ErrorKind::InvalidData, Carrier(self)))
+    }
+
+    pub(super) fn of(error: &serde_json::Error) -> Option<&Self> {
+        error.source()?.downcast_ref()
+    }
+}
+
+/// Shows only the message, because the response may have secrets.
+impl fmt::Debug for Undecoded {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}", self.message)
+    }
+}
+
+/// `serde_json` exposes only the source of an I/O error's value, so the response is that source.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Carrier(#[source] Undecoded);
 
 /// Puts the pointer to the value that an error in `json` concerns before its message.
 ///

@@ -186,10 +186,11 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
     syn::Error::new_spanned(tokens, message).to_compile_error()
 }
 
-/// Allows `#[status]`, `#[header]` and `#[body]` in an error enum. Generates no code.
+/// Allows `#[status]`, `#[header]`, `#[body]` and `#[from_problem]` in an error enum. Generates no
+/// code.
 ///
 /// The build script implements `ProblemType` for the enum.
-#[proc_macro_derive(Problem, attributes(status, header, body))]
+#[proc_macro_derive(Problem, attributes(status, header, body, from_problem))]
 pub fn problem(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }

@@ -23,7 +23,8 @@ pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Di
         let help = "remove `idempotent = \"false\"`; with a key, a repeat is safe";
         refuse(method.span, "makes clients retry, which an annotation forbids", help);
     }
-    if let Some(part) = method.params_in(Place::Part).next() {
+    if let Some(part) = method.params.iter().find(|it| it.place == Place::Part || it.takes_parts())
+    {
         let help = "take the file as `#[body(bytes)]`, or upload it with another method first";
         refuse(part.span, "can't compare multipart forms", help);
     }

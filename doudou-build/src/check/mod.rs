@@ -142,7 +142,9 @@ fn body(param: &Param) -> Option<&'static str> {
 }
 
 fn bodies(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
-    let mut params = method.params.iter().filter(|param| body(param).is_some());
+    let takes_parts = method.params.iter().any(Param::takes_parts);
+    let is_body = |it: &&Param| body(it).is_some() && !(takes_parts && it.place == Place::Part);
+    let mut params = method.params.iter().filter(is_body);
     let Some(first) = params.next() else { return };
     let is_shared = |param: &Param| matches!(param.place, Place::Form | Place::Part);
     for param in params.filter(|param| param.place != first.place || !is_shared(param)) {

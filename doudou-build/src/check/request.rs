@@ -3,7 +3,9 @@
 use serde_json::{Number, Value};
 
 use crate::diagnostics::Diagnostic;
-use crate::model::{LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type, TypeKind};
+use crate::model::{
+    LengthUnit, Method, Param, Place, Rule, RuleKind, Service, Type, is_form, is_scalar_union,
+};
 
 /// An error message and a suggested fix.
 type Mismatch = (String, &'static str);
@@ -14,10 +16,16 @@ pub(super) fn check(
     diagnostics: &mut Vec<Diagnostic>,
     client_only: &mut Vec<Diagnostic>,
 ) {
+    let shared = method.params.iter().find(|param| param.takes_parts());
     for param in &method.params {
         let error =
             |(message, help): Mismatch| Diagnostic::error(message, param.span, "").with_help(help);
-        let found = [separator(param), default(service, param), media_types(service, param)];
+        let found = [
+            separator(param),
+            default(service, param),
+            media_types(service, param),
+            shared.and_then(|body| beside_body(service, body, param)),
+        ];
         diagnostics.extend(found.into_iter().flatten().map(error));
         client_only.extend(unknown_content_type(method, param).map(error));
     }
@@ -83,15 +91,22 @@ fn violates(value: &Value, ty: &Type, rule: &Rule) -> bool {
     }
 }
 
-/// Whether a type is a struct whose fields can all be those of a urlencoded form.
-fn is_flat(service: &Service, ty: &Type) -> bool {
-    let Type::Named(id) = ty else { return false };
-    let TypeKind::Struct(own) = &service.type_def(*id).kind else { return false };
-    let is_text = |ty: &Type| match ty.without_option() {
-        Type::List(item, None) => service.is_text(item),
-        ty => service.is_text(ty),
+/// Rejects a part that a request without a multipart form would lack, or that hides a field.
+fn beside_body(service: &Service, body: &Param, part: &Param) -> Option<Mismatch> {
+    if part.place != Place::Part {
+        return None;
+    }
+    let fields = service.fields_of(body.ty.ty.without_option()).unwrap_or_default();
+    if fields.iter().any(|field| !field.flatten && field.wire == part.wire) {
+        let message = format!("`{}` is both a part and a field of `{}`", part.wire, body.name);
+        return Some((message, "rename one of them"));
+    }
+    let may_be_absent = match &part.ty.ty {
+        Type::List(..) => !service.is_json_part(&part.ty.ty),
+        ty => matches!(ty, Type::Option(_)) || part.default.is_some(),
     };
-    own.fields.iter().all(|field| !field.flatten && is_text(&field.ty.ty))
+    let message = format!("`{}` is required, but only a multipart form can have it", part.name);
+    (body.media_types.len() > 1 && !may_be_absent).then_some((message, "take an `Option`"))
 }
 
 fn media_types(service: &Service, param: &Param) -> Option<Mismatch> {
@@ -101,11 +116,22 @@ fn media_types(service: &Service, param: &Param) -> Option<Mismatch> {
         let (essence, options) = lower.split_once(';').unwrap_or((&lower, ""));
         let (what, help) = match param.place {
             Place::Part => ("a part of a multipart form", "remove `media_type`"),
-            Place::Body if param.takes_form() && essence.ends_with("urlencoded") => {
-                if is_flat(service, param.ty.ty.without_option()) {
-                    return None;
+            Place::Body if is_form(essence) => {
+                let (ty, value) = (&param.ty.ty, param.ty.ty.without_option());
+                let is_scalar =
+                    |it: &Type| service.is_text(it) || is_scalar_union(it, &service.types);
+                let help = "take a struct, or list `application/json` as well";
+                match param.is_form_only() {
+                    _ if service.is_text(value) || matches!(value, Type::List(..)) => {
+                        ("not an object", "remove this media type")
+                    }
+                    true if service.fields_of(ty).is_none() => ("not a struct", help),
+                    true if !param.takes_parts() && !service.is_flat(ty, is_scalar) => (
+                        "not a struct of scalars and lists of scalars",
+                        "list `application/json` as well, which clients then send",
+                    ),
+                    _ => return None,
                 }
-                ("not a struct of scalars and lists of scalars", "remove this media type")
             }
             Place::Body if NOT_JSON.iter().any(|end| essence.trim_end().ends_with(end)) => {
                 ("JSON", "use `#[form]` parameters, or decode a `#[body(bytes)]` in the handler")
@@ -123,7 +149,10 @@ fn media_types(service: &Service, param: &Param) -> Option<Mismatch> {
 
 /// Rejects a body that has only media ranges, if the client can't choose a type in them.
 fn unknown_content_type(method: &Method, param: &Param) -> Option<Mismatch> {
-    let range = param.media_types.first().filter(|_| param.sent_media_type().is_none())?;
+    let range = param
+        .media_types
+        .first()
+        .filter(|_| param.sent_media_type().is_none() && !param.is_form_only())?;
     let default = if param.place == Place::Text { "text/*" } else { "application/*" };
     let is_known = param.media_types.iter().any(|range| range == "*/*" || range == default)
         || method.params_in(Place::Header).any(|it| it.wire.eq_ignore_ascii_case("content-type"));

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use super::headers;
 use super::types::header_names;
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{BodyFormat, Method, Reply, Response, Service, Statuses, Verb};
+use crate::model::{
+    BodyFormat, ErrorDef, ErrorVariant, Method, Reply, Response, Service, Statuses, Type, Verb,
+};
 
 pub(super) fn check(
     service: &Service,
@@ -20,6 +22,7 @@ pub(super) fn check(
         for variant in &error.variants {
             let own = &variant.reply;
             reply(own, false, diagnostics);
+            diagnostics.extend(conversion(error, variant));
             if let Some(body) = own.body.as_ref().filter(|_| own.format.is_streamed()) {
                 let help = "write `#[body(bytes)]` on a `Vec<u8>`";
                 diagnostics.push(refusal(
@@ -51,6 +54,38 @@ pub(super) fn check(
     if let Some(envelope) = service.envelope.as_ref().and_then(|ty| service.reply_of(ty)) {
         reply(envelope, false, diagnostics);
     }
+}
+
+/// Rejects a variant with `#[from_problem]` that can't be made from a problem alone.
+fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
+    let reply = Some(&variant.reply).filter(|_| variant.from_problem)?;
+    let Some(body) = &reply.body else {
+        let help = "add a `#[body]` field whose type implements `From<doudou_rt::Problem>`";
+        return Some(refusal("`#[from_problem]` needs a body", variant.span, help));
+    };
+    if !matches!(body.ty.ty, Type::Named(_) | Type::String | Type::Extern(_)) {
+        let help =
+            "take a `String`, or a type of your own that implements `From<doudou_rt::Problem>`";
+        return Some(refusal("this body can't be made from a problem", body.ty.span, help));
+    }
+    let mut headers = reply.headers.iter();
+    if let Some(header) =
+        headers.find(|it| !matches!(it.ty.ty, Type::Option(_) | Type::List(_, None)))
+    {
+        return Some(refusal(
+            "a problem has no value for this header",
+            header.span,
+            "make it an `Option`",
+        ));
+    }
+    let mut others = error
+        .variants
+        .iter()
+        .filter(|it| it.statuses == variant.statuses && it.ident != variant.ident);
+    let other = others.find(|it| it.is_problem || it.from_problem)?;
+    let message =
+        format!("`#[from_problem]` would replace `{}`, which has the same status", other.ident);
+    Some(refusal(&message, variant.span, "give that variant a `#[body]` without `#[from_problem]`"))
 }
 
 fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>) {

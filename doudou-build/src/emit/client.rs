@@ -147,7 +147,10 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
     super::request::push_path(method, code);
     push_annotations(method, code);
-    for param in method.params.iter().filter(|param| param.place != Place::Path) {
+    let mut arguments = Vec::from_iter(method.params.iter().filter(|it| it.place != Place::Path));
+    // The parts decide whether such a body is JSON.
+    arguments.sort_by_key(|param| param.takes_parts());
+    for param in arguments {
         push_argument(service, param, code);
     }
     push_send(service, method, code);

@@ -60,6 +60,18 @@ pub(super) fn push_bindings(
         let pairs = pairs.filter(|(param, _)| (param.place == Place::Part) == in_form);
         tuple(pairs.map(|(_, variable)| &**variable))
     };
+    let shared = method.params.iter().find(|param| param.takes_parts());
+    if let Some(body) = shared {
+        let (parts, shape) = (parts(service, &form), super::shapes::of_form(service, body));
+        let limit = body.limit.map_or("u64::MAX".to_owned(), |bytes| bytes.to_string());
+        let arguments =
+            format!("&parts.headers, ::std::mem::take(body), &[{parts}], {shape}, {limit}");
+        let form = if form.is_empty() { "_" } else { "form" };
+        lines!(
+            code,
+            "let (bytes, {form}) = ::doudou_rt::codec::body_or_parts({arguments}).await?;"
+        );
+    }
     if let Some(value) = inline(service, method) {
         lines!(code, "let {} = {value};", pattern(false));
     } else if !head.is_empty() {
@@ -78,7 +90,9 @@ pub(super) fn push_bindings(
         let arguments = format!("&parts.headers, ::std::mem::take(body), &[{parts}]");
         let read =
             if form.iter().any(|it| it.is_multipart) { "optional_multipart" } else { "multipart" };
-        lines!(code, "let form = ::doudou_rt::codec::{read}({arguments}).await?;");
+        if shared.is_none() {
+            lines!(code, "let form = ::doudou_rt::codec::{read}({arguments}).await?;");
+        }
         lines!(code, "let {} = multipart_{name}(form)?;", pattern(true));
     }
     variables

@@ -1,10 +1,10 @@
-//! Generates the code for `#[errors(T)]`: the server's encoder and the client's error type.
+//! Generates the code for `#[errors(T)]` and `#[from_problem]`: the server's encoders and the client's error type.
 
 use super::code::{Code, lines};
 use super::replies::encode::Access;
 use super::replies::{decode, encode};
 use super::{Products, without_arguments};
-use crate::model::{Method, Service, Statuses, TypeRef};
+use crate::model::{ErrorDef, ErrorVariant, Method, Service, Statuses, Type, TypeRef};
 
 /// The expression for the service's envelope.
 const ENVELOPE: &str = "::doudou_rt::codec::Envelope(error_response)";
@@ -22,25 +22,122 @@ fn type_name(service: &Service) -> String {
     format!("{}ErrorResponse", service.name)
 }
 
-/// Returns the function of `Service` that gives the envelope to the runtime, if there is one.
-pub(super) fn service_function(service: &Service) -> String {
-    let function = service.envelope.as_ref().map(|_| {
-        format!(
-            "\n\nfn envelope(_: &::doudou_rt::http::Method, _: &str) \
-                -> ::core::option::Option<::doudou_rt::codec::Envelope> {{
-                Some({ENVELOPE})
-            }}"
-        )
-    });
-    function.unwrap_or_default()
+/// Lists the error enums that have a variant with `#[from_problem]`, with their indices.
+fn converting(service: &Service) -> impl Iterator<Item = (usize, &ErrorDef)> {
+    let errors = service.errors.iter().enumerate();
+    errors.filter(|(_, error)| error.variants.iter().any(|variant| variant.from_problem))
 }
 
-/// Returns an expression of the type `Option<Envelope>`.
-pub(super) fn option(service: &Service) -> String {
+/// Whether some methods have an envelope of their own.
+pub(super) fn depends_on_route(service: &Service) -> bool {
+    converting(service).next().is_some()
+}
+
+/// Whether the server converts any problem details.
+pub(super) fn is_used(service: &Service) -> bool {
+    service.envelope.is_some() || depends_on_route(service)
+}
+
+/// Returns the function of `Service` that gives the envelope to the runtime, if there is one.
+pub(super) fn service_function(service: &Service) -> String {
+    if !is_used(service) {
+        return String::new();
+    }
+    let (method, path) = if depends_on_route(service) { ("method", "path") } else { ("_", "_") };
+    format!(
+        "\n\nfn envelope({method}: &::doudou_rt::http::Method, {path}: &str) \
+            -> ::core::option::Option<::doudou_rt::codec::Envelope> {{
+            {}
+        }}",
+        option(service, "LOOKUP.route(method, path)")
+    )
+}
+
+/// Returns an expression of the type `Option<Envelope>`. `route` is that of the method's index.
+pub(super) fn option(service: &Service, route: &str) -> String {
+    if depends_on_route(service) { format!("envelope_of({route})") } else { common(service) }
+}
+
+fn common(service: &Service) -> String {
     service.envelope.as_ref().map_or_else(|| "None".to_owned(), |_| format!("Some({ENVELOPE})"))
 }
 
+/// Emits the encoder of each enum with `#[from_problem]`, and the function that chooses among them.
+fn push_conversions(service: &Service, code: &mut Code) {
+    let mut arms = String::new();
+    for (index, error) in converting(service) {
+        let routes = service.methods.iter().enumerate().filter(|it| it.1.error == Some(index));
+        let routes = Vec::from_iter(routes.map(|(route, _)| route.to_string())).join(" | ");
+        if !routes.is_empty() {
+            let envelope = format!("::doudou_rt::codec::Envelope(error_response_{index})");
+            arms.extend(["Some(", &routes, ") => Some(", &envelope, "),\n"]);
+            push_conversion(service, index, error, code);
+        }
+    }
+    lines!(
+        code,
+        "
+        /// Returns the encoder for the problems of a route.
+        #[allow(clippy::manual_range_patterns, clippy::unnecessary_wraps)]
+        fn envelope_of(route: ::core::option::Option<usize>) \
+            -> ::core::option::Option<::doudou_rt::codec::Envelope> {{
+            match route {{
+                {arms}_ => {},
+            }}
+        }}",
+        common(service)
+    );
+}
+
+fn push_conversion(service: &Service, index: usize, error: &ErrorDef, code: &mut Code) {
+    let other = if service.envelope.is_some() {
+        "error_response(problem)"
+    } else {
+        "problem.into_response()"
+    };
+    lines!(
+        code,
+        "
+        /// Encodes a problem as the variant of `{}` with `#[from_problem]` and its status.
+        #[allow(deprecated, unreachable_patterns, clippy::all, clippy::pedantic)]
+        fn error_response_{index}(problem: ::doudou_rt::Problem) -> ::doudou_rt::Response {{
+            let status = problem.status.as_u16();
+            let error = match status {{",
+        error.name
+    );
+    let mut variants = Vec::from_iter(&error.variants);
+    variants.sort_by_key(|variant| (variant.statuses, !variant.from_problem));
+    variants.dedup_by_key(|variant| variant.statuses);
+    for variant in variants {
+        let statuses = variant.statuses.range();
+        match variant.from_problem {
+            true => lines!(code, "{statuses:?} => {}::{},", error.rust, filled(variant)),
+            false => lines!(code, "{statuses:?} => return {other},"),
+        }
+    }
+    lines!(code, "_ => return {other},\n}};");
+    code.push("::doudou_rt::ProblemType::to_problem(&error).into_response()\n}");
+}
+
+/// Returns the expression that makes a variant from `status` and `problem`.
+fn filled(ErrorVariant { ident, reply, .. }: &ErrorVariant) -> String {
+    let status = reply.status_field.iter().map(|field| format!("{field}: status"));
+    let headers =
+        reply.headers.iter().map(|it| format!("{}: ::core::default::Default::default()", it.ident));
+    let body = reply.body.iter().map(|body| match body.ty.ty {
+        Type::String => format!(
+            "{}: problem.detail.unwrap_or_else(|| problem.title.into_owned()).into()",
+            body.ident
+        ),
+        _ => format!("{}: ::core::convert::From::from(problem)", body.ident),
+    });
+    format!("{ident} {{ {} }}", Vec::from_iter(status.chain(headers).chain(body)).join(", "))
+}
+
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
+    if products.server && depends_on_route(service) {
+        push_conversions(service, code);
+    }
     let Some(envelope) = &service.envelope else { return };
     if products.server {
         push_encoder(service, envelope, code);

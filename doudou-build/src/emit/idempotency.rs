@@ -52,7 +52,7 @@ pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mu
         keep = key.keep.as_secs(),
         headers = names(Place::Header),
         cookies = names(Place::Cookie),
-        envelope = envelope::option(service),
+        envelope = envelope::option(service, "Some(operation)"),
     );
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::code::{Code, lines};
-use super::shapes::read_body;
+use super::shapes::{of_form, read_body};
 use crate::model::{Method, Param, Piece, Place, Service, Type};
 
 const CODEC: &str = "::doudou_rt::codec";
@@ -59,6 +59,17 @@ pub(super) fn push_body_decoder(
         let check = if param.place == Place::Text { "check_text_type" } else { "check_media_type" };
         lines!(code, "{CODEC}::{check}(&{parts}.headers, &{bytes}, &{:?})?;", param.media_types);
     }
+    let (is_form, converts) =
+        (format!("{CODEC}::is_form(&{parts}.headers)"), param.converts_form(service));
+    if converts && (param.takes_form() || param.is_form_only()) {
+        let condition = if param.is_form_only() {
+            format!("{bytes}.is_empty() || {is_form}")
+        } else {
+            is_form.clone()
+        };
+        let json = format!("{CODEC}::form_as_json(&{bytes}, {})?", of_form(service, param));
+        lines!(code, "let {bytes} = if {condition} {{\n{json}\n}} else {{\n{bytes}\n}};");
+    }
     let value = match param.place {
         Place::Body => read_body(service, &param.ty.ty, bytes),
         Place::Text => format!("{CODEC}::from_text({bytes})?"),
@@ -72,12 +83,13 @@ pub(super) fn push_body_decoder(
         }
         _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
     };
-    let value = match (param.takes_form(), param.is_optional_body()) {
+    let value = match (param.takes_form() && !converts, param.is_optional_body()) {
         (false, _) => value,
+        _ if param.is_form_only() => format!("{CODEC}::from_form(&{bytes})?"),
         (true, is_optional) => {
             let form = format!("{CODEC}::from_form(&{bytes})?");
             let form = if is_optional { format!("Some({form})") } else { form };
-            format!("if {CODEC}::is_form(&{parts}.headers) {{\n{form}\n}} else {{\n{value}\n}}")
+            format!("if {is_form} {{\n{form}\n}} else {{\n{value}\n}}")
         }
     };
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
@@ -90,7 +102,12 @@ pub(super) fn push_body(param: &Param, code: &mut Code) {
         Place::Text => format!(".text_body({value})"),
         _ => format!(".bytes_body({value})"),
     };
+    let ident = &param.ident;
     match param.is_optional_body() {
+        _ if param.is_form_only() && param.takes_parts() => lines!(code, ".part_struct(&{ident})"),
+        _ if param.is_form_only() => lines!(code, ".form_struct(&{ident})"),
+        true if param.takes_parts() => lines!(code, ".parts_or_json({ident}.as_ref())"),
+        false if param.takes_parts() => lines!(code, ".parts_or_json(Some(&{ident}))"),
         true => lines!(code, ".optional({}, |request, body| request{})", param.ident, set("body")),
         false => code.push(&set(&param.ident)),
     }

@@ -115,6 +115,7 @@ fn takes_body(method: &Method) -> bool {
 
 fn body_kind(method: &Method) -> String {
     let taken = method.params.iter().find_map(|param| match param.place {
+        Place::Body if param.takes_parts() => None,
         // The decoding function checks declared media types.
         Place::Body if !param.media_types.is_empty() => Some(("ANY_JSON", param.limit)),
         Place::Body if param.is_optional_body() => Some(("OPTIONAL_JSON", param.limit)),
@@ -216,8 +217,11 @@ impl<'a> Server<'a> {
             false => ("::std::sync::Arc<S>", "service", "::std::sync::Arc::clone(&self.service)"),
         };
         let fields = if self.secured { "service, auth" } else { "service" };
-        let enable =
-            service.envelope.as_ref().map_or("", |_| "::doudou_rt::codec::Envelope::enable();\n");
+        let enable = if envelope::is_used(service) {
+            "::doudou_rt::codec::Envelope::enable();\n"
+        } else {
+            ""
+        };
         lines!(
             code,
             "}}
@@ -342,6 +346,8 @@ impl<'a> Server<'a> {
             400 => (String::new(), ""),
             status => (format!("::doudou_rt::codec::with_invalid_status({status}, "), ")"),
         };
+        let find = "\nlet route = route.or_else(|| LOOKUP.route(&head.method, head.uri.path()));";
+        let find = if envelope::depends_on_route(service) { find } else { "" };
         lines!(
             code,
             "#[inline]
@@ -353,12 +359,12 @@ impl<'a> Server<'a> {
             ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
             {bounds}
             {{
-                let server = ::core::clone::Clone::clone(server);
+                let server = ::core::clone::Clone::clone(server);{find}
                 ::doudou_rt::tower::allocate().respond({envelope}, {before}async move {{
                     let ({}service, parts, {}body) = (&*server.service, &mut head, &mut body);",
             unused_unless(!methods.is_empty()),
             unused_unless(reads),
-            envelope = envelope::option(service),
+            envelope = envelope::option(service, "route"),
         );
         if methods.is_empty() {
             lines!(code, "LOOKUP.operation(route, parts)?;\n{NOT_FOUND}");
@@ -497,7 +503,7 @@ impl<'a> Server<'a> {
 }
 
 fn is_multipart(method: &Method) -> bool {
-    method.params_in(Place::Part).next().is_some()
+    method.params.iter().any(|param| param.place == Place::Part || param.takes_parts())
 }
 
 fn is_download(service: &Service, method: &Method) -> bool {

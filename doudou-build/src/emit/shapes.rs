@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use super::code::{Code, lines};
 use crate::model::buffering::needs_check;
 use crate::model::{
-    Data, Enum, ErrorVariant, Field, Fields, Integer, Method, Place, Reply, Service, Tagging, Type,
-    TypeKind, TypeRef,
+    Data, Enum, ErrorVariant, Field, Fields, Integer, Method, Param, Place, Reply, Service,
+    Tagging, Type, TypeKind, TypeRef,
 };
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
@@ -20,6 +20,11 @@ pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
 /// Returns an expression for the shape of a type, if requests are checked against it.
 fn checked(service: &Service, ty: &Type) -> Option<String> {
     needs_check(ty, &service.checked_types).then(|| format!("&json_shapes::{}", name(service, ty)))
+}
+
+/// Returns an expression for the shape of a body that is converted from a form.
+pub(super) fn of_form(service: &Service, param: &Param) -> String {
+    format!("&json_shapes::{}", name(service, &param.ty.ty))
 }
 
 /// Returns the call that decodes the request body `bytes`.
@@ -76,7 +81,8 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let mut pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
     let json = service.methods.iter().flat_map(|method| &method.params);
     let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
-    pending.extend(json.map(|param| &param.ty.ty).filter(|ty| checked(service, ty).is_some()));
+    let json = json.filter(|it| checked(service, &it.ty.ty).is_some() || it.converts_form(service));
+    pending.extend(json.map(|param| &param.ty.ty));
     if pending.is_empty() {
         return;
     }
@@ -183,6 +189,10 @@ impl<'s> ShapeWriter<'s> {
                 TypeKind::Struct(fields) => self.fields(fields),
                 TypeKind::Newtype(inner, _) => format!("Shape::Newtype({})", self.part(inner)),
                 TypeKind::Enum(item) => self.variants(item),
+                TypeKind::Tuple(items) => {
+                    let items = Vec::from_iter(items.fields.iter().map(|it| self.part(&it.ty)));
+                    format!("Shape::Tuple({})", slice(&items))
+                }
                 TypeKind::Reply(reply) => match &reply.body {
                     Some(body) => format!("Shape::Newtype({})", self.refer(&body.ty.ty)),
                     None => "Shape::Any".to_owned(),

@@ -24,7 +24,7 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
         }
         let def = service.type_def(id);
         let entries = match &def.kind {
-            TypeKind::Struct(fields) => tables.fields(&[("", fields)]),
+            TypeKind::Struct(fields) | TypeKind::Tuple(fields) => tables.fields(&[("", fields)]),
             TypeKind::Newtype(inner, rules) => vec![tables.field("*", "", rules, &inner.ty)],
             TypeKind::Enum(item) => tables.variants(item),
             TypeKind::Reply(_) => Vec::new(),

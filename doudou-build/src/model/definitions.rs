@@ -82,6 +82,8 @@ pub enum TypeKind {
     Enum(Enum),
     /// A result made of response headers and at most one body, or an enum of such responses.
     Reply(Box<Reply>),
+    /// A struct with several unnamed fields, which is serialized as an array. Their names are indices.
+    Tuple(Fields),
 }
 
 impl TypeKind {
@@ -89,7 +91,7 @@ impl TypeKind {
     #[must_use]
     pub fn fields(&self) -> Vec<&Field> {
         match self {
-            Self::Struct(fields) => fields.fields.iter().collect(),
+            Self::Struct(fields) | Self::Tuple(fields) => fields.fields.iter().collect(),
             Self::Newtype(..) => Vec::new(),
             Self::Enum(item) => {
                 let fields = item.variants.iter().filter_map(|variant| match &variant.data {
@@ -106,7 +108,7 @@ impl TypeKind {
     #[must_use]
     pub fn parts(&self) -> Vec<&TypeRef> {
         match self {
-            Self::Struct(fields) => fields.parts(),
+            Self::Struct(fields) | Self::Tuple(fields) => fields.parts(),
             Self::Newtype(inner, _) => vec![inner],
             Self::Enum(item) => {
                 let parts = item.variants.iter().flat_map(|variant| match &variant.data {

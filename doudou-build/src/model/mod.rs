@@ -33,7 +33,9 @@ pub(crate) use path::{PathError, Piece};
 pub use path::{PathTemplate, Segment};
 pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
-pub(crate) use request::{body_type, is_bytes, is_scalar_union};
+pub(crate) use request::{
+    FORM, MULTIPART, body_type, has_essence, is_bytes, is_form, is_scalar_union,
+};
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
 pub(crate) use types::{Direction, Wrapper};
 pub use types::{Integer, Type, TypeId, TypeRef};
@@ -390,6 +392,8 @@ pub struct ErrorVariant {
     pub(crate) reply: Reply,
     /// Whether the body is problem details, because there is no `#[body]`.
     pub(crate) is_problem: bool,
+    /// Whether it has `#[from_problem]`, so that the runtime's errors with its statuses take its form.
+    pub(crate) from_problem: bool,
     /// The doc comment.
     pub docs: String,
     /// Whether this is a struct variant rather than a unit variant.

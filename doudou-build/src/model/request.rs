@@ -1,7 +1,12 @@
 //! Properties of parameters that several emitters need.
 
 use super::types::is_text;
-use super::{Data, Param, Place, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper};
+use super::{
+    Data, Field, Param, Place, Service, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper,
+};
+
+pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
+pub(crate) const MULTIPART: &str = "multipart/form-data";
 
 impl Param {
     /// Whether the parameter is the whole body of the request.
@@ -14,18 +19,62 @@ impl Param {
         self.is_whole_body() && matches!(self.ty.ty, Type::Option(_))
     }
 
-    /// Returns the media type that clients send instead of the default for the kind of body.
+    /// Returns the media type that clients send instead of the default for the kind of body. They
+    /// prefer JSON to a form.
     pub(crate) fn sent_media_type(&self) -> Option<&str> {
-        self.media_types.iter().map(String::as_str).find(|media_type| !media_type.contains("/*"))
+        let is_sent = |it: &&str| !it.contains("/*") && !(self.place == Place::Body && is_form(it));
+        self.media_types.iter().map(String::as_str).find(is_sent)
     }
 
-    /// Whether this is a JSON body that the server also takes as a urlencoded form.
+    /// Whether this is a value that the server reads from a urlencoded form.
     pub(crate) fn takes_form(&self) -> bool {
-        let is_form = |it: &String| it.eq_ignore_ascii_case("application/x-www-form-urlencoded");
-        self.place == Place::Body
-            && self.sent_media_type().is_some_and(|it| it.contains("json"))
-            && self.media_types.iter().any(is_form)
+        self.place == Place::Body && self.media_types.iter().any(|it| has_essence(it, FORM))
     }
+
+    /// Whether this is a value that the server reads from the parts of a multipart form.
+    pub(crate) fn takes_parts(&self) -> bool {
+        self.place == Place::Body && self.media_types.iter().any(|it| has_essence(it, MULTIPART))
+    }
+
+    /// Whether this is a value that the server reads from a form, and never from JSON.
+    pub(crate) fn is_form_only(&self) -> bool {
+        (self.takes_form() || self.takes_parts()) && self.media_types.iter().all(|it| is_form(it))
+    }
+
+    /// Whether a form is converted to JSON before this value is read.
+    pub(crate) fn converts_form(&self, service: &Service) -> bool {
+        self.takes_parts()
+            || self.takes_form()
+                && !service.is_flat(self.ty.ty.without_option(), |it| service.is_text(it))
+    }
+}
+
+impl Service {
+    /// Returns the fields of a struct.
+    pub(crate) fn fields_of(&self, ty: &Type) -> Option<&[Field]> {
+        let Type::Named(id) = ty else { return None };
+        let TypeKind::Struct(own) = &self.type_def(*id).kind else { return None };
+        Some(&own.fields)
+    }
+
+    /// Whether a type is a struct of scalars and lists of scalars.
+    pub(crate) fn is_flat(&self, ty: &Type, is_scalar: impl Fn(&Type) -> bool) -> bool {
+        let is_text = |ty: &Type| match ty.without_option() {
+            Type::List(item, None) => is_scalar(item),
+            ty => is_scalar(ty),
+        };
+        self.fields_of(ty).is_some_and(|all| all.iter().all(|it| !it.flatten && is_text(&it.ty.ty)))
+    }
+}
+
+/// Whether a media type is `essence`, apart from its case and its parameters.
+pub(crate) fn has_essence(media_type: &str, essence: &str) -> bool {
+    media_type.split(';').next().is_some_and(|it| it.trim().eq_ignore_ascii_case(essence))
+}
+
+/// Whether a media type is that of a urlencoded or multipart form.
+pub(crate) fn is_form(media_type: &str) -> bool {
+    has_essence(media_type, FORM) || has_essence(media_type, MULTIPART)
 }
 
 /// Whether the type is an untagged enum with one scalar in each variant.

@@ -183,7 +183,7 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
         Type::Named(id) => match &defs[id.0].kind {
             TypeKind::Enum(item) => item.is_text(),
             TypeKind::Newtype(inner, _) => is_text(&inner.ty, defs),
-            TypeKind::Struct(_) | TypeKind::Reply(_) => false,
+            TypeKind::Struct(_) | TypeKind::Tuple(_) | TypeKind::Reply(_) => false,
         },
         _ => false,
     }

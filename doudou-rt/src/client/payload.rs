@@ -76,6 +76,10 @@ impl Default for Parts {
 }
 
 impl Parts {
+    pub(super) fn is_empty(&self) -> bool {
+        self.body.0.is_empty()
+    }
+
     /// Adds a part. Fails if a name or the content type has control characters.
     pub(super) fn push(
         &mut self,

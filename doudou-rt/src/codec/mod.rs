@@ -18,6 +18,7 @@ mod json;
 mod lookup;
 mod media_type;
 mod multipart;
+mod nested;
 mod parameter;
 pub(crate) mod pointer;
 mod rejection;
@@ -64,7 +65,9 @@ pub use lookup::Lookup;
 #[doc(hidden)]
 pub use media_type::{check_media_type, check_text_type};
 #[doc(hidden)]
-pub use multipart::{Multipart, Part, PartKind, multipart, optional_multipart};
+pub use multipart::{Multipart, Part, PartKind, body_or_parts, multipart, optional_multipart};
+#[doc(hidden)]
+pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
     Place, cookie, from_form, header, headers, items, list, optional, pairs, path, path_rest,

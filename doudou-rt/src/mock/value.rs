@@ -241,6 +241,14 @@ impl<'a> Maker<'a> {
     }
 
     fn list(&mut self, schema: &Schema<'a>, mut place: Place<'_>) -> Result<Value, String> {
+        if let Some(Value::Array(tuple)) = schema.get("prefixItems").or(schema.get("x-prefixItems"))
+        {
+            let items = tuple.iter().enumerate().map(|(index, item)| {
+                let place = Place { random: place.random.at(&index.to_string()), ..place };
+                self.make(self.schema(&[item]), place)
+            });
+            return items.collect();
+        }
         let items: Vec<&Value> = schema.get("items").into_iter().collect();
         let items = self.schema(&items);
         let least = schema.largest("minItems", Value::as_u64).unwrap_or(0);

@@ -23,6 +23,15 @@ pub trait Requests {
     async fn put_d(&self, #[body(text, media_type = "a/b; charset=gbk")] x: String) -> Result<()>;
     async fn put_e(&self, #[body(bytes, media_type = "image/*")] x: Vec<u8>) -> Result<()>;
     async fn put_f(&self, #[body(media_type = "a/b")] x: u8, file: Upload) -> Result<()>;
+    async fn put_g(&self, #[body(media_type = "multipart/form-data")] x: Vec<u8>) -> Result<()>;
+    async fn put_h(&self, #[body(media_type = "multipart/form-data")] x: Option<Nested>) -> Result<()>;
+    async fn put_i(&self, #[body(media_type = "application/x-www-form-urlencoded")] x: Nested) -> Result<()>;
+    async fn put_j(
+        &self,
+        #[body(media_type = ["application/json", "multipart/form-data"])] x: Nested,
+        file: Upload,
+        inner: Option<Upload>,
+    ) -> Result<(), Unmade>;
     async fn derived_default_is_accepted(&self) -> Result<(), Failure>;
 }
 
@@ -32,4 +41,32 @@ pub enum Failure {
     #[error("gone")]
     #[status(410)]
     Gone,
+}
+
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub struct Nested {
+    pub inner: Vec<Nested>,
+}
+
+#[derive(Debug, thiserror::Error, doudou_rt::Problem)]
+pub enum Unmade {
+    #[error("a")]
+    #[status(400)]
+    #[from_problem]
+    WithoutBody,
+    #[error("b")]
+    #[status(401)]
+    #[from_problem]
+    List(#[body] Vec<String>),
+    #[error("c")]
+    #[status(403)]
+    #[from_problem]
+    Header(#[header("a")] u8, #[body] String),
+    #[error("d")]
+    #[status(400)]
+    #[from_problem]
+    Twice(#[body] String),
+    #[error("e")]
+    #[from_problem]
+    WithoutStatus,
 }

@@ -36,7 +36,7 @@ pub enum Shape {
 }
 
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
-pub struct Pair(u8, u8);
+pub struct Pair(u8, #[serde(default)] u8);
 
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub struct Nothing;

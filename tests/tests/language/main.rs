@@ -7,6 +7,7 @@
 mod bodies;
 mod contract;
 mod document;
+mod forms;
 mod guide;
 mod matrix;
 mod mistakes;

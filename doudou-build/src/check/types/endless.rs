@@ -53,7 +53,7 @@ fn needs(kind: &TypeKind) -> Vec<Vec<usize>> {
         Data::Fields(fields) => required(fields),
     };
     match kind {
-        TypeKind::Struct(fields) => vec![required(fields)],
+        TypeKind::Struct(fields) | TypeKind::Tuple(fields) => vec![required(fields)],
         TypeKind::Newtype(inner, _) => vec![Vec::from_iter(always_holds(&inner.ty))],
         TypeKind::Enum(item) => item.variants.iter().map(|it| variant(&it.data)).collect(),
         _ => vec![Vec::new()],

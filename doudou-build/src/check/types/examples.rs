@@ -89,6 +89,10 @@ impl Checker<'_> {
     fn named(self, value: &Value, id: TypeId) -> bool {
         match &self.service.type_def(id).kind {
             TypeKind::Struct(fields) => self.fields(value, fields, &[]),
+            TypeKind::Tuple(Fields { fields, .. }) => value.as_array().is_some_and(|items| {
+                items.len() == fields.len()
+                    && items.iter().zip(fields).all(|(it, field)| self.ty(it, &field.ty.ty))
+            }),
             TypeKind::Newtype(inner, _) => self.ty(value, &inner.ty),
             TypeKind::Enum(item) => self.variant(value, item),
             TypeKind::Reply(_) => true,

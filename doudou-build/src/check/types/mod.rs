@@ -36,7 +36,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
                     }
                 }
             }
-            TypeKind::Reply(_) | TypeKind::Newtype(..) => {}
+            TypeKind::Reply(_) | TypeKind::Newtype(..) | TypeKind::Tuple(_) => {}
         }
     }
     for error in &service.errors {

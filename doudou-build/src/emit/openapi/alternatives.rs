@@ -79,7 +79,7 @@ fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     content
 }
 
-fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
+pub(super) fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
     let (mut distinct, mut seen) = (Vec::from_iter(schemas), BTreeSet::new());
     if distinct.len() > 1 {
         distinct.retain(|schema| seen.insert(schema.to_text()));

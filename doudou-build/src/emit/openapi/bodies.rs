@@ -3,21 +3,18 @@
 use super::node::{Node, object};
 use super::schema::{Metadata, Schemas};
 use super::{JSON, is_required, list_style, text_schema};
-use crate::model::{Method, Param, Place, Type};
-
-const FORM: &str = "application/x-www-form-urlencoded";
-const MULTIPART: &str = "multipart/form-data";
+use crate::model::{FORM, Field, MULTIPART, Method, Param, Place, Type, has_essence};
 
 pub(super) fn request_body(schemas: Schemas<'_>, method: &Method) -> Option<Node> {
     if let Some(param) = method.params.iter().find(|param| param.is_whole_body()) {
-        return Some(whole(schemas, param));
+        return Some(whole(schemas, method, param));
     }
     form(schemas, method, Place::Part, MULTIPART)
         .or_else(|| form(schemas, method, Place::Form, FORM))
 }
 
 /// Describes a body that is one parameter.
-fn whole(schemas: Schemas<'_>, param: &Param) -> Node {
+fn whole(schemas: Schemas<'_>, method: &Method, param: &Param) -> Node {
     let about = Metadata { rules: Some(&param.rules), ..Metadata::default() };
     let (default_type, schema) = match param.place {
         Place::Body => (JSON, text_schema(schemas, &param.ty.ty, &about)),
@@ -30,9 +27,13 @@ fn whole(schemas: Schemas<'_>, param: &Param) -> Node {
     {
         media.set("example", example.clone());
     }
+    let parts = form(schemas, method, Place::Part, MULTIPART);
     let content = match &param.media_types[..] {
         [] => object().with(default_type, media),
-        types => types.iter().fold(object(), |content, name| content.with(name, media.clone())),
+        types => types.iter().fold(object(), |content, name| {
+            let parts = parts.as_ref().filter(|_| has_essence(name, MULTIPART));
+            content.with(name, parts.map_or_else(|| media.clone(), |it| with_parts(&media, it)))
+        }),
     };
     let mut body = object();
     let docs = with_limit(param);
@@ -41,10 +42,30 @@ fn whole(schemas: Schemas<'_>, param: &Param) -> Node {
     }
     let needed = match param.is_optional_body() {
         true => param.rules.is_required(),
+        // A missing form is read as one without fields.
+        false if param.is_form_only() => {
+            let fields = schemas.service.fields_of(&param.ty.ty).unwrap_or_default();
+            let is_needed = |it: &Field| it.required && is_required(&it.ty.ty, &it.rules);
+            let of_parts = parts.as_ref().and_then(|it| multipart(it)?.get("schema"));
+            fields.iter().any(is_needed) || of_parts.is_some_and(|it| it.has("required"))
+        }
         // A missing text or binary body is read as empty.
         false => param.place == Place::Body || param.rules.refuse_empty_text(),
     };
     body.with("content", content).with("required", needed)
+}
+
+/// Returns the media type object of a multipart request body.
+fn multipart(body: &Node) -> Option<&Node> {
+    body.get("content")?.get(MULTIPART)
+}
+
+/// Describes a multipart form that has the fields of `value` and those of the request body `parts`.
+fn with_parts(value: &Node, parts: &Node) -> Node {
+    let both = [Some(value), multipart(parts)].into_iter().flatten();
+    let schemas = both.filter_map(|media| media.get("schema").cloned());
+    let media = multipart(parts).cloned().unwrap_or_else(object);
+    media.with("schema", object().with("allOf", Node::list(schemas)))
 }
 
 /// Describes a form whose fields are the parameters in `place`.

@@ -192,7 +192,8 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         alternative.headers.extend(&variant.reply.headers);
         alternative
     });
-    let of_runtime = is_shared.then(|| problem(schemas, reference("Problem")));
+    let is_converted = variants.iter().any(|variant| variant.from_problem);
+    let of_runtime = (is_shared && !is_converted).then(|| problem(schemas, reference("Problem")));
     let all: Vec<_> = alternatives.chain(of_runtime).collect();
     let response =
         merged(schemas, &description(statuses, variants.iter().map(|it| &*it.docs)), &all);

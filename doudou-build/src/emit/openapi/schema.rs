@@ -254,6 +254,7 @@ impl Schemas<'_> {
             Type::Extern(ty) => return ty.kind,
             Type::Named(id) => match &self.service.type_def(*id).kind {
                 TypeKind::Struct(_) | TypeKind::Reply(_) => "object",
+                TypeKind::Tuple(_) => "array",
                 TypeKind::Enum(item) => return super::enums::kind(item),
                 TypeKind::Newtype(inner, _) => return self.kind(&inner.ty),
             },
@@ -267,6 +268,7 @@ impl Schemas<'_> {
         let mut more = Vec::new();
         let mut node = match &ty.kind {
             TypeKind::Struct(fields) => self.fields_schema(fields),
+            TypeKind::Tuple(fields) => self.tuple(&fields.fields),
             TypeKind::Newtype(inner, rules) => {
                 self.value(&inner.ty, &Metadata { rules: Some(rules), ..Metadata::default() })
             }
@@ -307,6 +309,20 @@ impl Schemas<'_> {
             rules::apply(rule, ty, node, &mut words);
         }
         node.add_paragraph(&words.join(" "));
+    }
+
+    /// Returns the schema of an array of these fields. Tools that ignore their order get `items`.
+    fn tuple(self, fields: &[Field]) -> Node {
+        let items = Vec::from_iter(fields.iter().map(|field| self.property(field)));
+        object()
+            .with("type", "array")
+            .with(
+                if self.is_3_1() { "prefixItems" } else { "x-prefixItems" },
+                Node::list(items.clone()),
+            )
+            .with("items", super::alternatives::any_of(items.into_iter()))
+            .with("minItems", fields.len())
+            .with("maxItems", fields.len())
     }
 
     /// The schema of an object with these fields.

@@ -67,7 +67,7 @@ impl<'a> Arguments<'a> {
     pub(super) fn properties(&self) -> Vec<String> {
         let form = |place, function| Some(self.call(function, &self.fields(&[place])?));
         let whole = self.named.iter().find(|(param, _)| param.is_whole_body());
-        let body = whole.map(|(param, name)| self.value(param, name));
+        let body = whole.map(|(param, name)| self.body(param, name));
         let body = body.or_else(|| form(Place::Part, "multipartBody"));
         let all = [
             ("path", Some(self.path())),
@@ -77,6 +77,22 @@ impl<'a> Arguments<'a> {
             ("body", body.or_else(|| form(Place::Form, "formBody"))),
         ];
         all.into_iter().filter_map(|(name, value)| Some(format!("{name}: {}", value?))).collect()
+    }
+
+    /// Returns an expression that encodes a whole body, with the parts beside it.
+    fn body(&self, param: &Param, name: &str) -> String {
+        let (value, parts) = (access("args", name), self.fields(&[Place::Part]));
+        match (param.is_form_only(), parts) {
+            (true, _) if !param.takes_parts() => self.call("formBody", &value),
+            (true, parts) => self.call(
+                "partsBody",
+                &format!("{}, {value}", parts.unwrap_or_else(|| "{}".to_owned())),
+            ),
+            (false, Some(parts)) => {
+                self.call("partsOr", &format!("{parts}, {value}, {}", self.value(param, name)))
+            }
+            (false, None) => self.value(param, name),
+        }
     }
 
     /// Returns an object with the parameters in some locations, if there are any.

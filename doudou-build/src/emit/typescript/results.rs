@@ -253,7 +253,7 @@ impl Emitter<'_> {
             (Type::Bool, _) => "boolean",
             (Type::Integer(_) | Type::Float(_), _) => "number",
             (Type::Char | Type::String, _) => "string",
-            (Type::List(..), _) => "array",
+            (Type::List(..), _) | (_, Some(TypeKind::Tuple(_))) => "array",
             (Type::Map(..), _) | (_, Some(TypeKind::Struct(_))) => "object",
             (Type::Extern(ty), _) if ty.kind == Some("integer") => "number",
             (Type::Extern(ty), _) => ty.kind.unwrap_or("any"),

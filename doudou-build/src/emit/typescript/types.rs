@@ -91,6 +91,10 @@ impl Emitter<'_> {
                 object if object.bases.is_empty() => syntax::interface(name, &object.members),
                 object => alias(object.to_type()),
             },
+            TypeKind::Tuple(items) => {
+                let items = items.fields.iter().map(|item| self.type_of(&item.ty.ty, direction));
+                alias(format!("[{}]", Vec::from_iter(items).join(", ")))
+            }
             TypeKind::Enum(item) if item.is_text() => constants(name, item),
             TypeKind::Enum(item) => {
                 let variants = item.variants.iter();

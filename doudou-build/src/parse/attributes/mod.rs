@@ -107,6 +107,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The body of all errors, in place of problem details.",
     ),
     spec(
+        "from_problem",
+        &[Target::Variant],
+        "#[from_problem]",
+        "Gives the runtime's errors with this variant's status its body, through `From<Problem>`.",
+    ),
+    spec(
         "invalid",
         &[Target::Trait],
         "#[invalid(422)]",

@@ -49,6 +49,9 @@ impl Types<'_> {
             syn::Fields::Unnamed(unnamed) if unnamed.unnamed.len() == 1 => {
                 self.read_newtype(module, &unnamed.unnamed[0])
             }
+            syn::Fields::Unnamed(unnamed) if !unnamed.unnamed.is_empty() => {
+                self.read_tuple(module, &item.fields, container)
+            }
             syn::Fields::Unnamed(unnamed) => self.refuse(
                 module,
                 unnamed.span(),
@@ -62,6 +65,44 @@ impl Types<'_> {
                 Some(format!("write `struct {} {{}}` with braces for an empty object", item.ident)),
             ),
         }
+    }
+
+    /// Parses a struct that is serialized as an array of its fields.
+    fn read_tuple(
+        &mut self,
+        module: ModuleId,
+        fields: &syn::Fields,
+        container: &SerdeAttributes,
+    ) -> Option<TypeKind> {
+        let mut items = Vec::new();
+        for (index, field) in fields.iter().filter(|field| cfg::hold(&field.attrs)).enumerate() {
+            let serde = self.read_serde(module, &field.attrs, On::Field);
+            self.reject_attributes(module, &field.attrs, &["header", "body"]);
+            let omits = serde
+                .skip_serializing
+                .or(serde.skip_deserializing)
+                .or(serde.skip_serializing_if)
+                .or(serde.flatten);
+            if serde.skips()
+                || omits.is_some()
+                || serde.default.is_some()
+                || container.default.is_some()
+            {
+                let help =
+                    "remove `default`, `flatten` and `skip`, or write a struct with named fields";
+                return self.refuse(
+                    module,
+                    field.ty.span(),
+                    "an array must have all fields of its struct",
+                    Some(help.into()),
+                );
+            }
+            let Some(ty) = self.read_unnamed(module, field, &serde) else { continue };
+            let rules = self.read_rules(module, &field.attrs, &ty.ty);
+            let item = self.plain_field(module, field, index.to_string(), ty);
+            items.push(Field { required: true, always_written: true, rules, ..item });
+        }
+        Some(TypeKind::Tuple(Fields { fields: items, closed: false, tag: None }))
     }
 
     /// Returns the key and value of a struct's `#[serde(tag)]`.

@@ -60,7 +60,11 @@ impl Types<'_> {
             let help = "give each variant of a result a status: `#[status(200)]`";
             return self.refuse(module, variant.ident.span(), message, Some(help.into()));
         };
-        self.reject_attributes(module, &variant.attrs, &["schema", "header", "example"]);
+        self.reject_attributes(
+            module,
+            &variant.attrs,
+            &["schema", "header", "example", "from_problem"],
+        );
         let statuses = self.read_statuses(module, variant, attribute, statuses::RESULTS)?;
         let reply = self.read_reply_fields(module, &variant.fields, |_| true);
         self.read_no_body(module, variant, &reply);
@@ -159,7 +163,7 @@ impl Types<'_> {
         self.reject_attributes(module, &field.attrs, &["body"]);
         let Some(ty) = self.read_part(module, &field.ty) else { return Ok(()) };
         self.deferred.push(Deferred::Header(ty.ty.clone(), ty.span));
-        reply.headers.push(Field { wire, ..self.reply_field(module, field, ident, ty) });
+        reply.headers.push(Field { wire, ..self.plain_field(module, field, ident, ty) });
         Ok(())
     }
 
@@ -208,11 +212,12 @@ impl Types<'_> {
             (_, format) => format,
         };
         reply.declared_types = syntax.map(|syntax| syntax.media_types).unwrap_or_default();
-        reply.body = Some(self.reply_field(module, field, ident, ty));
+        reply.body = Some(self.plain_field(module, field, ident, ty));
         Ok(())
     }
 
-    fn reply_field(
+    /// Returns a field without rules, whose name on the wire is `ident`.
+    pub(super) fn plain_field(
         &mut self,
         module: ModuleId,
         field: &syn::Field,

@@ -285,7 +285,7 @@ impl Types<'_> {
             Type::Named(id) => match &self.defs[id.0].kind {
                 TypeKind::Enum(item) => item.is_text(),
                 TypeKind::Newtype(inner, _) => self.is_key(&inner.ty),
-                TypeKind::Struct(_) | TypeKind::Reply(_) => false,
+                TypeKind::Struct(_) | TypeKind::Tuple(_) | TypeKind::Reply(_) => false,
             },
             _ => false,
         }
@@ -324,6 +324,7 @@ impl Types<'_> {
                 "a flattened enum must be tagged, required and without `deny_unknown_fields`",
                 "put `#[serde(tag = \"type\")]` on the enum, or don't flatten it",
             )),
+            TypeKind::Tuple(_) => Some(("this type can't be flattened", "name its fields")),
             TypeKind::Newtype(..) | TypeKind::Reply(_) => {
                 Some(("this type can't be flattened", "flatten the inner type instead"))
             }
@@ -362,7 +363,7 @@ impl Types<'_> {
                     _ => no_room(),
                 },
                 TypeKind::Newtype(inner, _) => self.tag_error(&inner.ty, tag),
-                TypeKind::Reply(_) => no_room(),
+                TypeKind::Tuple(_) | TypeKind::Reply(_) => no_room(),
             },
             _ => no_room(),
         }
@@ -481,7 +482,7 @@ fn flat_named(ty: &Type) -> Option<&TypeId> {
 fn has_own_rules(def: &TypeDef) -> bool {
     let any = |fields: &Fields| fields.fields.iter().any(|field| !field.rules.all.is_empty());
     match &def.kind {
-        TypeKind::Struct(fields) => any(fields),
+        TypeKind::Struct(fields) | TypeKind::Tuple(fields) => any(fields),
         TypeKind::Newtype(_, rules) => !rules.all.is_empty(),
         TypeKind::Enum(item) => item
             .variants

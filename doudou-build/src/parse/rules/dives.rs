@@ -66,7 +66,9 @@ impl Types<'_> {
             is_lost.then(|| (field.ty.clone(), field.name.clone()))
         };
         match &def.kind {
-            TypeKind::Struct(fields) => lost.extend(fields.fields.iter().filter_map(look)),
+            TypeKind::Struct(fields) | TypeKind::Tuple(fields) => {
+                lost.extend(fields.fields.iter().filter_map(look))
+            }
             TypeKind::Enum(item) => {
                 for variant in &item.variants {
                     match &variant.data {

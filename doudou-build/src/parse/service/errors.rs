@@ -133,6 +133,11 @@ impl Types<'_> {
                 None => {
                     self.errors[number].has_internal = true;
                     self.errors[number].causes.extend(cause(variant));
+                    if has(&variant.attrs, "from_problem") {
+                        let (message, help) =
+                            ("`#[from_problem]` needs a status", "add `#[status(400)]`");
+                        self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
+                    }
                     if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
                         let message =
                             "a variant without `#[status]` sends no body or headers of its own";
@@ -240,6 +245,7 @@ impl Types<'_> {
             statuses,
             reply,
             is_problem,
+            from_problem: has(&variant.attrs, "from_problem"),
             docs: inspect::docs(&variant.attrs),
             braces,
             fields,

@@ -4,8 +4,8 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
 use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
-    Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper, body_type,
-    ident_text, is_bytes, is_scalar_union, kebab,
+    MULTIPART, Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper,
+    body_type, has_essence, ident_text, is_bytes, is_scalar_union, kebab,
 };
 use crate::parse::Options;
 use crate::parse::contract::ParamSyntax;
@@ -127,6 +127,8 @@ enum Body {
     Multipart,
     /// One parameter is the body.
     Whole,
+    /// One parameter is the body, which may be a multipart form with the files.
+    Shared,
     /// The only decimal or list of decimals is the JSON body.
     Decimal,
 }
@@ -141,6 +143,7 @@ impl Body {
         let has_parts = params.iter().any(|(param, ty)| {
             encoding(&ty.ty, defs) == Encoding::File
                 || param.place.as_ref().is_some_and(|it| it.is_multipart)
+                || takes_parts(param)
         });
         if !(verb.has_body() || verb == Verb::Delete && has_parts) {
             return Self::None;
@@ -148,6 +151,9 @@ impl Body {
         let free = |param: &ParamSyntax<'_>| {
             param.place.is_none() && !path.params().any(|name| name == param.path_name())
         };
+        if params.iter().any(|(param, _)| takes_parts(param)) {
+            return Self::Shared;
+        }
         if has_parts {
             return Self::Multipart;
         }
@@ -170,6 +176,12 @@ impl Body {
     }
 }
 
+/// Whether a parameter is a `#[body]` that may be a multipart form.
+fn takes_parts(param: &ParamSyntax<'_>) -> bool {
+    let mut media_types = param.place.iter().flat_map(|place| &place.media_types);
+    param.location() == Some("body") && media_types.any(|it| has_essence(it, MULTIPART))
+}
+
 fn has_decimals(ty: &Type, defs: &[TypeDef]) -> bool {
     !matches!(ty, Type::Option(_)) && is_decimal(ty.item(), defs)
 }
@@ -188,7 +200,7 @@ fn place(
         (Some("query"), _) => Place::Query,
         (Some("header"), _) => Place::Header,
         (Some("cookie"), _) => Place::Cookie,
-        (Some("form" | "body"), Body::Multipart) => Place::Part,
+        (Some("form" | "body"), Body::Multipart) | (Some("form"), Body::Shared) => Place::Part,
         (Some("form"), _) => Place::Form,
         (Some("text"), _) => Place::Text,
         (Some("bytes"), _) => Place::Bytes,
@@ -196,7 +208,7 @@ fn place(
         _ if path.params().any(|name| name == param.path_name()) => Place::Path,
         (_, Body::Multipart) => Place::Part,
         (_, Body::None) if encoding == Encoding::Data => Place::QueryFields,
-        (_, Body::None) if encoding == Encoding::File => Place::Part,
+        (_, Body::None | Body::Shared) if encoding == Encoding::File => Place::Part,
         _ if encoding == Encoding::Bytes => Place::Bytes,
         _ if encoding == Encoding::Data => Place::Body,
         (_, Body::Decimal) if has_decimals(ty, defs) => Place::Body,

@@ -113,6 +113,7 @@ impl Budget {
                 self.keep(node.items().len() as u64)?;
                 self.all(node.items().iter().map(|item| (inner, item)), scope)
             }
+            Shape::Tuple(items) => self.all(items.iter().copied().zip(node.items()), scope),
             Shape::Map(inner) => {
                 let entries = self.scan(node)?;
                 self.keep(entries.iter().map(|(key, _)| key.size).sum())?;

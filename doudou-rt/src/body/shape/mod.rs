@@ -24,6 +24,8 @@ pub enum Shape {
     Newtype(&'static Self),
     /// A list of elements.
     List(&'static Self),
+    /// A tuple struct.
+    Tuple(&'static [&'static Self]),
     /// A map with values of this shape.
     Map(&'static Self),
     /// A struct: its named fields and its flattened fields.

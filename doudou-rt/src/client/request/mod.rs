@@ -256,6 +256,20 @@ impl Request {
         self
     }
 
+    /// Sets the fields of a struct as a urlencoded form, replacing any previous body.
+    pub fn form_struct<T: Serialize + ?Sized>(mut self, value: &T) -> Self {
+        let mut form = String::new();
+        let result = text::write_fields(value, &mut |name, text| {
+            form.extend((!form.is_empty()).then_some('&'));
+            push_pair(&mut form, name, text);
+        });
+        self.inner.body = Some(Payload::Form(form));
+        if let Err(error) = result {
+            self.refuse(&format_args!("form: {error}"));
+        }
+        self
+    }
+
     /// Sets whether the request is safe to repeat after a failure. Default: `true`
     /// for GET, HEAD, OPTIONS, PUT and DELETE (RFC 9110).
     pub fn idempotent(mut self, idempotent: bool) -> Self {

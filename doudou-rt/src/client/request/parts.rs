@@ -7,6 +7,7 @@ use crate::client::payload::{Parts, Payload};
 use crate::codec::{Place, text};
 use bytes::Bytes;
 use serde::Serialize;
+use serde_json::{Map, Value};
 
 impl Request {
     /// Sets a plain-text body, replacing any previous body.
@@ -89,6 +90,40 @@ impl Request {
         uploads
             .into_iter()
             .fold(self.with_parts(), |request, upload| request.part_upload(name, upload))
+    }
+
+    /// Adds each member of a JSON object to the form. A string is text, a list of scalars has a part
+    /// for each item, and any other value is JSON.
+    pub fn part_struct<T: Serialize + ?Sized>(self, value: &T) -> Self {
+        let mut request = self.with_parts();
+        // `to_value` would add digits to an `f32`.
+        let json = serde_json::to_vec(value);
+        let members: Map<_, _> =
+            json.and_then(|it| serde_json::from_slice(&it)).unwrap_or_else(|error| {
+                request.refuse(&format_args!("body: {error}"));
+                Map::new()
+            });
+        for (name, member) in &members {
+            let is_scalar = |it: &Value| it.is_string() || it.is_number() || it.is_boolean();
+            let items = member.as_array().filter(|it| !it.is_empty() && it.iter().all(is_scalar));
+            for item in items.map_or(std::slice::from_ref(member), Vec::as_slice) {
+                request = match item {
+                    Value::String(text) => request.part_text(name, text),
+                    other => request.part_json(name, other),
+                };
+            }
+        }
+        request
+    }
+
+    /// Adds a value to the form as [`part_struct`](Self::part_struct) does, or makes it the JSON
+    /// body if the form is empty. For generated code.
+    #[doc(hidden)]
+    pub fn parts_or_json<T: Serialize>(mut self, value: Option<&T>) -> Self {
+        let has_parts =
+            matches!(&self.inner.body, Some(Payload::Parts(parts)) if !parts.is_empty());
+        self.inner.body.take_if(|_| !has_parts);
+        self.optional(value, if has_parts { Self::part_struct } else { Self::json })
     }
 
     /// Ensures that the body is a multipart form.

@@ -80,6 +80,14 @@ impl<'t> Walk<'t> {
                 expect(first == b'[', "an array")?;
                 tokens.children(value.at).try_for_each(|at| self.visit(item, Value::at(at)))
             }
+            Shape::Tuple(items) => {
+                expect(first == b'[', "an array")?;
+                let length = items.len();
+                value
+                    .require(tokens.children(value.at).count() == length, Fault::Length(length))?;
+                let mut pairs = items.iter().zip(tokens.children(value.at));
+                pairs.try_for_each(|(item, at)| self.visit(item, Value::at(at)))
+            }
             Shape::Length(length, list) => {
                 self.visit(list, value)?;
                 value.require(tokens.children(value.at).count() == length, Fault::Length(length))

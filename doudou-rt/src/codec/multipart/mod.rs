@@ -5,7 +5,8 @@ mod reader;
 
 use super::body::{check_encoding, content_type, unsupported};
 use super::parameter::{invalid, missing, not_utf8, refuse};
-use super::{Place, Rejection, Shape, conform, strict};
+use super::{BodyKind, Place, Rejection, Shape, conform, nested, strict};
+use crate::body::BodyError;
 use crate::body::content::Spool;
 use crate::body::disposition::Disposition;
 use crate::context::input::{self, Fields};
@@ -92,7 +93,7 @@ pub fn multipart(
     body: Body,
     parts: &'static [Part],
 ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
-    read(headers, body, parts)
+    read(headers, body, parts, None)
 }
 
 /// Like [`multipart`], but a request without a body and a content type has no parts.
@@ -108,13 +109,67 @@ pub async fn optional_multipart(
     if http_body::Body::is_end_stream(&body) && !headers.contains_key(CONTENT_TYPE) {
         return Ok(Multipart { parts: Vec::new() });
     }
-    read(headers, body, parts).await
+    read(headers, body, parts, None).await
+}
+
+/// Reads a body that may be a multipart form, and returns its bytes and its `parts`. The other parts
+/// of a form become the JSON of a type with this shape. `limit` is their maximum size in bytes.
+///
+/// # Errors
+///
+/// As for [`multipart`] and [`read`](super::read).
+pub async fn body_or_parts(
+    headers: &HeaderMap,
+    mut body: Body,
+    parts: &'static [Part],
+    shape: &'static Shape,
+    limit: u64,
+) -> Result<(Bytes, Multipart), Rejection> {
+    if !is_multipart(headers) {
+        let bytes = super::read(BodyKind::ANY_JSON.at_most(limit), headers, &mut body).await?;
+        return Ok((bytes, Multipart { parts: Vec::new() }));
+    }
+    let mut others = Others { shape, limit, size: 0, fields: Vec::new() };
+    let form = read(headers, body, parts, Some(&mut others)).await?;
+    if others.fields.is_empty() && matches!(shape, Shape::Optional(_)) {
+        return Ok((Bytes::new(), form));
+    }
+    Ok((nested::to_json(&others.fields, shape)?, form))
+}
+
+/// The parts that are fields of one value.
+struct Others {
+    shape: &'static Shape,
+    /// Maximum size of all fields, in bytes.
+    limit: u64,
+    size: u64,
+    fields: Vec<nested::Field>,
+}
+
+impl Others {
+    async fn receive(
+        &mut self,
+        reader: &mut Reader,
+        head: &Head,
+        name: &str,
+    ) -> Result<(), Rejection> {
+        let bytes = collect(reader, head, name, LARGEST_VALUE).await?;
+        self.size += bytes.len() as u64;
+        if self.size > self.limit {
+            return Err(Problem::from(&BodyError::TooLarge { limit: self.limit }).into());
+        }
+        let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, name))?;
+        let is_json = head.content_type.as_ref().is_some_and(|it| it.contains("json"));
+        self.fields.push(nested::Field { name: name.to_owned(), text, is_json });
+        Ok(())
+    }
 }
 
 async fn read(
     headers: &HeaderMap,
     body: Body,
     parts: &'static [Part],
+    mut others: Option<&mut Others>,
 ) -> Result<Multipart, Rejection> {
     let boundary = boundary(headers)?;
     check_encoding(headers)?;
@@ -130,6 +185,13 @@ async fn read(
         }
         let name = head.disposition.name.as_deref();
         let Some(part) = parts.iter().find(|part| Some(part.name) == name) else {
+            if let Some((others, name)) = others.as_mut().zip(name)
+                // A browser gives every blob a file name.
+                && (head.disposition.file_name.is_none() || nested::takes(others.shape, name))
+            {
+                others.receive(&mut reader, &head, name).await?;
+                continue;
+            }
             while reader.chunk().await?.is_some() {}
             continue;
         };
@@ -148,13 +210,9 @@ async fn receive(
 ) -> Result<Option<Value>, Rejection> {
     let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
     let limit = part.limit.unwrap_or(unlimited);
-    let mut decoder = Some(Decoder::new(&head.encoding).ok_or_else(|| {
-        let detail = "its `content-transfer-encoding` is unknown; send `binary` or `base64`";
-        invalid(Place::Part, part.name, detail)
-    })?);
     if part.kind == PartKind::File {
-        let mut spool = Spool::default();
-        while let Some(chunk) = decoded(reader, &mut decoder, part).await? {
+        let (mut spool, mut decoder) = (Spool::default(), Some(decoder(&head, part.name)?));
+        while let Some(chunk) = decoded(reader, &mut decoder, part.name).await? {
             check(part.name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
@@ -166,11 +224,7 @@ async fn receive(
         let upload = Upload::received(disposition.safe_file_name(), content_type, content);
         return Ok(Some(Value::File(upload)));
     }
-    let mut bytes = Vec::new();
-    while let Some(chunk) = decoded(reader, &mut decoder, part).await? {
-        check(part.name, bytes.len() as u64, &chunk, limit)?;
-        bytes.extend_from_slice(&chunk);
-    }
+    let bytes = collect(reader, &head, part.name, limit).await?;
     if part.kind == PartKind::Json {
         let bytes = bytes.into();
         input::keep_fields(Fields::Json, &bytes);
@@ -181,18 +235,40 @@ async fn receive(
     Ok(Some(Value::Text(text)))
 }
 
+fn decoder(head: &Head, name: &str) -> Result<Decoder, Rejection> {
+    Decoder::new(&head.encoding).ok_or_else(|| {
+        let detail = "its `content-transfer-encoding` is unknown; send `binary` or `base64`";
+        invalid(Place::Part, name, detail)
+    })
+}
+
+/// Reads a part of at most `limit` bytes into memory.
+async fn collect(
+    reader: &mut Reader,
+    head: &Head,
+    name: &str,
+    limit: u64,
+) -> Result<Vec<u8>, Rejection> {
+    let (mut bytes, mut decoder) = (Vec::new(), Some(decoder(head, name)?));
+    while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
+        check(name, bytes.len() as u64, &chunk, limit)?;
+        bytes.extend_from_slice(&chunk);
+    }
+    Ok(bytes)
+}
+
 /// Returns the next decoded bytes of a part; `None` at its end, where the decoder is removed.
 async fn decoded(
     reader: &mut Reader,
     decoder: &mut Option<Decoder>,
-    part: &Part,
+    name: &str,
 ) -> Result<Option<Bytes>, Rejection> {
     let Some(mut running) = decoder.take() else { return Ok(None) };
     let chunk = reader.chunk().await?;
     let is_last = chunk.is_none();
-    let bytes = running.decode(chunk).map_err(|encoding| {
-        invalid(Place::Part, part.name, &format!("it isn't valid {encoding}"))
-    })?;
+    let bytes = running
+        .decode(chunk)
+        .map_err(|encoding| invalid(Place::Part, name, &format!("it isn't valid {encoding}")))?;
     *decoder = (!is_last).then_some(running);
     Ok(Some(bytes))
 }
@@ -214,9 +290,13 @@ fn not_json(name: &str) -> impl Fn((serde_json::Error, String)) -> Rejection {
     }
 }
 
+fn is_multipart(headers: &HeaderMap) -> bool {
+    content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(MULTIPART))
+}
+
 /// The boundary that the content type names.
 fn boundary(headers: &HeaderMap) -> Result<String, Rejection> {
-    if !content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(MULTIPART)) {
+    if !is_multipart(headers) {
         return Err(unsupported(headers, MULTIPART));
     }
     let value = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());

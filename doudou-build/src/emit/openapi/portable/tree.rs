@@ -139,7 +139,7 @@ pub(super) fn each_subschema(schema: &mut Node, visit: &mut dyn FnMut(&mut Node)
             ("properties", Node::Object(properties)) => {
                 properties.iter_mut().for_each(|(_, property)| each_subschema(property, visit));
             }
-            ("allOf" | "anyOf" | "oneOf", Node::List(parts)) => {
+            ("allOf" | "anyOf" | "oneOf" | "prefixItems" | "x-prefixItems", Node::List(parts)) => {
                 parts.iter_mut().for_each(|part| each_subschema(part, visit));
             }
             ("items" | "additionalProperties", part) => each_subschema(part, visit),

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-const FILES: [&str; 8] = [
+const FILES: [&str; 9] = [
     include_str!("call.ts"),
     include_str!("redirects.ts"),
     include_str!("retries.ts"),
     include_str!("errors.ts"),
     include_str!("json.ts"),
     include_str!("request.ts"),
+    include_str!("parts.ts"),
     include_str!("response.ts"),
     include_str!("events.ts"),
 ];

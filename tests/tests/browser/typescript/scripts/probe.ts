@@ -74,6 +74,11 @@ async function requests(api: ProbeClient) {
   equal((await api.putImage({ data: new ArrayBuffer(1) })).contentType, "image/png");
   equal((await api.putImage({ data: gif.data, contentType: "image/x" })).contentType, "image/x");
   equal([await api.postParts(), await api.postParts({ text: "a\nb" })], ["", "a\nb"]);
+  for (const note of [{ text: "a\nb", sizes: [1] }, { text: null, sizes: [] }]) {
+    equal(await api.putParts({ note }), [note, false]);
+    equal(await api.putParts({ note, file: new Blob(["1"]) }), [note, true]);
+    equal(await api.putForm({ note }), note);
+  }
 
   equal(await api.getCaller(), null);
   equal(await api.getCaller({ token: "t" }), "token t");

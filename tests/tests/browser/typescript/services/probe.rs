@@ -40,6 +40,21 @@ pub trait Probe {
 
     async fn post_parts(&self, file: Option<Upload>, text: Option<String>) -> Result<Html>;
 
+    async fn put_parts(
+        &self,
+        #[body(media_type = ["application/json", "multipart/form-data"])] note: Note,
+        file: Option<Upload>,
+    ) -> Result<Noted> {
+        Ok(Noted(note, file.is_some()))
+    }
+
+    async fn put_form(
+        &self,
+        #[body(media_type = "application/x-www-form-urlencoded")] note: Note,
+    ) -> Result<Note> {
+        Ok(note)
+    }
+
     #[security(none | bearer(prefix = "Token") | api_key(query = "key"))]
     async fn get_caller(&self, context: Context<Option<String>>) -> Result<Option<String>>;
 
@@ -161,3 +176,12 @@ pub enum ApiError {
 pub struct Reason {
     pub reason: String,
 }
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Note {
+    pub text: Option<String>,
+    pub sizes: Vec<u8>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Noted(pub Note, pub bool);

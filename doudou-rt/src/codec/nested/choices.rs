@@ -1,0 +1,152 @@
+//! The shapes that a value in a form may have.
+
+use crate::body::shape::{Member, Shape, find_member};
+
+/// Alternative shapes, without wrappers and untagged enums. Treating the variants of a union as one
+/// set keeps the work linear.
+pub(super) struct Choices(Vec<&'static Shape>);
+
+impl Choices {
+    /// Collects the alternatives of some shapes. No shapes stand for any value.
+    pub(super) fn of(shapes: impl IntoIterator<Item = &'static Shape>) -> Self {
+        let (mut pending, mut seen, mut found) = (Vec::from_iter(shapes), Vec::new(), Vec::new());
+        while let Some(shape) = pending.pop() {
+            if seen.contains(&std::ptr::from_ref(shape)) {
+                continue;
+            }
+            seen.push(std::ptr::from_ref(shape));
+            match *shape {
+                Shape::Optional(inner)
+                | Shape::Newtype(inner)
+                | Shape::ObjectOnly(inner)
+                | Shape::Closed(inner)
+                | Shape::Required(inner)
+                | Shape::NotNull(inner)
+                | Shape::Length(_, inner) => pending.push(inner),
+                Shape::Untagged(variants) => pending.extend(variants),
+                _ => found.push(shape),
+            }
+        }
+        Self(if found.is_empty() { vec![&Shape::Any] } else { found })
+    }
+
+    pub(super) fn has(&self, test: impl Fn(&Shape) -> bool) -> bool {
+        self.0.iter().any(|shape| test(shape))
+    }
+
+    /// Returns the choices for the item of a list at `index`.
+    pub(super) fn item(&self, index: usize) -> Self {
+        Self::of(self.0.iter().filter_map(|shape| match shape {
+            Shape::List(item) => Some(*item),
+            Shape::Tuple(items) => items.get(index).copied(),
+            _ => None,
+        }))
+    }
+
+    /// Returns the members of an object. `tag` returns the text of a field, which selects the
+    /// variant of a tagged enum.
+    pub(super) fn members<'a>(&self, tag: impl Fn(&str) -> Option<&'a str>) -> Members {
+        let (mut pending, mut members) = (self.0.clone(), Members::default());
+        let mut seen = Vec::new();
+        let selected = |key: &str, variants: &[Member]| match tag(key) {
+            Some(name) => Vec::from_iter(find_member(variants, name.as_bytes())),
+            None => variants.iter().map(|variant| variant.1).collect(),
+        };
+        while let Some(shape) = pending.pop() {
+            if seen.contains(&std::ptr::from_ref(shape)) {
+                continue;
+            }
+            seen.push(std::ptr::from_ref(shape));
+            match *shape {
+                Shape::Struct(fields, flattened) => {
+                    members.add(fields);
+                    let flattened = flattened.iter().flat_map(|it| Self::of([*it]).0);
+                    pending.extend(flattened);
+                }
+                Shape::External(variants) => members.add(variants),
+                Shape::Internal(key, variants) => {
+                    members.named.push((key, &Shape::Text));
+                    pending.extend(
+                        selected(key, variants).into_iter().flat_map(|it| Self::of([it]).0),
+                    );
+                }
+                Shape::Adjacent(key, content, variants) => {
+                    members.named.push((key, &Shape::Text));
+                    members
+                        .named
+                        .extend(selected(key, variants).into_iter().map(|it| (content, it)));
+                }
+                Shape::Map(value) => members.others.push(value),
+                Shape::Any => members.others.push(shape),
+                _ => {}
+            }
+        }
+        members
+    }
+
+    /// Lists the required lists of the only choice, which a form can't send when they are empty.
+    pub(super) fn required_lists(&self) -> impl Iterator<Item = &'static str> {
+        let fields = if let [Shape::Struct(fields, _)] = self.0[..] { *fields } else { &[] };
+        let lists = fields.iter().filter(|it| matches!(it.1, Shape::Required(Shape::List(_))));
+        lists.filter_map(|(names, _)| names.first().copied())
+    }
+}
+
+/// The members that an object may have.
+#[derive(Default)]
+pub(super) struct Members {
+    named: Vec<(&'static str, &'static Shape)>,
+    /// The shapes of members with any other name.
+    others: Vec<&'static Shape>,
+}
+
+impl Members {
+    fn add(&mut self, members: &[Member]) {
+        for (names, shape) in members {
+            self.named.extend(names.iter().map(|name| (*name, *shape)));
+        }
+    }
+
+    pub(super) fn declares(&self, name: &str) -> bool {
+        self.named.iter().any(|member| member.0 == name)
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        !self.others.is_empty()
+    }
+
+    /// Whether the members with other names may have members or items themselves.
+    pub(super) fn others_nest(&self) -> bool {
+        self.is_open() && Choices::of(self.others.iter().copied()).has(is_container)
+    }
+
+    pub(super) fn choices(&self, name: &str) -> Choices {
+        match self.declares(name) {
+            true => Choices::of(self.named.iter().filter(|it| it.0 == name).map(|it| it.1)),
+            false => Choices::of(self.others.iter().copied()),
+        }
+    }
+}
+
+pub(super) fn is_list(shape: &Shape) -> bool {
+    matches!(shape, Shape::List(_) | Shape::Tuple(_))
+}
+
+/// Whether a value may be a list or an object.
+pub(super) fn is_container(shape: &Shape) -> bool {
+    is_list(shape)
+        || matches!(
+            shape,
+            Shape::Any
+                | Shape::Map(_)
+                | Shape::Struct(..)
+                | Shape::External(_)
+                | Shape::Internal(..)
+                | Shape::Adjacent(..)
+        )
+}
+
+/// Whether a value may be a string.
+pub(super) fn is_text(shape: &Shape) -> bool {
+    matches!(shape, Shape::Any | Shape::Text | Shape::Scalar | Shape::External(_))
+}

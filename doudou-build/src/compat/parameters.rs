@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::document::{Document, Node};
 use super::endpoint::Operation;
-use super::normal::{Types, common_constraints, unwrap, value_text};
+use super::normal::{Types, Unknown, common_constraints, unwrap, value_text};
 use super::pair::Medium;
 use super::{ChangeKind, Comparison, Direction, Impact, breaking_if, content, style};
 
@@ -14,7 +14,9 @@ const IMPLICIT_HEADERS: [&str; 3] = ["accept", "authorization", "content-type"];
 #[derive(Debug, Clone)]
 struct Parameter<'a> {
     place: &'a str,
-    name: &'a str,
+    name: String,
+    /// Whether this is a field of an object in the style `deepObject`, named as on the wire.
+    is_deep: bool,
     /// The key that matches old and new parameters: the name, or the position in the path.
     key: String,
     node: Node<'a>,
@@ -33,12 +35,21 @@ impl<'a> Parameter<'a> {
     /// parameter itself.
     fn exploded(self, document: &Document<'a>) -> Vec<Self> {
         let object = common_constraints(document, self.schema.as_slice());
-        if object.fields.is_empty() || style::of(self.node.value, Types::OBJECT) != ("form", true) {
+        let style = style::of(self.node.value, Types::OBJECT);
+        let is_deep = style.0 == "deepObject" && !matches!(object.unknown, Unknown::Like(_));
+        if object.fields.is_empty() || style != ("form", true) && !is_deep {
             return vec![self];
         }
-        let fields = object.fields.into_iter().map(|(name, mut nodes)| {
-            let required = self.required && object.required.contains(name);
-            Self { name, key: name.to_owned(), schema: nodes.pop(), required, ..self.clone() }
+        let fields = object.fields.into_iter().map(|(field, mut nodes)| {
+            let required = self.required && object.required.contains(field);
+            let name = match is_deep {
+                true if style::types(document, &nodes) == Types::ARRAY => {
+                    format!("{}[{field}][]", self.name)
+                }
+                true => format!("{}[{field}]", self.name),
+                false => field.to_owned(),
+            };
+            Self { key: name.clone(), name, is_deep, schema: nodes.pop(), required, ..self.clone() }
         });
         fields.collect()
     }
@@ -46,7 +57,7 @@ impl<'a> Parameter<'a> {
     fn may_be_renamed_to(&self, other: &Self) -> bool {
         let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
         self.place == other.place
-            && (plain(self.name) == plain(other.name)
+            && (plain(&self.name) == plain(&other.name)
                 || self.node.value.get("schema") == other.node.value.get("schema")
                     && self.required == other.required)
     }
@@ -69,7 +80,7 @@ pub(super) fn compare<'a>(
         |it: &Parameter<'_>, names: &[&str]| it.place == "header" && names.contains(&&*it.key);
     left.retain(|it| !is_in_path(it) && !is_header(it, &IMPLICIT_HEADERS));
     added.retain(|it| !is_in_path(it) && !is_header(it, &["content-type"]));
-    pairs.extend(take_pairs(&mut left, &mut added, |it| it.name.to_owned()));
+    pairs.extend(take_pairs(&mut left, &mut added, |it| it.name.clone()));
     let renamed = match (&left[..], &added[..]) {
         ([a], [b]) if a.may_be_renamed_to(b) => Some((left.remove(0), added.remove(0))),
         _ => None,
@@ -78,7 +89,7 @@ pub(super) fn compare<'a>(
     for old in left {
         let message = format!("the parameter `{}` of {name} was removed", old.name);
         let at = (&old.node.at, &new.node.at);
-        comparison.push(ChangeKind::ParameterRemoved, Impact::Breaking, at, old.name, message);
+        comparison.push(ChangeKind::ParameterRemoved, Impact::Breaking, at, &old.name, message);
     }
     for (a, b) in pairs.into_iter().chain(renamed) {
         compare_parameters(comparison, &a, &b, &name);
@@ -88,7 +99,7 @@ pub(super) fn compare<'a>(
         let message = format!("the parameter `{}` of {name} is new{must}", b.name);
         let at = (&old.node.at, &b.node.at);
         let impact = breaking_if(b.required);
-        comparison.push(ChangeKind::ParameterAdded, impact, at, b.name, message);
+        comparison.push(ChangeKind::ParameterAdded, impact, at, &b.name, message);
     }
 }
 
@@ -123,7 +134,7 @@ fn compare_parameters<'a>(
         .and(style::types(&comparison.new, b.schema.as_slice()));
     let defaults = a.default(&comparison.old).zip(b.default(&comparison.new));
     let mut report = |kind, impact, text: String| {
-        comparison.push(kind, impact, at, b.name, format!("{what} {text}"));
+        comparison.push(kind, impact, at, &b.name, format!("{what} {text}"));
     };
     if a.place != b.place {
         let text = format!("is in the {} now, it was in the {}", b.place, a.place);
@@ -136,7 +147,11 @@ fn compare_parameters<'a>(
         let text = if b.required { "is now required" } else { "is now optional" };
         report(ChangeKind::ParameterRequired, breaking_if(b.required), text.to_owned());
     }
-    if a.place == b.place && style::of(a.node.value, types) != style::of(b.node.value, types) {
+    if a.place == b.place
+        && !a.is_deep
+        && !b.is_deep
+        && style::of(a.node.value, types) != style::of(b.node.value, types)
+    {
         report(ChangeKind::ParameterStyle, Impact::Breaking, style::CHANGED.into());
     }
     if a.node.flag("x-multi-segment") && !b.node.flag("x-multi-segment") {
@@ -174,7 +189,9 @@ fn parameters<'a>(
             _ => name.to_owned(),
         };
         let (schema, required) = (node.get("schema"), place == "path" || node.flag("required"));
-        let all = Parameter { place, name, key, node, schema, required }.exploded(document);
+        let all =
+            Parameter { place, name: name.to_owned(), is_deep: false, key, node, schema, required }
+                .exploded(document);
         found.extend(all.into_iter().filter(|it| known.insert((place, it.key.clone()))));
     }
     found

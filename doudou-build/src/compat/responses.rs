@@ -37,7 +37,11 @@ pub(super) fn compare<'a>(
     let widened: BTreeSet<_> = gone.iter().filter_map(|it| Some(covering(&is, it)?.0)).collect();
     added.retain(|range| !widened.contains(range));
     let find_success = |statuses: &[&String], others| {
-        statuses.iter().position(|it| is_success(it) && covering(others, it).is_none())
+        statuses.iter().position(|it| {
+            is_success(it)
+                && !OPT_IN_STATUSES.contains(&it.as_str())
+                && covering(others, it).is_none()
+        })
     };
     if let Some((a, b)) = find_success(&gone, &is).zip(find_success(&added, &was)) {
         let (gone, come) = (gone.remove(a), added.remove(b));

@@ -74,7 +74,7 @@ fn tail(steps: &[&str]) -> String {
                     tail.push_str(name);
                 }
             }
-            "items" | "prefixItems" => tail.push_str("[]"),
+            "items" | "prefixItems" | "x-prefixItems" => tail.push_str("[]"),
             "additionalProperties" => tail.push_str("{}"),
             "propertyNames" => tail.push_str("{key}"),
             _ => {}

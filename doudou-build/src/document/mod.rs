@@ -1,5 +1,6 @@
 //! Reads OpenAPI documents: JSON or YAML, in UTF-8 or UTF-16. Swagger 2 becomes OpenAPI 3.0.
 
+mod schemes;
 mod sections;
 mod swagger;
 #[cfg(test)]
@@ -65,7 +66,10 @@ pub fn to_openapi(mut document: Value) -> Result<Value, DocumentError> {
         matches!(version.split('.').collect::<Vec<_>>()[..], ["3", "0" | "1" | "2", ..])
     };
     match (document["openapi"].as_str(), document["swagger"].as_str()) {
-        (Some(version), _) if is_supported(version) => Ok(document),
+        (Some(version), _) if is_supported(version) => {
+            schemes::infer(&mut document);
+            Ok(document)
+        }
         (None, Some("2" | "2.0" | "2.0.0")) => Ok(swagger::convert(&document)),
         (openapi, swagger) => Err(DocumentError::Version(openapi.or(swagger).map(str::to_owned))),
     }

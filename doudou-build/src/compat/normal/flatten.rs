@@ -54,6 +54,11 @@ impl<'a> Flattening<'a> {
 
     pub(super) fn finish(self) -> Alternative<'a> {
         let mut alternative = self.alternative;
+        // An object that must be `{}` is one without fields.
+        if alternative.values.take_if(|values| values.keys().eq(["{}"])).is_some() {
+            (alternative.types, alternative.unknown) = (Types::OBJECT, Unknown::Closed);
+            alternative.fields.clear();
+        }
         if alternative.types == Types::ALL {
             // Documents often omit a type that the other keywords imply.
             if !alternative.fields.is_empty() || !matches!(alternative.unknown, Unknown::Open) {
@@ -128,7 +133,9 @@ impl<'a> Flattening<'a> {
                 "multipleOf" => alternative.steps = Number::of(value).or(alternative.steps),
                 "uniqueItems" => alternative.unique |= value == true,
                 "items" if !value.is_array() => alternative.items.push(child()),
-                "items" | "prefixItems" => alternative.first_items = child().items().collect(),
+                "items" | "prefixItems" | "x-prefixItems" => {
+                    alternative.first_items = child().items().collect()
+                }
                 "properties" => self.add_fields(node, &child()),
                 "required" => alternative.required.extend(listed.iter().filter_map(Value::as_str)),
                 "additionalProperties" | "unevaluatedProperties" => self.add_unknown(child()),

@@ -22,7 +22,7 @@ pub(super) fn convert(root: &Value) -> Value {
     let components = [
         ("schemas", map(&root["definitions"], schema::convert)),
         ("parameters", parameters),
-        ("responses", map(&root["responses"], |it| operation::response(it, &produces))),
+        ("responses", map(&root["responses"], |it| operation::response(root, it, &produces))),
         ("securitySchemes", map(&root["securityDefinitions"], security_scheme)),
     ];
     document["components"] = components.into_iter().filter(|it| it.1 != json!({})).collect();

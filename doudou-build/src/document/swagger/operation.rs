@@ -45,7 +45,7 @@ fn operation(root: &Value, item: &Value, old: &Value) -> Value {
     // A shared response has the document's media types, so other types need a copy.
     let shares = produces == media_types(root, root, "produces");
     new["responses"] = map(&old["responses"], |it| {
-        response(if shares { it } else { resolve(root, it) }, &produces)
+        response(root, if shares { it } else { resolve(root, it) }, &produces)
     });
     // Downloads are often described by `produces` alone.
     let is_download = !shares && !produces.iter().any(|name| name.contains("json"));
@@ -134,7 +134,7 @@ fn has_file(field: &Value) -> bool {
     field["type"] == "file" || field["items"]["type"] == "file"
 }
 
-pub(super) fn response(old: &Value, produces: &[&str]) -> Value {
+pub(super) fn response(root: &Value, old: &Value, produces: &[&str]) -> Value {
     if let Some(target) = old["$ref"].as_str() {
         return reference(target);
     }
@@ -143,7 +143,17 @@ pub(super) fn response(old: &Value, produces: &[&str]) -> Value {
         new["headers"] = map(headers, parameter);
     }
     if let Some(schema) = old.get("schema") {
-        new["content"] = content(produces, &json!({ "schema": schema::convert(schema) }));
+        // `produces` is one list for all responses of an operation. Beside JSON, plain text is the
+        // format of its strings, because an object has no such form.
+        let target = resolve(root, schema);
+        let is_json = produces.iter().any(|name| name.contains("json"))
+            && (["object", "array"].iter().any(|it| target["type"] == *it)
+                || target.get("properties").or(target.get("allOf")).is_some());
+        let produces = produces.iter().filter(|name| !(is_json && name.starts_with("text/plain")));
+        new["content"] = content(
+            &Vec::from_iter(produces.copied()),
+            &json!({ "schema": schema::convert(schema) }),
+        );
     }
     new
 }

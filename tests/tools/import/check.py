@@ -4,7 +4,7 @@
 usage: cargo build --message-format json ... | check.py [DOCUMENT...]
 
 With documents, it only checks that their examples survive in a client. DOUDOU_SEED and DOUDOU_SCHEMAS
-select the generated schemas.
+select the generated schemas. DOUDOU_ALERTMANAGER adds the test in alertmanager.py.
 
 The crates are compiled with rustc against the libraries of that build. cargo would select other
 features and compile all dependencies again.
@@ -27,6 +27,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import uvicorn
 
+import alertmanager
 import values
 from compare import Comparison
 from server import app
@@ -206,6 +207,11 @@ def a_service_takes_the_declared_formats(build):
             ("POST", "/token", form, "user=a&days=x", 400, "days"),
             ("POST", "/token", form, "days=9", 400, "user"),
             ("POST", "/token", "text/plain", "user=a", 415, form),
+            ("POST", "/login", form, "method=pin&pin=7&traits.name=a", 500, ""),
+            ("POST", "/login", form, "method=pin&pin=x", 400, "pin"),
+            ("POST", "/login", parts, title, 400, "method"),
+            ("POST", "/messages", form, "to=a&size=9&at=1", 500, ""),
+            ("POST", "/messages", form, "to=a&size=10", 400, "size"),
             ("POST", "/photos", None, None, 500, ""),
             ("POST", "/photos", form, "scan=1", 415, "multipart"),
             ("PUT", "/photos", parts, title, 500, ""),
@@ -215,6 +221,8 @@ def a_service_takes_the_declared_formats(build):
             connection.request(method, path, body, {"content-type": media_type} if media_type else {})
             response = connection.getresponse()
             error = json.load(response)
+            if (path, status) == ("/login", 400):
+                error = error["messages"][0]["text"]
             assert response.status == status and isinstance(error, str) and reason in error, (path, body, error)
 
 
@@ -222,6 +230,34 @@ def awkward_documents_compile_without_doctests(build):
     build.service("awkward", DATA / "awkward.yaml", "metadata")
     listed = build.compile(*build.client("awkward", DATA / "awkward.yaml", "metadata"), "--test", "--test-args=--list", tool="rustdoc")
     assert ": test" not in listed, listed
+
+
+def a_client_calls_alertmanager_and_amtool_calls_a_service(build):
+    alertmanager.check(build, serving)
+
+
+def a_large_api_has_modules(build):
+    def operation(tag, number):
+        own = {"properties": {"level": {"type": "integer", "maximum": 9, "default": 3}, "shared": {"$ref": "#/components/schemas/Shared"}}}
+        content = {"content": {"application/json": {"schema": own}}}
+        return {"post": {"tags": tag, "operationId": f"op{number}", "requestBody": content, "responses": {"200": content}}}
+
+    def document(tags):
+        shared = {"type": "array", "minItems": 2, "maxItems": 2, "prefixItems": [{"type": "string", "maxLength": 3}, {"type": "array"}]}
+        paths = {f"/{it}": operation(tags[it % len(tags)], it) for it in range(30)}
+        Path("large.json").write_text(json.dumps({"openapi": "3.1.0", "paths": paths, "components": {"schemas": {"Shared": shared}}}))
+        return "large.json"
+
+    def modules(folder):
+        return sorted(it.stem for it in Path(folder).iterdir())
+
+    tags = [["Old Books"], ["type"], ["serde"], []]
+    build.service("large", document(tags), "metadata")
+    build.client("large", "large.json", "metadata")
+    for folder in ("large/src/large", "large/src/types", "large-client/src/operations", "large-client/src/types"):
+        assert modules(folder) == ["old_books", "serde_api", "type_api"], folder
+    build.client("large", document(tags[:2]), "metadata")
+    assert modules("large-client/src/operations") == modules("large-client/src/types") == ["old_books", "type_api"]
 
 
 def main():
@@ -239,6 +275,8 @@ def main():
             an_imported_service_runs,
             a_service_takes_the_declared_formats,
             awkward_documents_compile_without_doctests,
+            a_large_api_has_modules,
+            *[a_client_calls_alertmanager_and_amtool_calls_a_service] * ("DOUDOU_ALERTMANAGER" in os.environ),
         ):
             test(build)
             print(f"{test.__name__}: ok", flush=True)

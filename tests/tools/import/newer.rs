@@ -26,6 +26,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let wrong = r#"{"steps": [{"kind": "wait", "until": "2020-01-02T03:04:05"}, {"kind": "stop"}]}"#;
     let error = api.get_job(format!("200 {wrong}")).await.unwrap_err();
     assert!(error.to_string().contains("at `/steps/0/until`: the date, time or offset"), "{error}");
+    assert_eq!(error.body().ok_or("no body")?, wrong);
+    assert_eq!(error.headers().ok_or("no headers")?["content-type"], "application/json");
     let raw = api.get_job(format!("200 {wrong}")).raw().await?;
     assert_eq!(raw.headers["content-type"], "application/json");
     assert_eq!(raw.into_bytes(), wrong);

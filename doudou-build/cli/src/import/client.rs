@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use heck::ToKebabCase;
 use quote::quote;
 
-use super::client_forms;
 use super::document::{self, text};
 use super::model::Target;
+use super::modules::Modules;
 use super::report::{REPORT, report};
 use super::write::Writer;
+use super::{client_forms, client_methods};
 use crate::arguments::Client;
 use crate::outcome::{Context, Outcome, Result, failure};
 use crate::project::{Source, membership};
@@ -43,16 +44,30 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     let builder = doudou_build::configure().server(false).openapi(false).errors(true);
     let (api, mut code) = super::import(&document, &name, Target::Client, builder)?;
     code.types = Writer::tolerant(&api).types().text;
-    let mut types = syn::parse_file(&code.types).context("can't parse the types")?;
-    types.items = types.items.iter().map(doudou_link::tooling::for_client).collect();
+    let modules = Modules::of(&api);
     let url = document::server_url(&document);
     let mut library = library(&api.name, &url, &code.product)?;
-    client_forms::group(&api, &mut library, &mut types);
-    let mut products: Vec<(PathBuf, String)> = vec![
-        ("src/lib.rs".into(), formatted(&library)),
-        ("src/types.rs".into(), formatted(&types)),
-        (REPORT.into(), format!("<!-- {MARKER} -->\n{}", report(&api, None))),
-    ];
+    let mut sources = Vec::new();
+    for (path, text) in Writer::tolerant(&api).type_files(&modules) {
+        let mut types = syn::parse_file(&text).context("can't parse the types")?;
+        types.items = types.items.iter().map(doudou_link::tooling::for_client).collect();
+        if path == "src/types.rs" {
+            client_forms::group(&api, &mut library, &mut types);
+        }
+        sources.push((path, types));
+    }
+    sources.extend(client_methods::finish(&api, &modules, &mut library));
+    sources.push(("src/lib.rs".to_owned(), library));
+    if let Some((path, _)) = sources.iter().find(|(path, _)| is_own(path)) {
+        return Err(failure!(
+            "{} is your own file, and the client needs its name",
+            files::shown(&folder.join(path))
+        )
+        .help("move it, or choose another folder with --out"));
+    }
+    let mut products: Vec<(PathBuf, String)> =
+        sources.iter().map(|(path, file)| (path.into(), formatted(file))).collect();
+    products.push((REPORT.into(), format!("<!-- {MARKER} -->\n{}", report(&api, None))));
     if !is_own("Cargo.toml") {
         let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
         let dependencies = super::dependencies(&code, vec![runtime]);
@@ -60,10 +75,26 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
         products.push(("Cargo.toml".into(), fill(template!("document/client.toml.in"), &values)));
     }
     products.iter().try_for_each(|(path, text)| files::write(&folder.join(path), text))?;
+    remove_outdated(&folder, &products)?;
     workspace.map(|it| it.manifest.save()).transpose()?;
     print_usage(&folder, &format!("{}::{}Client", package.replace('-', "_"), api.name), &url);
     source.warn();
     Ok(Outcome::Done)
+}
+
+/// Removes the modules that an earlier run wrote and this one didn't.
+fn remove_outdated(folder: &Path, products: &[(PathBuf, String)]) -> Result<()> {
+    let folders =
+        ["src/operations", "src/types"].iter().filter_map(|it| fs::read_dir(folder.join(it)).ok());
+    for path in folders.flatten().flatten().map(|entry| entry.path()) {
+        let is_generated = files::has_extension(&path, &["rs"])
+            && fs::read_to_string(&path)
+                .is_ok_and(|text| text.starts_with(&format!("// {MARKER}")));
+        if is_generated && products.iter().all(|it| folder.join(&it.0) != path) {
+            fs::remove_file(&path).context(&format!("can't remove {}", files::shown(&path)))?;
+        }
+    }
+    Ok(())
 }
 
 fn print_usage(folder: &Path, client: &str, url: &str) {

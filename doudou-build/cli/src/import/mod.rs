@@ -5,8 +5,10 @@
 
 mod client;
 mod client_forms;
+mod client_methods;
 mod document;
 mod model;
+mod modules;
 mod names;
 mod overlap;
 mod project;

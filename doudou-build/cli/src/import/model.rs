@@ -8,6 +8,7 @@ pub(super) const ANY: &str = "serde_json::Value";
 pub(super) const STRING: &str = "String";
 pub(super) const UPLOAD: &str = "doudou_rt::Upload";
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
+pub(super) const MULTIPART: &str = "multipart/form-data";
 pub(super) const BYTES: &str = "bytes::Bytes";
 pub(super) const DOWNLOAD: &str = "doudou_rt::Download";
 
@@ -33,6 +34,16 @@ pub(super) struct Api {
     pub(super) notes: Notes,
 }
 
+impl Api {
+    /// Whether invalid requests get a 422, because some operations declare that and none a 400.
+    pub(super) fn rejects_with_422(&self) -> bool {
+        let errors = self.methods.iter().filter_map(|it| it.error);
+        let variants = errors.flat_map(|id| &self.types[id].variants);
+        let declares = |status: &str| variants.clone().any(|it| it.wire == status);
+        declares("422") && !declares("400")
+    }
+}
+
 /// The approximations and omissions, each with the parts of the document that it affects.
 #[derive(Default)]
 pub(super) struct Notes(pub(super) BTreeMap<String, BTreeSet<String>>);
@@ -49,6 +60,8 @@ pub(super) struct Method {
     /// The route as notes show it: `GET /pets`.
     pub(super) origin: String,
     pub(super) docs: String,
+    /// The first tag, or an empty text.
+    pub(super) tag: String,
     /// Attributes without `#[…]`.
     pub(super) attributes: Vec<String>,
     /// The alternatives of `#[security(…)]`; empty for a public method.
@@ -56,6 +69,14 @@ pub(super) struct Method {
     pub(super) parameters: Vec<Field>,
     pub(super) output: Option<Type>,
     pub(super) error: Option<usize>,
+}
+
+impl Method {
+    /// Lists the declared types in the signature.
+    pub(super) fn types(&self) -> impl Iterator<Item = usize> {
+        let types = self.parameters.iter().map(|it| &it.ty).chain(&self.output);
+        types.filter_map(Type::declared).chain(self.error)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -142,7 +163,7 @@ pub(super) enum Place {
     Json,
     /// All members of a JSON object that have no field.
     Flattened,
-    /// A field of a struct of query parameters.
+    /// A field of a struct of query parameters or form fields.
     QueryField,
     /// A named value: `path`, `query`, `header`, `cookie` or `form`, and the separator of a list.
     Text(&'static str, Option<char>),
@@ -201,6 +222,8 @@ pub(super) enum Kind {
         closed: bool,
     },
     Newtype,
+    /// A struct with several unnamed fields.
+    Tuple,
     Strings,
     Numbers,
     /// An enum whose variant is named by this property.
@@ -230,9 +253,15 @@ pub(super) struct Variant {
     pub(super) wire: String,
     pub(super) docs: String,
     pub(super) fields: Vec<Field>,
+    /// Whether the runtime's own errors with this status get this variant's body.
+    pub(super) from_problem: bool,
 }
 
 impl Variant {
+    pub(super) fn body(&self) -> Option<&Field> {
+        self.fields.iter().find(|it| it.is_body())
+    }
+
     /// Adds the field for all other properties. Returns whether it was missing.
     pub(super) fn add_extra(&mut self) -> bool {
         let is_missing = !self.fields.iter().any(|it| it.place == Place::Flattened);

@@ -7,6 +7,7 @@ use doudou_build::{OpenApiVersion, compat};
 
 use super::document::{self, text};
 use super::model::Target;
+use super::modules::Modules;
 use super::report::{REPORT, report};
 use super::write::Writer;
 use crate::outcome::Result;
@@ -42,7 +43,7 @@ pub(crate) fn project(
     let version = if is_3_0 { OpenApiVersion::V3_0 } else { OpenApiVersion::V3_1 };
     let builder = doudou_build::configure().openapi_version(version);
     let (mut api, code) = super::import(&document, module, Target::Service, builder)?;
-    if let Some(id) = api.envelope {
+    for id in Writer::new(&api).converted() {
         let note =
             "also the body of the runtime's own errors: review `From<Problem>` in src/svc.rs";
         api.notes.add(&api.types[id].origin, note);
@@ -85,12 +86,12 @@ pub(crate) fn project(
     }
     files.extend([
         (REPORT.to_owned(), report(&api, Some(&differences))),
-        (format!("src/{module}.rs"), Writer::new(&api).stubs()),
         // In `src/`, so that the Docker build has it.
         ("src/original.json".to_owned(), original),
         ("src/svc.rs".to_owned(), code.service),
-        ("src/types.rs".to_owned(), code.types),
     ]);
+    let (writer, modules) = (Writer::new(&api), Modules::of(&api));
+    files.extend(writer.stubs(module, &modules).into_iter().chain(writer.type_files(&modules)));
     Ok(Project { files, dependencies, root: root_path(&document::server_url(&document)) })
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use doudou_build::{Builder, Case, Error, Severity};
 
-use super::model::{ANY, Api, FORM, Field, Kind, Notes, Place, STRING, Type};
+use super::model::{ANY, Api, Base, Field, Kind, Notes, Place, STRING, Type, Variant};
 use super::write::{Part, Writer};
 use crate::files::{self, TextFile};
 use crate::outcome::{Result, failure};
@@ -27,13 +27,7 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
     files::write(&root.join("src/lib.rs"), library)?;
     let builder = builder.case(Case::Snake).root(root).out_dir(root);
     loop {
-        let is_convertible = Writer::new(api).envelope().is_some();
-        if let Some(id) = api.envelope.take_if(|_| !is_convertible) {
-            api.notes.add(
-                &api.types[id].origin,
-                "the runtime's own errors are problem details; `#[errors(…)]` changes that",
-            );
-        }
+        keep_convertible(api);
         let writer = Writer::new(api);
         let (service, types) = (writer.service(), writer.types());
         files::write(&root.join("src/svc.rs"), &service.text)?;
@@ -67,6 +61,37 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
         }
         let product = TextFile::read(&root.join(product))?.text;
         return Ok(Verified { service: service.text, types: types.text, product });
+    }
+}
+
+/// Gives up the conversions from problems to the bodies that can't be filled.
+fn keep_convertible(api: &mut Api) {
+    let writer = Writer::new(api);
+    let mut unfilled = writer.converted();
+    unfilled.retain(|id| writer.conversion(*id).is_none());
+    if let Some(id) = api.envelope.take_if(|id| unfilled.contains(id)) {
+        let note = "the runtime's own errors are problem details; `#[errors(…)]` changes that";
+        api.notes.add(&api.types[id].origin, note);
+    }
+    let fits = |variant: &Variant| {
+        let has_value =
+            |it: &Field| !matches!(it.place, Place::Text(..)) || !it.required || it.ty.is_list();
+        let is_filled = |body: &Field| match body.ty.base {
+            Base::Named(id) => !unfilled.contains(&id) && !body.ty.nullable,
+            _ => body.ty.is(STRING) && !body.ty.nullable,
+        };
+        variant.fields.iter().all(has_value) && variant.body().is_some_and(is_filled)
+    };
+    for (id, ty) in api.types.iter_mut().enumerate() {
+        for variant in ty.variants.iter_mut().filter(|it| it.from_problem && !fits(it)) {
+            variant.from_problem = false;
+            let note = format!(
+                "the runtime's own errors lack the body of the response `{}`, which can't be made from a message",
+                variant.wire
+            );
+            let users = api.methods.iter().filter(|it| it.error == Some(id));
+            users.for_each(|method| api.notes.add(&method.origin, &note));
+        }
     }
 }
 
@@ -118,16 +143,6 @@ fn simplify_field(
         if field.wire.is_empty() { owner.to_owned() } else { format!("{owner} > {}", field.wire) };
     let is_json = field.place == Place::Json || field.place == Place::Whole("body".into());
     let is_text = matches!(field.place, Place::Text(..) | Place::QueryField | Place::Part);
-    if let Place::Whole(attribute) = &mut field.place
-        && attribute.starts_with("body(media_type")
-        && attribute.contains(FORM)
-    {
-        *attribute = attribute
-            .replace(&format!(", {FORM:?}"), "")
-            .replace("(media_type = [\"application/json\"])", "");
-        notes.add(owner, format!("media type left out: `{FORM}` for a body with nested values"));
-        return true;
-    }
     let change = if field.example.take().is_some() || !std::mem::take(&mut field.schema).is_empty()
     {
         return true;

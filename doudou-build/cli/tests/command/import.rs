@@ -236,7 +236,9 @@ fn what_is_the_same_on_the_wire_is_not_reported() {
             r#"#[form("photos", multipart)] photos: Vec<doudou_rt::Upload>"#,
             r#"#[form("scan", multipart)] scan: Option<doudou_rt::Upload>"#,
             r#"#[form("title", multipart)] title: String"#,
-            "#[query] limit: Option<i64>",
+            "#[query] query: GetPetsQuery",
+            r#""text/plain"])] body: Login, #[form] face: Option<doudou_rt::Upload>"#,
+            r#"-urlencoded", "multipart/form-data"])] form: PostMessagesForm"#,
         ],
     );
     assert_code(
@@ -247,8 +249,59 @@ fn what_is_the_same_on_the_wire_is_not_reported() {
             r#"#[serde(rename = "1.10")]"#,
             "chrono::DateTime<chrono::FixedOffset>",
             r#"Events(#[body] doudou_rt::EventStream<Pet>)"#,
+            "pub limit: Option<i64>",
+            "pub struct LoginPlace(pub String, pub f64);",
+            "#[status(400)] #[from_problem] BadRequest(",
         ],
     );
+}
+
+#[test]
+fn sloppy_documents_keep_their_check() {
+    let list = json!({"type": "array", "items": {"type": "string", "pattern": "^[0-9]+$"}});
+    let parameters = json!([
+        {"name": "X-Session-Token", "in": "header", "schema": {"type": "string"}},
+        {"name": "ids", "in": "query", "schema": {"oneOf": [{"type": "string"}, list]}},
+    ]);
+    let get = json!({"security": [{"sessionToken": []}], "parameters": parameters, "responses": {"204": {}}});
+    let folder =
+        with_document(&json!({"openapi": "3.0.3", "paths": {"/a": {"get": get}}}).to_string());
+    let notes = ["taken to be the header `X-Session-Token`", "type of the items", "\n0 breaking"];
+    folder.expect(0, "doudou new sloppy --from api.yaml", &notes);
+    assert_code(&folder, "sloppy/src/svc.rs", &[r#"api_key(header = "X-Session-Token")"#]);
+
+    let get = json!({"responses": {"200": {"schema": {"type": "object"}}}});
+    let produces = ["application/json", "text/plain", "application/xml"];
+    let document = json!({"swagger": "2.0", "produces": produces, "paths": {"/a": {"get": get}}});
+    folder.write("api.yaml", &document.to_string());
+    folder.expect(0, "doudou new old --from api.yaml", &["`application/xml`", "\n1 breaking"]);
+}
+
+#[test]
+fn differences_that_the_check_cannot_see_are_noted() {
+    let folder = with_document(
+        "openapi: 3.0.3
+paths:
+  /a:
+    put:
+      parameters:
+        - {name: size, in: query, allowEmptyValue: true, schema: {type: integer, maximum: 1.0e+30}}
+        - {name: name, in: query, schema: {$ref: '#/components/schemas/Name', type: integer}}
+      responses: {204: {}, 400: {content: {application/json: {schema: {type: string}}}}}
+    post:
+      requestBody:
+        content:
+          multipart/form-data:
+            schema: {properties: {meta: {type: object}}, additionalProperties: true}
+            encoding: {meta: {contentType: application/xml, headers: {X-A: {}}}}
+      responses: {204: {}, 422: {}, 500: {content: {application/json: {schema: {type: integer}}}}}
+components: {schemas: {Name: {type: string}}}",
+    );
+    let notes = ["allowEmptyValue", "64 bits", "no fixed name", "instead of `application/xml`"];
+    folder.expect(0, "doudou new odd --from api.yaml", &notes);
+    let notes = ["headers of a part", "not the 422", "lack the body of the response `500`"];
+    assert_has(&folder.read("odd/IMPORT.md"), &notes);
+    assert_code(&folder, "odd/src/svc.rs", &["name: Option<String>"]);
 }
 
 #[test]

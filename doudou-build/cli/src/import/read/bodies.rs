@@ -8,8 +8,10 @@ use super::operations::Operation;
 use super::parameters::Parameter;
 use super::types::type_name;
 use super::{Reader, Site};
-use crate::import::document::{members, text};
-use crate::import::model::{Base, FORM, Field, Method, Place, STRING, Type, UPLOAD};
+use crate::import::document::{items, members, text};
+use crate::import::model::{
+    Base, FORM, Field, GROUP_FROM, Kind, MULTIPART, Method, Place, STRING, Type, UPLOAD,
+};
 
 pub(super) const JSON: &str = "application/json";
 pub(super) const EVENTS: &str = "text/event-stream";
@@ -34,6 +36,8 @@ pub(super) struct Content<'a> {
     pub(super) merged: Merged,
     /// The media type object of the first media type.
     node: &'a Value,
+    /// The files that a multipart form adds to the same value.
+    files: Vec<Field>,
 }
 
 impl Content<'_> {
@@ -114,7 +118,7 @@ impl<'a> Reader<'a> {
             let encoding = match &*name {
                 _ if merged.is_binary() => Encoding::Bytes,
                 _ if name.ends_with("/json") || name.ends_with("+json") => Encoding::Json,
-                "multipart/form-data" if has_fields => Encoding::Multipart,
+                MULTIPART if has_fields => Encoding::Multipart,
                 FORM if has_fields => Encoding::Form,
                 "text/plain" if ["boolean", "integer", "number"].contains(&merged.kind()) => {
                     Encoding::Json
@@ -128,7 +132,14 @@ impl<'a> Reader<'a> {
                 }
                 _ => Encoding::Bytes,
             };
-            all.push(Content { encoding, media_types: vec![name], parameters, merged, node });
+            all.push(Content {
+                encoding,
+                media_types: vec![name],
+                parameters,
+                merged,
+                node,
+                files: Vec::new(),
+            });
         }
         // Beside a file, a JSON string is only a placeholder for its contents.
         if all.iter().any(|it| it.merged.is_binary()) {
@@ -160,12 +171,17 @@ impl<'a> Reader<'a> {
                 }
                 continue;
             }
-            let is_same_form = (chosen.encoding, other.encoding)
-                == (Encoding::Json, Encoding::Form)
-                && other.merged.keywords == chosen.merged.keywords
-                && members(&other.node["encoding"]).next().is_none();
-            if is_same_form {
-                // A client has no use for a second way to send the same value.
+            let is_form = site.in_request && [FORM, MULTIPART].contains(&&*name);
+            if is_form && let Some(files) = self.files_beside(&chosen, &other, &name) {
+                // Without files, a client has no use for a second way to send the same value.
+                chosen.media_types.extend((self.is_service() || !files.is_empty()).then_some(name));
+                chosen.files.extend(files);
+            } else if chosen.encoding == Encoding::Form
+                && name == MULTIPART
+                && has_same_fields(&chosen, &other)
+            {
+                chosen.media_types.extend(self.is_service().then_some(name));
+            } else if site.in_request && is_unlabelled_json(&chosen, &other, &name) {
                 chosen.media_types.extend(self.is_service().then_some(name));
             } else if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
                 chosen.encoding = other.encoding;
@@ -179,6 +195,43 @@ impl<'a> Reader<'a> {
             }
         }
         Some(chosen)
+    }
+
+    /// Returns the files of a form whose other fields are the object of a JSON body, if they are.
+    fn files_beside(
+        &mut self,
+        json: &Content<'_>,
+        form: &Content<'_>,
+        name: &str,
+    ) -> Option<Vec<Field>> {
+        let is_object =
+            ["object", "union"].contains(&json.merged.kind()) && !self.is_scalar(&json.merged, 0);
+        if json.encoding != Encoding::Json || !is_object || !has_default_styles(form) {
+            return None;
+        }
+        let mut files = Vec::new();
+        for (field, schema) in members(&form.merged["properties"]) {
+            if name == MULTIPART && json.merged["properties"].get(field).is_none() {
+                let file = Field::new(field, Place::Text("form", None), self.upload(form, field)?);
+                files.push(Field {
+                    required: false,
+                    docs: text(&schema["description"]).to_owned(),
+                    ..file
+                });
+            }
+        }
+        let [one, other] = [json, form].map(|content| {
+            let mut keywords = (*content.merged.keywords).clone();
+            let is_kept = |name: &str| files.iter().all(|file| file.wire != name);
+            let properties = members(&content.merged["properties"]).filter(|it| is_kept(it.0));
+            let required = items(&content.merged["required"]).iter().filter(|it| is_kept(text(it)));
+            keywords
+                .insert("properties".into(), properties.map(|it| (it.0, it.1.clone())).collect());
+            keywords.insert("required".into(), required.cloned().collect());
+            keywords.remove("type");
+            keywords
+        });
+        (one == other).then_some(files)
     }
 
     /// Notes that the schema of a text or binary body isn't applied.
@@ -222,12 +275,17 @@ impl<'a> Reader<'a> {
         method.parameters.extend(content.header(&method.parameters));
         let docs = text(&body["description"]).to_owned();
         method.parameters.push(Field { required, docs, ..Field::new("body", place, ty) });
+        method.parameters.extend(content.files);
     }
 
     fn form(&mut self, content: &Content<'_>, is_required: bool, method: &mut Method, site: &Site) {
         let (is_multipart, start) =
             (content.encoding == Encoding::Multipart, method.parameters.len());
         let mut has_files = false;
+        let others = &content.merged["additionalProperties"];
+        if others.is_object() || *others == true || content.merged.has("patternProperties") {
+            self.note(site, "left out: the fields of a form that have no fixed name");
+        }
         for name in property_names(&content.merged) {
             let (schema, required) =
                 (&content.merged["properties"][name], is_required && content.merged.requires(name));
@@ -247,6 +305,14 @@ impl<'a> Reader<'a> {
                 && !self.is_scalar(&value, 0);
             has_files |= upload.is_some();
             let options = &content.node["encoding"][name];
+            if let Some(declared) =
+                options["contentType"].as_str().filter(|it| is_json && !it.contains("json"))
+            {
+                self.note(&site.member(name), format!("a part is JSON instead of `{declared}`"));
+            }
+            if is_multipart && members(&options["headers"]).next().is_some() {
+                self.note(&site.member(name), "left out: the headers of a part");
+            }
             if let Some(ty) =
                 upload.or_else(|| is_json.then(|| self.merged_type(&merged, &site.member(name))))
             {
@@ -267,9 +333,44 @@ impl<'a> Reader<'a> {
                 method.parameters.extend(self.text_fields(parameter, site));
             }
         }
-        if is_multipart && !(has_files && is_required) {
+        let is_grouped = self.is_service() && self.group_form(content, start, method, site);
+        if is_multipart && !is_grouped && !(has_files && is_required) {
             method.parameters[start..].iter_mut().for_each(|it| it.place = Place::Part);
         }
+    }
+
+    /// Replaces many form fields, from the parameter `start` on, by a struct. Files stay parameters.
+    /// Returns whether it did. A client gets its struct from `client_forms`, with the files.
+    fn group_form(
+        &mut self,
+        content: &Content<'_>,
+        start: usize,
+        method: &mut Method,
+        site: &Site,
+    ) -> bool {
+        let is_value = |field: &Field| match &field.ty.base {
+            Base::List(item) => !item.is(UPLOAD),
+            _ => !field.ty.is(UPLOAD),
+        };
+        let fields = &method.parameters[start..];
+        // Only a struct can have two media types.
+        if content.media_types.len() == 1
+            && fields.iter().filter(|it| is_value(it)).count() < GROUP_FROM
+            || fields.iter().any(|it| it.place != Place::Text("form", None))
+        {
+            return false;
+        }
+        let fields = method.parameters.extract_if(start.., |it| is_value(it));
+        let fields = fields.map(|field| Field { place: Place::QueryField, ..field }).collect();
+        let (id, _) = self.declare(format!("form of {}", site.origin), &site.part("Form"));
+        self.api.types[id].set_fields(Kind::Struct { closed: false }, fields);
+        self.api.types[id].docs = format!("The form of `{}`.", site.origin);
+        let place = match &content.media_types[..] {
+            [only] => Place::Whole(format!("body(media_type = {only:?})")),
+            _ => content.place("", ""),
+        };
+        method.parameters.insert(start, Field::new("form", place, Base::Named(id).into()));
+        true
     }
 
     /// Returns the type of a part that is a file or a list of files, also as a variant of a union.
@@ -300,4 +401,23 @@ impl<'a> Reader<'a> {
         }
         variants.iter().any(is_file).then(|| Type::plain(UPLOAD))
     }
+}
+
+/// Whether a media type that has no syntax of its own carries the object or list of a JSON body.
+fn is_unlabelled_json(json: &Content<'_>, other: &Content<'_>, name: &str) -> bool {
+    ["text/plain", "application/octet-stream"].contains(&name)
+        && json.encoding == Encoding::Json
+        && ["object", "array"].contains(&json.merged.kind())
+        && other.merged.keywords == json.merged.keywords
+}
+
+fn has_default_styles(form: &Content<'_>) -> bool {
+    let mut all = members(&form.node["encoding"]).map(|it| it.1);
+    all.all(|it| it["explode"] != false && (it["style"].is_null() || it["style"] == "form"))
+}
+
+fn has_same_fields(one: &Content<'_>, other: &Content<'_>) -> bool {
+    one.merged.keywords == other.merged.keywords
+        && has_default_styles(one)
+        && has_default_styles(other)
 }

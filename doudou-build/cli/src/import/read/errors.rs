@@ -1,11 +1,14 @@
 //! Shares the error types of operations, and chooses the body of the runtime's own errors.
 
 use super::{Reader, Site};
-use crate::import::model::{Base, Field, Kind, Place, Variant, most_frequent};
+use crate::import::model::{ANY, Base, Field, Kind, Place, Variant, most_frequent};
 
 /// The responses that describe errors of the runtime too. An operation's first one describes how it
 /// rejects an invalid request.
 const RUNTIME_STATUSES: [&str; 7] = ["400", "4XX", "default", "422", "401", "500", "5XX"];
+
+/// The other statuses that the runtime can send for any request.
+const RARE_STATUSES: [&str; 5] = ["403", "408", "413", "415", "503"];
 
 impl Reader<'_> {
     /// Returns the error enum with these variants.
@@ -53,42 +56,59 @@ impl Reader<'_> {
             }
         }
         if self.is_service() {
-            self.choose_envelope(&errors);
+            let common = self.choose_envelope(&errors);
+            self.mark_own_rejections(&errors, common.as_deref());
         }
     }
 
-    /// Takes the most common body of a rejection, and notes the operations that declare another one.
-    fn choose_envelope(&mut self, errors: &[usize]) {
+    /// Marks the responses that the runtime can send too, and whose body isn't the `common` one.
+    fn mark_own_rejections(&mut self, errors: &[usize], common: Option<&str>) {
+        let unused = if self.api.rejects_with_422() { "" } else { "422" };
+        for method in
+            self.api.methods.iter().filter(|it| !unused.is_empty() && !it.parameters.is_empty())
+        {
+            let variants = method.error.iter().flat_map(|id| &self.api.types[*id].variants);
+            let first = RUNTIME_STATUSES
+                .iter()
+                .find(|status| variants.clone().any(|it| it.wire == **status));
+            if first == Some(&unused) {
+                self.api.notes.add(
+                    &method.origin,
+                    "an invalid request gets a 400 as in other operations, not the 422",
+                );
+            }
+        }
+        for id in errors {
+            for variant in &mut self.api.types[*id].variants {
+                let status = &*variant.wire;
+                let is_sent = status != unused
+                    && RUNTIME_STATUSES.iter().chain(&RARE_STATUSES).any(|it| *it == status);
+                // Any JSON value includes the common body.
+                let differs = |body: &Field| Some(&*key(body)) != common && !body.ty.is(ANY);
+                variant.from_problem = is_sent && variant.body().is_some_and(differs);
+            }
+        }
+    }
+
+    /// Takes the most common body of a rejection for the whole service, and returns its [`key`].
+    fn choose_envelope(&mut self, errors: &[usize]) -> Option<String> {
         let types = &self.api.types;
         let rejection = |id: usize| {
             let body = |status| {
                 let variant = types[id].variants.iter().find(|it| it.wire == status)?;
-                variant.fields.iter().find(|it| it.is_body())
+                variant.body()
             };
             RUNTIME_STATUSES.into_iter().find_map(|status| Some((status, body(status)?)))
         };
-        let key = |body: &Field| format!("{:?} {:?}", body.place, body.ty.base);
         let all = Vec::from_iter(errors.iter().filter_map(|id| rejection(*id)));
         let is_exact = |status: &str| RUNTIME_STATUSES[..3].contains(&status);
         let has_exact = all.iter().any(|it| is_exact(it.0));
         let candidates = all.iter().filter(|it| is_exact(it.0) || !has_exact);
-        let Some((common, _)) = most_frequent(candidates.map(|it| key(it.1))) else { return };
-        let Some(body) = all.iter().map(|it| it.1).find(|it| key(it) == common).cloned() else {
-            return;
-        };
-        let mut origin = String::new();
-        for method in &self.api.methods {
-            match method.error.and_then(rejection) {
-                Some((_, own)) if key(own) == common && origin.is_empty() => {
-                    origin.clone_from(&method.origin);
-                }
-                Some((status, own)) if key(own) != common && is_exact(status) => {
-                    let note = "an invalid request gets the API's most common error body instead of this operation's";
-                    self.api.notes.add(&method.origin, note);
-                }
-                _ => {}
-            }
-        }
+        let (common, _) = most_frequent(candidates.map(|it| key(it.1)))?;
+        let (origin, body) = self.api.methods.iter().find_map(|method| {
+            let (_, body) = rejection(method.error?).filter(|it| key(it.1) == common)?;
+            Some((method.origin.clone(), body.clone()))
+        })?;
         self.api.envelope = Some(match body.ty.base {
             Base::Named(id) if body.place == Place::Whole("body".into()) => id,
             _ => {
@@ -100,5 +120,11 @@ impl Reader<'_> {
                 id
             }
         });
+        Some(common)
     }
+}
+
+/// Returns a text that is equal for bodies with the same media type and type.
+fn key(body: &Field) -> String {
+    format!("{:?} {:?}", body.place, body.ty.base)
 }

@@ -14,7 +14,7 @@ const CONSTRAINTS: &[&str] = &[
     "additionalProperties", "contentEncoding", "contentMediaType", "discriminator", "enum",
     "exclusiveMaximum", "exclusiveMinimum", "format", "items", "maxItems", "maxLength",
     "maxProperties", "maximum", "minItems", "minLength", "minProperties", "minimum", "pattern",
-    "patternProperties", "prefixItems", "properties", "uniqueItems", "x-go-type",
+    "patternProperties", "prefixItems", "properties", "uniqueItems", "x-go-type", "x-prefixItems",
 ];
 
 /// Keywords that restrict values and have no garde rule.
@@ -199,8 +199,10 @@ impl<'a> Merger<'a> {
         if let Some(exact) = schema.get("x-exact-schema").or_else(|| schema["not"].get("not")) {
             return self.of(exact);
         }
-        let is_ignored =
-            |name: &str| CONSTRAINTS.contains(&name) && name != "properties" || name == "required";
+        let is_ignored = |name: &str| {
+            CONSTRAINTS.contains(&name) && name != "properties"
+                || ["required", "type"].contains(&name)
+        };
         // OpenAPI 3.0 ignores the siblings of a reference. Those that only add meaning are kept.
         if schema["$ref"].is_string()
             && text(&self.document["openapi"]).starts_with("3.0")

@@ -67,6 +67,7 @@ impl<'a> Reader<'a> {
         self.request_body(operation, &mut method);
         self.responses(operation, &mut method);
         let tags = items(&node["tags"]).iter().map(text).filter(|it| !it.trim().is_empty());
+        tags.clone().next().unwrap_or_default().clone_into(&mut method.tag);
         method.attributes.extend(tags.map(|tag| format!("tag({tag:?})")));
         if node["deprecated"] == true {
             method.attributes.push("deprecated".to_owned());

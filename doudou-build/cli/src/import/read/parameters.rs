@@ -140,12 +140,26 @@ impl<'a> Reader<'a> {
             options["description"].as_str().unwrap_or(text(&merged["description"])).to_owned();
         if merged.kind() == "union" && !self.is_scalar(&merged, 0) {
             let mut variants = self.alternatives(&merged).into_iter().map(|it| it.merged);
-            if let Some(variant) = variants.find(|it| it.kind() == "array" || it.has("properties"))
+            if let Some(mut variant) =
+                variants.find(|it| it.kind() == "array" || it.has("properties"))
             {
                 // One value is a list with one item.
                 let item = self.merger.of(&variant["items"]).keywords;
-                let all = self.alternatives(&merged);
-                if all.iter().any(|it| ![&item, &variant.keywords].contains(&&it.merged.keywords)) {
+                let mut others = self.alternatives(&merged);
+                others.retain(|it| ![&item, &variant.keywords].contains(&&it.merged.keywords));
+                if variant.kind() == "array"
+                    && !others.is_empty()
+                    && others.iter().all(|it| self.is_scalar(&it.merged, 0))
+                {
+                    self.unchecked(
+                        site,
+                        "the type of the items, where a single value may have another",
+                    );
+                    let all =
+                        others.iter().map(|it| it.merged.schema()).chain([(*item).clone().into()]);
+                    variant.edit().insert("items".into(), json!({ "anyOf": Vec::from_iter(all) }));
+                    variant.reference = None;
+                } else if !others.is_empty() {
                     self.note(site, "a parameter with several types takes only its list or object");
                 }
                 merged = variant;
@@ -185,6 +199,12 @@ impl<'a> Reader<'a> {
         {
             self.note(site, format!("one unparsed text instead of a list in the style `{style}`"));
             (merged, is_list) = (self.merger.of(&json!({"type": "string"})), false);
+        }
+        if options["allowEmptyValue"] == true
+            && self.is_service()
+            && ["boolean", "integer", "number"].contains(&merged.kind())
+        {
+            self.note(site, "an empty value is rejected, despite `allowEmptyValue`");
         }
         let wire = if is_list && is_deep { format!("{name}[]") } else { name.to_owned() };
         let place = Place::Text(place, parameter.separator().filter(|_| is_list));

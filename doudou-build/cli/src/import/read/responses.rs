@@ -101,6 +101,7 @@ impl<'a> Reader<'a> {
                 Field::new("status", Place::Whole("status".into()), Type::plain("u16")),
                 Field::new("body", body, Type::plain(BYTES)),
             ],
+            from_problem: false,
         })
     }
 
@@ -190,6 +191,7 @@ impl<'a> Reader<'a> {
             wire: status.to_owned(),
             docs: text(&node["description"]).to_owned(),
             fields,
+            from_problem: false,
         }
     }
 

@@ -31,7 +31,14 @@ impl Reader<'_> {
     pub(super) fn scalar(&mut self, merged: &Merged, site: &Site) -> Type {
         match merged.kind() {
             "boolean" => Type::plain("bool"),
-            "integer" => integer(merged),
+            "integer" => {
+                let exceeds =
+                    |end: &str| merged[end].as_f64().is_some_and(|it| it.abs() > u64::MAX as f64);
+                if exceeds("minimum") || exceeds("maximum") {
+                    self.note(site, "an integer has 64 bits, although its bounds allow more");
+                }
+                integer(merged)
+            }
             "number" => float(merged, self.is_service() && merged["format"] == "float"),
             "string" => self.string(merged, site),
             "any" => {

@@ -59,6 +59,13 @@ impl Reader<'_> {
     }
 
     fn scheme(&mut self, scheme: &Value, site: &Site) -> String {
+        if scheme["x-inferred"] == true {
+            let note = format!(
+                "an undeclared scheme is taken to be the header `{}`",
+                text(&scheme["name"])
+            );
+            self.note(site, note);
+        }
         let prefixed = |prefix: &str| format!("bearer(prefix = {prefix:?})");
         match (text(&scheme["type"]), &*text(&scheme["scheme"]).to_lowercase(), location(scheme)) {
             ("apiKey", ..) if scheme["x-prefix"].is_string() => prefixed(text(&scheme["x-prefix"])),

@@ -57,6 +57,7 @@ impl Reader<'_> {
         let mut ty = match merged.kind() {
             "union" | "null" => self.named(merged, site, ""),
             "object" if is_struct(merged) => self.named(merged, site, ""),
+            "array" if tuple(merged).is_some() => self.named(merged, site, ""),
             "string" if !values.is_empty() => self.named(merged, site, ""),
             "integer" | "number" if !values.is_empty() && values.iter().all(Value::is_i64) => {
                 self.named(merged, site, "")
@@ -113,7 +114,7 @@ impl Reader<'_> {
             tuple.extend(schema.is_object().then_some(schema));
             tuple.dedup();
             if tuple.len() > 1 {
-                self.note(site, "a list instead of a tuple");
+                self.note(site, "a list instead of a tuple whose length varies");
             }
             schema = json!({ "anyOf": tuple });
         }
@@ -128,6 +129,17 @@ impl Reader<'_> {
             (merged["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()),
         );
         Type { rules, ..Base::List(item.into()).into() }
+    }
+
+    fn tuple(&mut self, merged: &Merged, site: &Site) -> (Kind, Vec<Variant>) {
+        if merged["uniqueItems"] == true {
+            self.unchecked(site, "`uniqueItems` of a tuple");
+        }
+        let field = |(index, schema): (usize, &Value)| {
+            Field::new("", Place::Json, self.schema_type(schema, &site.member(&index.to_string())))
+        };
+        let fields = tuple(merged).unwrap_or_default().iter().enumerate().map(field).collect();
+        (Kind::Tuple, vec![Variant { fields, ..Variant::default() }])
     }
 
     /// Returns the map for the members of an object that aren't among its properties.
@@ -175,6 +187,7 @@ impl Reader<'_> {
             let (kind, variants) = match merged.kind() {
                 "union" => self.union(&merged, &site),
                 "object" => self.object(&merged, &site),
+                "array" => self.tuple(&merged, &site),
                 "null" => (
                     Kind::Untagged { inclusive: false },
                     vec![Variant { name: "Null".into(), ..Variant::default() }],
@@ -193,13 +206,22 @@ pub(super) fn is_struct(merged: &Merged) -> bool {
         || merged["additionalProperties"] == false && !merged.has("patternProperties")
 }
 
+/// Returns the items of an array that has a fixed length, and not the same schema in all positions.
+fn tuple(merged: &Merged) -> Option<&[Value]> {
+    let listed =
+        ["prefixItems", "x-prefixItems", "items"].iter().find_map(|it| merged[it].as_array())?;
+    let has_end = merged["maxItems"] == listed.len() || merged["items"] == false;
+    (merged["minItems"] == listed.len() && has_end && listed.iter().any(|it| *it != listed[0]))
+        .then_some(listed)
+}
+
 fn values(merged: &Merged) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
     let distinct = items(&merged["enum"]).iter().map(spelled).filter(|it| seen.insert(it.clone()));
     let variant = |wire: String| {
         let label = &merged[LABELS][&wire];
         let name = label["title"].as_str().unwrap_or(&wire).to_owned();
-        Variant { name, docs: text(&label["description"]).to_owned(), wire, fields: Vec::new() }
+        Variant { name, docs: text(&label["description"]).to_owned(), wire, ..Variant::default() }
     };
     distinct.map(variant).collect()
 }

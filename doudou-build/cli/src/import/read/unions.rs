@@ -193,7 +193,13 @@ impl Reader<'_> {
             )]
         };
         let docs = if is_inline { text(&merged["description"]) } else { "" };
-        Variant { name: value.to_owned(), wire: value.to_owned(), docs: docs.to_owned(), fields }
+        Variant {
+            name: value.to_owned(),
+            wire: value.to_owned(),
+            docs: docs.to_owned(),
+            fields,
+            from_problem: false,
+        }
     }
 
     fn untagged(&mut self, mut variants: Vec<Alternative>, site: &Site) -> Vec<Variant> {
@@ -219,7 +225,7 @@ impl Reader<'_> {
             ty.nullable = false;
             let docs = if merged.reference.is_none() { text(&merged["description"]) } else { "" };
             let fields = vec![Field::new("", Place::Json, ty)];
-            found.push(Variant { name, docs: docs.to_owned(), fields, wire: String::new() });
+            found.push(Variant { name, docs: docs.to_owned(), fields, ..Variant::default() });
         }
         found
     }

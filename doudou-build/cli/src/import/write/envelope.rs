@@ -2,6 +2,8 @@
 //!
 //! A document doesn't say what its fields mean, so they are filled by their names.
 
+use std::collections::BTreeSet;
+
 use super::Writer;
 use crate::import::model::{ANY, Base, Field, Kind, STRING, Type, Variant, reachable};
 
@@ -10,16 +12,27 @@ const MESSAGE: &str = "message.to_owned()";
 #[rustfmt::skip]
 const MESSAGE_NAMES: &[&str] = &[
     "description", "detail", "error", "error_description", "error_message", "errors", "message",
-    "messages", "msg", "reason",
+    "messages", "msg", "reason", "text",
 ];
 
 /// Maximum nesting of the structs in an error body.
 const MAX_DEPTH: usize = 3;
 
 impl Writer<'_> {
-    /// Returns the `From<Problem>` implementation, or `None` if the type can't be filled.
-    pub(in crate::import) fn envelope(&self) -> Option<String> {
-        let id = self.api.envelope?;
+    /// Returns the declared types that are made from problems.
+    pub(in crate::import) fn converted(&self) -> BTreeSet<usize> {
+        let variants = self.usage.used.iter().flat_map(|id| &self.api.types[*id].variants);
+        let bodies = variants.filter(|it| it.from_problem).filter_map(Variant::body);
+        bodies.filter_map(|it| it.ty.declared()).chain(self.api.envelope).collect()
+    }
+
+    /// Lists the `From<Problem>` implementations.
+    pub(super) fn conversions(&self) -> impl Iterator<Item = String> {
+        self.converted().into_iter().filter_map(|id| self.conversion(id))
+    }
+
+    /// Returns the `From<Problem>` implementation of a type, or `None` if it can't be filled.
+    pub(in crate::import) fn conversion(&self, id: usize) -> Option<String> {
         // If no name suggests a message, the first field that can hold one gets it.
         let parts = |id: usize| self.api.types[id].fields().filter_map(|it| it.ty.declared());
         let fields = reachable([id], parts).into_iter().flat_map(|id| self.api.types[id].fields());
@@ -30,8 +43,12 @@ impl Writer<'_> {
             true => "let message = problem.detail.as_deref().unwrap_or(&problem.title);",
             false => "let _ = &problem;",
         };
+        let docs = match self.api.envelope == Some(id) {
+            true => "such as an invalid parameter or an unknown route",
+            false => "in the variants with `#[from_problem]`",
+        };
         Some(format!(
-            "\n/// The body of the runtime's own errors, such as an invalid parameter or an unknown route.\n\
+            "\n/// The body of the runtime's own errors, {docs}.\n\
              impl From<doudou_rt::Problem> for {} {{\n    \
              fn from(problem: doudou_rt::Problem) -> Self {{\n        \
              {message}\n        \

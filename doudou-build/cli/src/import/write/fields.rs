@@ -163,7 +163,7 @@ impl Writer<'_> {
                         .then(|| format!("rename = {:?}", field.wire)),
                 );
                 serde.extend(absence(field, wrapper).map(str::to_owned));
-                serde.extend(self.tolerance(field, wrapper));
+                serde.extend(self.tolerance(field, owner, wrapper));
                 if let Some(only) = field
                     .constant
                     .filter(|_| owner.is_some_and(|id| self.usage.untagged.contains(&id)))

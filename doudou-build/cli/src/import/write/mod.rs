@@ -58,6 +58,14 @@ impl Source {
     }
 }
 
+/// Puts the declarations of modules after the title of a file.
+fn with_declarations(file: &str, declarations: &str) -> String {
+    match declarations {
+        "" => file.to_owned(),
+        _ => file.replacen("\n\n", &format!("\n\n{declarations}\n"), 1),
+    }
+}
+
 /// Whether a word in the code, outside of comments, starts with `pattern`.
 pub(super) fn mentions(code: &str, pattern: &str) -> bool {
     code.lines().filter(|line| !line.trim_start().starts_with("//")).any(|line| {

@@ -1,9 +1,9 @@
 //! Writes `svc.rs` and the stubs that implement it.
 
-use super::{Part, Source, Writer};
+use super::{Part, Source, Writer, with_declarations};
 use crate::import::client_forms::is_grouped;
 use crate::import::model::{Method, most_frequent};
-use crate::output;
+use crate::import::modules::Modules;
 
 impl Writer<'_> {
     pub(in crate::import) fn service(&self) -> Source {
@@ -31,11 +31,7 @@ impl Writer<'_> {
             "",
             api.envelope.map(|id| format!("errors({})", api.types[id].name)).as_slice(),
         );
-        let errors = api.methods.iter().filter_map(|it| it.error);
-        let declares = |status: &str| {
-            errors.clone().any(|id| api.types[id].variants.iter().any(|it| it.wire == status))
-        };
-        if self.is_service() && declares("422") && !declares("400") {
+        if self.is_service() && api.rejects_with_422() {
             source.line(0, "#[invalid(422)]");
         }
         source.line(0, format!("pub trait {} {{", api.name));
@@ -63,44 +59,89 @@ impl Writer<'_> {
         }
         source.line(0, "}");
         source.start(Part::Envelope);
-        source.text.extend(self.envelope());
+        source.text.extend(self.conversions());
         source.finish(
             "The API. Every build generates the server, the client and the document from it.",
             &self.imports(),
         )
     }
 
-    /// Returns the module with `App`, whose methods are `todo!`.
-    pub(in crate::import) fn stubs(&self) -> String {
-        let mut source = Source::default();
+    /// Returns the files of the module `name` by their paths. It has `App`, whose methods are `todo!`
+    /// or call such a function in the module of their tag.
+    pub(in crate::import) fn stubs(&self, name: &str, modules: &Modules) -> Vec<(String, String)> {
+        let (mut source, mut files, mut declarations) =
+            (Source::default(), Vec::new(), String::new());
         source.line(0, "\n/// The state that all requests share.\npub struct App;\n");
         source.line(0, format!("impl crate::svc::{} for App {{", self.api.name));
         for (index, method) in self.api.methods.iter().enumerate() {
-            let own =
-                method.parameters.iter().map(|it| (&*it.name, self.field(it, None, "", "").ty));
-            let all: Vec<_> = self
-                .context(method)
-                .map(|ty| ("context", ty.to_owned()))
-                .into_iter()
-                .chain(own)
-                .collect();
-            let declared: String =
-                all.iter().flat_map(|(name, ty)| [", ", name, ": ", ty]).collect();
             source.text.extend((index > 0).then_some('\n'));
-            source.line(
-                1,
-                format!("async fn {}(&self{declared}) -> {} {{", method.name, self.result(method)),
-            );
-            match &all[..] {
-                [] => {}
-                [(name, _)] => source.line(2, format!("let _ = {name};")),
-                _ => source
-                    .line(2, format!("let _ = ({});", output::list(all.iter().map(|it| it.0)))),
-            }
-            source.line(2, format!("todo!({:?})\n    }}", method.name));
+            self.stub(method, "async fn", ("&self", None), modules.find(index), &mut source);
         }
         source.line(0, "}");
-        source.finish("The implementation of the API.", &self.imports()).text
+        for (module, methods) in &modules.0 {
+            let mut own = Source::default();
+            for method in methods.iter().map(|index| &self.api.methods[*index]) {
+                let mut app = "app".to_owned();
+                while method.parameters.iter().any(|it| it.name == app) {
+                    app.push('_');
+                }
+                own.line(0, "");
+                self.stub(
+                    method,
+                    "pub(super) async fn",
+                    (&format!("{app}: &App"), Some(&app)),
+                    None,
+                    &mut own,
+                );
+            }
+            let uses_types =
+                methods.iter().any(|index| self.api.methods[*index].types().next().is_some());
+            let mut imports = self.imports();
+            imports.retain(|it| uses_types || it.1 != "crate::types::*");
+            imports.push(("App", "super::App"));
+            let text = own.finish(&format!("The operations of `{module}`."), &imports).text;
+            files.push((format!("src/{name}/{module}.rs"), text));
+            declarations.extend(["mod ", module, ";\n"]);
+        }
+        let root = source.finish("The implementation of the API.", &self.imports()).text;
+        files.push((format!("src/{name}.rs"), with_declarations(&root, &declarations)));
+        files
+    }
+
+    /// Writes a function that calls the one in `module`, or is `todo!`. `receiver` is the declaration
+    /// of its first parameter, and its name unless that is `self`.
+    fn stub(
+        &self,
+        method: &Method,
+        keywords: &str,
+        (receiver, app): (&str, Option<&str>),
+        module: Option<&str>,
+        source: &mut Source,
+    ) {
+        let own = method.parameters.iter().map(|it| (&*it.name, self.field(it, None, "", "").ty));
+        let context = self.context(method).map(|ty| ("context", ty.to_owned()));
+        let all = Vec::from_iter(context.into_iter().chain(own));
+        let declared: String = all.iter().flat_map(|(name, ty)| [", ", name, ": ", ty]).collect();
+        let (name, depth) = (&method.name, usize::from(app.is_none()));
+        source.line(
+            depth,
+            format!("{keywords} {name}({receiver}{declared}) -> {} {{", self.result(method)),
+        );
+        let names = Vec::from_iter(
+            app.or(module.map(|_| "self")).into_iter().chain(all.iter().map(|it| it.0)),
+        );
+        match (module, &names[..]) {
+            (Some(module), _) => {
+                source.line(depth + 1, format!("{module}::{name}({}).await", names.join(", ")))
+            }
+            (None, []) => {}
+            (None, [only]) => source.line(depth + 1, format!("let _ = {only};")),
+            (None, _) => source.line(depth + 1, format!("let _ = ({});", names.join(", "))),
+        }
+        if module.is_none() {
+            source.line(depth + 1, format!("todo!({name:?})"));
+        }
+        source.line(depth, "}");
     }
 
     fn imports(&self) -> Vec<(&'static str, &'static str)> {

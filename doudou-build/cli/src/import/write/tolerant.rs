@@ -20,7 +20,12 @@ impl Writer<'_> {
     }
 
     /// Returns the serde option that makes a field read `null` or nothing as an empty list or map.
-    pub(super) fn tolerance(&self, field: &Field, wrapper: &str) -> Option<String> {
+    pub(super) fn tolerance(
+        &self,
+        field: &Field,
+        owner: Option<usize>,
+        wrapper: &str,
+    ) -> Option<String> {
         let described =
             containers(&field.ty).filter(|_| self.is_tolerant && field.place == Place::Json)?;
         let described = match wrapper {
@@ -29,6 +34,7 @@ impl Writer<'_> {
             _ => format!("imported::Optional<{described}>"),
         };
         let default = match wrapper {
+            _ if owner.is_some_and(|id| self.api.types[id].kind == Kind::Tuple) => "",
             "" => "default = \"imported::absent\", ",
             "Option" => "default, ",
             _ => "",

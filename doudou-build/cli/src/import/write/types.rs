@@ -1,10 +1,15 @@
 //! Writes `types.rs`.
 
+use std::collections::BTreeSet;
+
 use heck::ToSnakeCase;
 
 use super::fields::{Written, attribute, renamed};
-use super::{Part, Source, Writer, mentions, tolerant};
+use super::{Part, Source, Writer, mentions, tolerant, with_declarations};
 use crate::import::model::{BYTES, Definition, Field, Kind, Variant};
+use crate::import::modules::Modules;
+
+const TITLE: &str = "The types of the API's requests, responses and errors.";
 
 const IMPORTS: &[(&str, &str)] = &[
     ("BTreeMap<", "std::collections::BTreeMap"),
@@ -14,16 +19,43 @@ const IMPORTS: &[(&str, &str)] = &[
 ];
 
 impl Writer<'_> {
+    /// Returns all types as one file.
     pub(in crate::import) fn types(&self) -> Source {
-        let (mut source, mut ids) = (Source::default(), Vec::from_iter(&self.usage.used));
+        self.some_types(&self.usage.used, TITLE, &[])
+    }
+
+    /// Returns the files of the types by their paths: `types.rs`, and one for each module that has
+    /// types of its own.
+    pub(in crate::import) fn type_files(&self, modules: &Modules) -> Vec<(String, String)> {
+        let (mut shared, mut files, mut declarations) =
+            (self.usage.used.clone(), Vec::new(), String::new());
+        for (module, own) in modules.types(self.api) {
+            let mut parts = own.iter().flat_map(|id| self.api.types[*id].fields());
+            let uses_shared = parts.any(|it| it.ty.declared().is_some_and(|id| !own.contains(&id)));
+            let imports = Vec::from_iter(uses_shared.then_some(("pub", "super::*")));
+            let title = format!("The types that only the operations of `{module}` use.");
+            files.push((
+                format!("src/types/{module}.rs"),
+                self.some_types(&own, &title, &imports).text,
+            ));
+            declarations.extend(["mod ", module, ";\npub use ", module, "::*;\n"]);
+            shared.retain(|id| !own.contains(id));
+        }
+        let root = self.some_types(&shared, TITLE, &[]).text;
+        files.push(("src/types.rs".to_owned(), with_declarations(&root, &declarations)));
+        files
+    }
+
+    fn some_types(&self, ids: &BTreeSet<usize>, title: &str, more: &[(&str, &str)]) -> Source {
+        let (mut source, mut ids) = (Source::default(), Vec::from_iter(ids));
         ids.sort_by_key(|id| &self.api.types[**id].name);
         ids.into_iter().for_each(|id| self.definition(*id, &mut source));
-        let mut imports = IMPORTS.to_vec();
+        let mut imports = [IMPORTS, more].concat();
         if !mentions(&source.text, "Serialize, Deserialize") {
             imports.push(("Serialize)", "serde::Serialize"));
         }
         imports.extend(self.is_tolerant.then_some(("imported::", "doudou_rt::imported")));
-        source.finish("The types of the API's requests, responses and errors.", &imports)
+        source.finish(title, &imports)
     }
 
     fn definition(&self, id: usize, source: &mut Source) {
@@ -34,7 +66,8 @@ impl Writer<'_> {
             source.head(0, &ty.docs, &[]);
             return source.line(0, format!("pub type {name} = serde_json::Value;"));
         }
-        let is_struct = matches!(kind, Kind::Struct { .. } | Kind::Newtype | Kind::Reply);
+        let is_struct =
+            matches!(kind, Kind::Struct { .. } | Kind::Newtype | Kind::Tuple | Kind::Reply);
         let unknown = self.unknown_variant(ty);
         // The macro of such an enum lists the values.
         let is_listed = unknown.is_some() && matches!(kind, Kind::Strings | Kind::Numbers);
@@ -90,13 +123,15 @@ impl Writer<'_> {
         let fields = &self.api.types[id].variants[variant].fields;
         let (visibility, after_tuple, after_braces) =
             if depth == 0 { ("pub ", ";", "") } else { ("", ",", ",") };
-        if let [Written { ty, attributes, .. }] = written
-            && fields[0].name.is_empty()
-        {
-            let attributes: String = attributes.iter().flat_map(|it| ["#[", it, "] "]).collect();
-            source.start(Part::Field(id, variant, 0));
-            return source
-                .line(depth, format!("{head}({attributes}{visibility}{ty}){after_tuple}"));
+        if fields.first().is_some_and(|it| it.name.is_empty()) {
+            source.text.extend([&"    ".repeat(depth), head, "("]);
+            for (index, Written { ty, attributes, .. }) in written.iter().enumerate() {
+                source.text.extend((index > 0).then_some(", "));
+                source.start(Part::Field(id, variant, index));
+                source.text.extend(attributes.iter().flat_map(|it| ["#[", it, "] "]));
+                source.text.extend([visibility, ty]);
+            }
+            return source.line(0, format!("){after_tuple}"));
         }
         source.line(depth, format!("{head} {{"));
         for (index, (field, written)) in fields.iter().zip(written).enumerate() {
@@ -224,7 +259,9 @@ fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String>
                 }
                 Some(Field { name, .. }) => {
                     let name = if name.is_empty() { "0" } else { name };
-                    vec![format!("error(\"{reason}: {{{name}:?}}\")"), status]
+                    let mut all = vec![format!("error(\"{reason}: {{{name}:?}}\")"), status];
+                    all.extend(variant.from_problem.then(|| "from_problem".to_owned()));
+                    all
                 }
                 None => vec![format!("error({reason:?})"), status, "body(none)".to_owned()],
             }

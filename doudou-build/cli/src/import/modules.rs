@@ -1,0 +1,67 @@
+//! Divides a large API into modules by the first tag of each operation.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use doudou_build::syntax::escape;
+
+use super::model::{Api, reachable};
+use super::names::snake;
+
+/// Number of operations from which an API is divided.
+const DIVIDE_FROM: usize = 30;
+
+/// Names that the code uses for crates and other modules, and that a module can't have.
+#[rustfmt::skip]
+const RESERVED: &[&str] = &[
+    "aux", "bytes", "chrono", "con", "core", "crate", "doudou_rt", "garde", "imported", "mod", "nul",
+    "prn", "self", "serde", "serde_json", "serde_repr", "std", "super", "thiserror", "uuid",
+];
+
+/// The indices of the methods in each module. The other methods stay in the parent module.
+pub(super) struct Modules(pub(super) BTreeMap<String, Vec<usize>>);
+
+impl Modules {
+    pub(super) fn of(api: &Api) -> Self {
+        let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for (index, method) in api.methods.iter().enumerate().filter(|it| !it.1.tag.is_empty()) {
+            let mut name = snake(&method.tag);
+            if RESERVED.contains(&&*name) || escape(&name) != name {
+                name += "_api";
+            }
+            // rustc finds the file of a module only by an ASCII name.
+            if name.is_ascii() && name.len() <= 100 {
+                modules.entry(name).or_default().push(index);
+            }
+        }
+        if api.methods.len() < DIVIDE_FROM || modules.len() < 2 {
+            modules.clear();
+        }
+        Self(modules)
+    }
+
+    /// Returns the module of a method.
+    pub(super) fn find(&self, method: usize) -> Option<&str> {
+        self.0.iter().find(|it| it.1.contains(&method)).map(|it| &**it.0)
+    }
+
+    /// Returns the types that only one module uses, by that module.
+    pub(super) fn types(&self, api: &Api) -> BTreeMap<&str, BTreeSet<usize>> {
+        let mut roots = BTreeMap::from([(None, Vec::from_iter(api.envelope))]);
+        for (index, method) in api.methods.iter().enumerate() {
+            roots.entry(self.find(index)).or_default().extend(method.types());
+        }
+        let mut owners: BTreeMap<usize, Option<&str>> = BTreeMap::new();
+        for (module, roots) in roots {
+            for id in
+                reachable(roots, |id| api.types[id].fields().filter_map(|it| it.ty.declared()))
+            {
+                owners.entry(id).and_modify(|owner| *owner = None).or_insert(module);
+            }
+        }
+        let mut types: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for (id, owner) in owners {
+            owner.into_iter().for_each(|owner| _ = types.entry(owner).or_default().insert(id));
+        }
+        types
+    }
+}

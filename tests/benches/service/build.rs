@@ -1,0 +1,6 @@
+//! Generates the server and the data layer of the books.
+
+fn main() {
+    doudou_build::compile("svc.rs");
+    doudou_ddl::compile("domain");
+}

@@ -1,0 +1,122 @@
+//! Compares a whole service with axum and sqlx or tokio-postgres; see `tests/benches/README.md`.
+
+#[allow(dead_code)]
+#[path = "../../rig/src/cpu.rs"]
+mod cpu;
+pub mod domain;
+mod ours;
+mod peers;
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
+mod process;
+mod rows;
+#[path = "../../../tests/ddl/server.rs"]
+mod server;
+pub mod svc;
+#[allow(dead_code)]
+#[path = "../../rig/src/table.rs"]
+mod table;
+
+use std::env::var;
+
+use process::{Process, Sample};
+use table::{grouped, median, table};
+
+doudou_rt::include_service!(pub mod api, "svc");
+doudou_rt::include_tables!(pub mod dao, "domain");
+
+type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
+
+const DATABASES: [&str; 3] = ["sqlite", "mariadb", "postgres"];
+/// The reads come first, so that they always find the same rows.
+const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
+const ROUNDS: usize = 5;
+const SECONDS: u32 = 2;
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match arguments[..] {
+        // The program starts itself with these two.
+        ["--serve", "doudou"] => ours::serve().await.map_err(|error| format!("{error:?}").into()),
+        ["--serve", peer] => {
+            peers::serve(peer, &var("DATABASE_URL")?, var("GDD_PORT")?.parse()?).await
+        }
+        _ if arguments.iter().all(|it| DATABASES.contains(it) || LOADS.contains(it)) => {
+            run(&chosen(&DATABASES, &arguments), &chosen(&LOADS, &arguments)).await
+        }
+        _ => {
+            Err(format!("expected any of: {}", [&DATABASES[..], &LOADS].concat().join(", ")).into())
+        }
+    }
+}
+
+/// Returns the names that are among the arguments, or all if none is.
+fn chosen(names: &[&'static str], arguments: &[&str]) -> Vec<&'static str> {
+    let named = Vec::from_iter(names.iter().copied().filter(|name| arguments.contains(name)));
+    if named.is_empty() { names.to_vec() } else { named }
+}
+
+/// Each database flushes every commit to the disk.
+async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
+    if databases.contains(&"sqlite") {
+        let folder = tempfile::tempdir()?;
+        let url = format!("sqlite://{}/bench.db?mode=rwc", folder.path().display());
+        compare("SQLite", &url, &["doudou", "sqlx"], loads).await?;
+    }
+    if databases.contains(&"mariadb") {
+        let options = ["--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT"];
+        let server = Box::leak(Box::new(server::private("", &options, &[])));
+        let schema = server.database("bench").await;
+        compare(&schema.server.name, &schema.url, &["doudou", "sqlx"], loads).await?;
+    }
+    if databases.contains(&"postgres") {
+        let settings = "fsync = on\nsynchronous_commit = on\nfull_page_writes = on";
+        let server = Box::leak(Box::new(postgres_server::private(settings, &[])));
+        let database = server.database("bench").await;
+        let names = ["doudou", "sqlx", "tokio-postgres"];
+        compare(&database.server.name, &database.url, &names, loads).await?;
+    }
+    Ok(())
+}
+
+/// Prints a table that compares the first service with each of the others.
+async fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<()> {
+    rows::fill(url).await?;
+    let services =
+        names.iter().map(|name| Process::start(name, url)).collect::<Result<Vec<_>>>()?;
+    for target in ["/books/7", "/books?after=7", "/articles?offset=20"] {
+        for (name, peer) in names.iter().zip(&services).skip(1) {
+            assert_eq!(peer.get(target)?, services[0].get(target)?, "{name} differs in {target}");
+        }
+    }
+    let mut rows = Vec::new();
+    for load in loads {
+        let mut samples = Vec::from_iter(names.iter().map(|_| Vec::new()));
+        // This opens the connections and prepares the statements.
+        services.iter().try_for_each(|service| service.measure(load, 1).map(drop))?;
+        // Each round starts with another service.
+        for at in (0..ROUNDS * names.len()).map(|turn| (turn + turn / names.len()) % names.len()) {
+            samples[at].push(services[at].measure(load, SECONDS)?);
+        }
+        for (name, own) in names.iter().zip(&samples) {
+            let middle = |figure: fn(&Sample) -> f64| median(own.iter().map(figure).collect());
+            let ratios =
+                samples[0].iter().zip(own).map(|(ours, own)| ours.per_second / own.per_second);
+            rows.push(vec![
+                format!("{load}, {name}"),
+                grouped(middle(|it| it.per_second)),
+                format!("{:.2}", median(ratios.collect())),
+                format!("{:.1}", middle(|it| it.p99_millis)),
+                grouped(middle(|it| it.cpu_micros)),
+                grouped(own.iter().map(|it| it.failures).sum()),
+            ]);
+        }
+    }
+    println!(
+        "{}",
+        table(&[database, "1/s", "doudou's ratio", "p99, ms", "CPU, µs", "failures"], &rows)
+    );
+    Ok(())
+}

@@ -1,0 +1,32 @@
+//! The books and the tutorial's application on doudou, with default settings.
+
+use conduit::settings::Conduit;
+use doudou_rt::db::Db;
+use doudou_rt::{Jwt, Result, Server, Settings as _};
+
+use crate::api::BooksServer;
+use crate::dao::book;
+use crate::domain::Book;
+use crate::svc::{Books, Draft};
+
+struct Shop(Db);
+
+impl Books for Shop {
+    async fn read(&self, id: i64) -> Result<Book> {
+        Ok(self.0.get(id).await?)
+    }
+
+    async fn page(&self, after: i64) -> Result<Vec<Book>> {
+        Ok(self.0.list(book::ID.gt(after).sort(book::ID.asc()).limit(20)).await?)
+    }
+
+    async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
+        Ok(self.0.insert(book::New { title, price }).await?)
+    }
+}
+
+pub async fn serve() -> Result<()> {
+    let db = Db::from_env().await?;
+    let app = conduit::App { db: db.clone(), tokens: Jwt::test(), settings: Conduit::from_env()? };
+    Ok(Server::new((BooksServer::new(Shop(db)), conduit::server(&app))).run().await?)
+}

@@ -1,0 +1,58 @@
+//! tokio-postgres with deadpool, which keeps statements prepared and pings no connection.
+
+use conduit::articles::svc::List;
+use deadpool_postgres::{Manager, Pool};
+use tokio_postgres::types::ToSql;
+use tokio_postgres::{NoTls, Row};
+
+use super::{ArticleRow, COUNT, POOL_SIZE, Sql, Store, book, list, numbered};
+use crate::Result;
+use crate::domain::Book;
+use crate::svc::Draft;
+
+pub(super) struct TokioPostgres(Pool, Sql);
+
+pub(super) fn connect(url: &str) -> Result<TokioPostgres> {
+    let pool = Pool::builder(Manager::new(url.parse()?, NoTls)).max_size(POOL_SIZE).build()?;
+    Ok(TokioPostgres(pool, Sql::new(numbered)))
+}
+
+impl TokioPostgres {
+    async fn query(&self, sql: &str, arguments: &[&(dyn ToSql + Sync)]) -> Result<Vec<Row>> {
+        let client = self.0.get().await?;
+        Ok(client.query(&client.prepare_cached(sql).await?, arguments).await?)
+    }
+}
+
+fn read_book(row: &Row) -> Book {
+    book((row.get(0), row.get(1), row.get(2)))
+}
+
+#[rustfmt::skip]
+fn read_article(row: &Row) -> ArticleRow<i64> {
+    (row.get(0), row.get(1), row.get(2), row.get(3), row.get(4),
+     row.get(5), row.get(6), row.get(7), row.get(8), row.get(9))
+}
+
+impl Store for TokioPostgres {
+    async fn read(&self, id: i64) -> Result<Book> {
+        Ok(read_book(self.query(&self.1.read, &[&id]).await?.first().ok_or("no row")?))
+    }
+
+    async fn page(&self, after: i64) -> Result<Vec<Book>> {
+        Ok(self.query(&self.1.page, &[&after]).await?.iter().map(read_book).collect())
+    }
+
+    async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
+        Ok(read_book(self.query(&self.1.add, &[&title, &price]).await?.first().ok_or("no row")?))
+    }
+
+    async fn articles(&self, offset: i64) -> Result<List> {
+        let count = self.query(COUNT, &[]).await?[0].get(0);
+        let rows = self.query(&self.1.articles, &[&offset]).await?;
+        let rows = Vec::from_iter(rows.iter().map(read_article));
+        let ids = Vec::from_iter(rows.iter().map(|row| &row.0 as &(dyn ToSql + Sync)));
+        let tags = self.query(&self.1.tags[ids.len()], &ids).await?;
+        Ok(list(count, rows, tags.iter().map(|row| (row.get(0), row.get(1))).collect()))
+    }
+}

@@ -182,8 +182,10 @@ pub fn compare(one: SocketAddr, other: SocketAddr) -> Result<(), Error> {
 /// Fails if the server does not respond within `patience`.
 pub fn wait_for(address: SocketAddr, patience: Duration) -> Result<(), Error> {
     let start = Instant::now();
+    let ping = |status| Load::open(address, &Scenario { status, ..SCENARIOS[2] }, 1);
     loop {
-        match Load::open(address, &SCENARIOS[2], 1) {
+        // The example service has no such route.
+        match ping(200).or_else(|_| ping(404)) {
             Ok(_) => return Ok(()),
             Err(_) if start.elapsed() < patience => {
                 std::thread::sleep(Duration::from_millis(20));

@@ -147,9 +147,14 @@ async fn the_head_limit_applies_to_http2_with_a_host_header() {
 }
 
 #[tokio::test]
-async fn a_recording_server_takes_the_steps() {
+async fn a_request_is_recorded_with_its_route_and_status() {
     let server = Server::new(Generated).config(Config { manage_enable: true, ..config() });
     let server = Running::run(server.record(true)).await;
-    get(&server, "/a", "x-request-id: r-1\r\n").await;
-    assert_eq!(get(&server, "/go-doudou/requests.json?show=r-1", "").await.status, 200);
+    for (path, status) in [("/a", 200), ("/panic/a", 500)] {
+        get(&server, path, &format!("x-request-id: r-{status}\r\n")).await;
+        let found = get(&server, &format!("/go-doudou/requests.json?show=r-{status}"), "").await;
+        let found: serde_json::Value = serde_json::from_slice(found.text().as_bytes()).unwrap();
+        assert_eq!(found["request"]["status"], status, "{found}");
+        assert!(found["request"]["route"].as_str().unwrap().starts_with("GET /"), "{found}");
+    }
 }

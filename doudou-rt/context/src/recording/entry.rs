@@ -144,25 +144,41 @@ pub struct Entry {
 }
 
 impl Entry {
-    pub(super) fn new(key: u64, origin: Origin, id: &[u8], name: &str) -> Self {
-        let mut entry = Self {
-            key,
+    /// Creates an entry for [`restart`](Self::restart).
+    pub(super) fn new(origin: Origin, start: Instant) -> Self {
+        Self {
+            key: 0,
             origin,
             id: Text::default(),
             name: Text::default(),
             target: Text::default(),
             headers: Text::default(),
-            start: Instant::now(),
+            start,
             duration: None,
             outcome: Outcome::Unfinished,
             spans: Vec::new(),
             omitted: 0,
             traced: None,
             text: Vec::with_capacity(512),
-        };
-        entry.id = entry.push(id);
-        entry.name = entry.push(shortened(name));
-        entry
+        }
+    }
+
+    /// Makes this the entry of new work. Only its buffers remain.
+    #[inline]
+    pub(super) fn restart(
+        &mut self,
+        key: u64,
+        origin: Origin,
+        start: Instant,
+        id: &[u8],
+        name: &str,
+    ) {
+        self.spans.clear();
+        self.text.clear();
+        (self.key, self.origin, self.start, self.omitted) = (key, origin, start, 0);
+        (self.duration, self.outcome) = (None, Outcome::Unfinished);
+        (self.id, self.name) = (self.push(id), self.push(shortened(name)));
+        (self.target, self.headers, self.traced) = Default::default();
     }
 
     /// Stores the target and the headers. A header that doesn't fit is left out as a whole.

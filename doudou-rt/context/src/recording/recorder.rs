@@ -1,5 +1,6 @@
 //! Keeps the entries of a node within a number of bytes.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
@@ -14,6 +15,14 @@ use crate::random::random;
 
 /// Bytes counted per entry for its place in a queue and for the allocator's own data.
 const OVERHEAD: usize = 160;
+
+/// The most bytes of an entry that is reused. A large one would keep the room of several others.
+const LARGEST_SPARE: usize = 2 << 10;
+
+thread_local! {
+    /// A displaced entry, whose memory the next request takes.
+    static SPARE: Cell<Option<Arc<Recording>>> = const { Cell::new(None) };
+}
 
 /// The recorder of the server that started last. Workers exist independently of servers.
 static OF_JOBS: Mutex<Weak<Recorder>> = Mutex::new(Weak::new());
@@ -73,29 +82,37 @@ impl Recorder {
         target: &str,
         headers: impl Iterator<Item = (&'a str, &'a [u8])>,
     ) -> Root {
-        let mut entry = self.entry(origin, current, method);
-        entry.set_head(target, headers);
-        self.begin(entry)
+        self.begin(origin, current, method, |entry| entry.set_head(target, headers))
     }
 
-    fn entry(&self, origin: Origin, current: &mut Current, name: &str) -> Entry {
-        let key = self.next_key.fetch_add(1, Ordering::Relaxed);
-        let mut entry = match &current.id {
-            Some(id) => Entry::new(key, origin, id.as_bytes(), name),
+    fn begin(
+        self: &Arc<Self>,
+        origin: Origin,
+        current: &mut Current,
+        name: &str,
+        complete: impl FnOnce(&mut Entry),
+    ) -> Root {
+        let (key, start) = (self.next_key.fetch_add(1, Ordering::Relaxed), Instant::now());
+        let spare = SPARE.try_with(Cell::take).ok().flatten();
+        let spare = spare.filter(|it| Arc::ptr_eq(&it.service, &self.service));
+        let recording = spare.unwrap_or_else(|| {
+            let entry = Mutex::new(Entry::new(origin, start));
+            Arc::new(Recording { service: self.service.clone(), entry })
+        });
+        let mut entry = recording.entry();
+        match &current.id {
+            Some(id) => entry.restart(key, origin, start, id.as_bytes(), name),
             // The server has its request ids switched off.
-            None => Entry::new(key, origin, format!("{key:x}").as_bytes(), name),
-        };
+            None => entry.restart(key, origin, start, format!("{key:x}").as_bytes(), name),
+        }
         if let Some(own) = self.exporter.get().and_then(|it| it.begin(current.trace.as_deref())) {
             let parent = current.trace.replace(Box::new(own.clone())).map(|it| it.parent_id());
             entry.traced = Some(Box::new(Traced { own, parent }));
         }
-        entry
-    }
-
-    fn begin(self: &Arc<Self>, entry: Entry) -> Root {
-        let recording = Recording { service: self.service.clone(), entry: Mutex::new(entry) };
-        let scope = Scope { recording: Some(Arc::new(recording)), parent: None };
-        Root { recorder: Some(self.clone()), scope, has_panicked: false }
+        complete(&mut entry);
+        drop(entry);
+        let scope = Scope { recording: Some(recording), parent: None };
+        Root { recorder: Some(self.clone()), scope }
     }
 
     fn keep(&self, recording: Arc<Recording>, outcome: Outcome) {
@@ -122,8 +139,12 @@ impl Recorder {
         while ordinary.bytes + notable.bytes > self.limit {
             let has_too_many = notable.bytes > self.limit / 4 * 3;
             let queue = if has_too_many { &mut *notable } else { &mut *ordinary };
-            let Some((_, size)) = queue.entries.pop_front() else { break };
+            let Some((mut oldest, size)) = queue.entries.pop_front() else { break };
             queue.bytes -= size;
+            // A reader, or a task that outlives its request, may still use it.
+            if size <= LARGEST_SPARE && Arc::get_mut(&mut oldest).is_some() {
+                let _ = SPARE.try_with(|spare| spare.set(Some(oldest)));
+            }
         }
     }
 
@@ -155,9 +176,7 @@ impl Recorder {
 /// Begins to record an attempt of a job. The result records nothing if no server does.
 pub fn job(kind: &str, current: &mut Current, attempt: u32) -> Root {
     let recorder = OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
-    let begin = |recorder: Arc<Recorder>| {
-        recorder.begin(recorder.entry(Origin::Job { attempt }, current, kind))
-    };
+    let begin = |it: Arc<Recorder>| it.begin(Origin::Job { attempt }, current, kind, |_| {});
     recorder.map(begin).unwrap_or_default()
 }
 
@@ -166,17 +185,19 @@ pub fn job(kind: &str, current: &mut Current, attempt: u32) -> Root {
 pub struct Root {
     recorder: Option<Arc<Recorder>>,
     scope: Scope,
-    has_panicked: bool,
 }
 
 impl Root {
     /// Runs code of the request.
     #[inline]
     pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        self.has_panicked = true;
-        let result = self.scope.during(work);
-        self.has_panicked = false;
-        result
+        self.scope.during(work)
+    }
+
+    /// Exchanges the scope with that of the thread, before and after code that can't panic.
+    #[inline]
+    pub fn swap(&mut self) {
+        self.scope.swap();
     }
 
     /// Ends the entry as failed, with a redacted error as its last log line.
@@ -197,8 +218,7 @@ impl Root {
 
 impl Drop for Root {
     fn drop(&mut self) {
-        // The server answers a panic with 500.
-        self.end(if self.has_panicked { Outcome::Status(500) } else { Outcome::Unfinished });
+        self.end(Outcome::Unfinished);
     }
 }
 
@@ -240,6 +260,23 @@ mod tests {
         request(&recorder, "fine").end(Outcome::Status(200));
         assert!(size(&recorder) <= LIMIT);
         assert_eq!(recorder.recordings()[0].entry().outcome, Outcome::Status(200));
+    }
+
+    #[test]
+    fn a_displaced_entry_passes_nothing_to_the_next() {
+        let recorder = Recorder::new("shop", 0);
+        let statement = || add(Kind::Statement, "SELECT 1", Instant::now(), Duration::ZERO, true);
+        for has_task in [false, true] {
+            let mut first = request(&recorder, "first");
+            first.during(statement);
+            let mut task = if has_task { first.during(Scope::get) } else { Scope::default() };
+            first.end(Outcome::Done);
+            let second = request(&recorder, "second");
+            task.during(statement);
+            let entry = second.scope.recording.as_ref().unwrap().entry();
+            assert_eq!((&*entry.text(entry.id), entry.spans.len()), ("second", 0));
+            assert_eq!((entry.duration, entry.outcome), (None, Outcome::Unfinished));
+        }
     }
 
     #[test]

@@ -55,7 +55,7 @@ impl Scope {
     }
 
     #[inline]
-    fn swap(&mut self) {
+    pub(super) fn swap(&mut self) {
         with_active(|scope| {
             std::mem::swap(scope, self);
             Some(())

@@ -3,7 +3,7 @@
 mod access;
 pub(super) mod cors;
 pub(super) mod headers;
-pub(super) mod recorded;
+mod recorded;
 
 use std::net::{IpAddr, SocketAddr};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -166,16 +166,12 @@ impl Pipeline {
         (self.recorder, self.needs_route) = (Some(recorder), true);
     }
 
-    /// Whether [`note_origin`](Self::note_origin), [`routed`](Self::routed) or
-    /// [`record`](Self::record) has any work.
+    /// Whether [`note_origin`](Self::note_origin) or [`routed`](Self::routed) has any work.
     pub(super) fn has_optional_steps(&self) -> bool {
-        !self.trusted.is_empty()
-            || self.has_secret_paths
-            || self.logs.is_some()
-            || self.recorder.is_some()
+        !self.trusted.is_empty() || self.has_secret_paths || self.logs.is_some()
     }
 
-    /// Starts tracking a request. `found` is its route for the metrics, if that is already known.
+    /// Starts tracking a request. `found` is its route, if that is already known.
     #[inline(always)]
     pub(super) fn arrive(
         &self,
@@ -185,7 +181,7 @@ impl Pipeline {
     ) -> Arrival {
         Arrival {
             start: self.metrics.is_some().then(Instant::now),
-            route: self.metrics.as_ref().and(found).map(|found| self.router.index(found)),
+            route: found.filter(|_| self.needs_route).map(|found| self.router.index(found)),
             current: self.current(headers, present),
             notes: None,
         }

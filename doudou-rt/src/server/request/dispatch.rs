@@ -17,8 +17,8 @@ use crate::context::input::Input;
 use crate::manage::Manage;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
+use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
-use crate::server::pipeline::{Arrival, recorded};
 use crate::server::stack::fallback::Unrouted;
 use crate::server::stack::handler::Handler;
 use crate::server::stack::refusal;
@@ -58,7 +58,8 @@ impl hyper::service::Service<Request> for Dispatcher {
         if *needs_peer {
             request.extensions_mut().insert(Peer(connection.peer));
         }
-        let arrival = pipeline.arrive(request.headers_mut(), present, Some(found));
+        let mut arrival = pipeline.arrive(request.headers_mut(), present, Some(found));
+        let recording = pipeline.record(&request, &input, &mut arrival, &connection.peer);
         let method = request.method().clone();
         // Splitting the request before the branch, or in a function, would copy it once more.
         let work = if request.body().is_end_stream() {
@@ -69,7 +70,7 @@ impl hyper::service::Service<Request> for Dispatcher {
             let body = Incoming::new(body, self.connection.clone(), None, None);
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
-        let state = State { method, input, arrival, special: None };
+        let state = State { method, input, arrival, recording, special: None };
         Exchange::new(work, InFlight::begin(self.connection.clone()), state)
     }
 }
@@ -135,9 +136,9 @@ impl Dispatcher {
         let recording = if is_management {
             None
         } else {
-            shared.pipeline.record(&request, &input, &mut arrival, connection.peer.ip())
+            shared.pipeline.record(&request, &input, &mut arrival, &connection.peer)
         };
-        let mut work = if is_management {
+        let work = if is_management {
             self.manage(request, manage.is_some(), &arrival)
         } else if let Some(cors) = &cors
             && let Some(response) = cors.preflight(&method, request.headers())
@@ -155,12 +156,9 @@ impl Dispatcher {
         } else {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
         };
-        if let Some(root) = recording {
-            work = recorded::follow(root, work);
-        }
         let special = (refusal.is_some() || cors.is_some() || is_management)
             .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
-        Exchange::new(work, in_flight, State { method, input, arrival, special })
+        Exchange::new(work, in_flight, State { method, input, arrival, recording, special })
     }
 
     /// Returns the head of a request, and its body with the server's limits.

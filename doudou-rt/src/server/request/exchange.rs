@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
+use doudou_context::recording::{Outcome, Root};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::{Method, StatusCode};
 use http_body::Body as _;
@@ -42,6 +43,7 @@ pub(crate) struct State {
     pub(crate) method: Method,
     pub(crate) input: Input,
     pub(crate) arrival: Arrival,
+    pub(crate) recording: Option<Root>,
     pub(crate) special: Option<Box<Special>>,
 }
 
@@ -98,12 +100,15 @@ impl State {
         self.special.as_ref().is_some_and(|special| special.is_management)
     }
 
-    /// Exchanges the request's input, and its context if it has one, with those of the thread.
+    /// Exchanges the request's input, context and recording with those of the thread.
     #[inline(always)]
     fn swap(&mut self, has_context: bool) {
         self.input.swap();
         if has_context {
             self.arrival.current.swap();
+        }
+        if let Some(recording) = &mut self.recording {
+            recording.swap();
         }
     }
 
@@ -129,6 +134,9 @@ impl State {
             self.apply_envelope(response, shared);
         }
         shared.pipeline.observe(&self.arrival, response.status());
+        if let Some(recording) = &mut self.recording {
+            recording.end(Outcome::Status(response.status().as_u16()));
+        }
         let mut is_last = shared.draining.load(Ordering::Relaxed);
         if let Some(special) = &mut self.special {
             is_last |= special.is_bad_head;

@@ -135,5 +135,5 @@ fn an_absent_collector_is_reported_once_with_advice() {
     node.program.signal("TERM");
     node.program.wait();
     let log = node.program.log();
-    assert!(log.matches("usually 4318").count() == 1 && !log.contains("ERROR"), "{log}");
+    assert!(log.matches("usually 4318").count() == 1 && !log.contains("opentelemetry"), "{log}");
 }

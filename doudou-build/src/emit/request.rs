@@ -59,14 +59,10 @@ pub(super) fn push_body_decoder(
         let check = if param.place == Place::Text { "check_text_type" } else { "check_media_type" };
         lines!(code, "{CODEC}::{check}(&{parts}.headers, &{bytes}, &{:?})?;", param.media_types);
     }
-    let (is_form, converts) =
-        (format!("{CODEC}::is_form(&{parts}.headers)"), param.converts_form(service));
-    if converts && (param.takes_form() || param.is_form_only()) {
-        let condition = if param.is_form_only() {
-            format!("{bytes}.is_empty() || {is_form}")
-        } else {
-            is_form.clone()
-        };
+    if param.takes_form() || param.is_form_only() {
+        let is_form = format!("{CODEC}::is_form(&{parts}.headers)");
+        let condition =
+            if param.is_form_only() { format!("{bytes}.is_empty() || {is_form}") } else { is_form };
         let json = format!("{CODEC}::form_as_json(&{bytes}, {})?", of_form(service, param));
         lines!(code, "let {bytes} = if {condition} {{\n{json}\n}} else {{\n{bytes}\n}};");
     }
@@ -82,15 +78,6 @@ pub(super) fn push_body_decoder(
             format!("{CODEC}::optional_json(&{bytes}, || {})?", value.trim_end_matches('?'))
         }
         _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
-    };
-    let value = match (param.takes_form() && !converts, param.is_optional_body()) {
-        (false, _) => value,
-        _ if param.is_form_only() => format!("{CODEC}::from_form(&{bytes})?"),
-        (true, is_optional) => {
-            let form = format!("{CODEC}::from_form(&{bytes})?");
-            let form = if is_optional { format!("Some({form})") } else { form };
-            format!("if {is_form} {{\n{form}\n}} else {{\n{value}\n}}")
-        }
     };
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
 }

@@ -81,7 +81,7 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let mut pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
     let json = service.methods.iter().flat_map(|method| &method.params);
     let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
-    let json = json.filter(|it| checked(service, &it.ty.ty).is_some() || it.converts_form(service));
+    let json = json.filter(|it| checked(service, &it.ty.ty).is_some() || it.converts_form());
     pending.extend(json.map(|param| &param.ty.ty));
     if pending.is_empty() {
         return;

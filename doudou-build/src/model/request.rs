@@ -22,7 +22,7 @@ impl Param {
     /// Returns the media type that clients send instead of the default for the kind of body. They
     /// prefer JSON to a form.
     pub(crate) fn sent_media_type(&self) -> Option<&str> {
-        let is_sent = |it: &&str| !it.contains("/*") && !(self.place == Place::Body && is_form(it));
+        let is_sent = |it: &&str| !(it.contains("/*") || self.place == Place::Body && is_form(it));
         self.media_types.iter().map(String::as_str).find(is_sent)
     }
 
@@ -42,10 +42,8 @@ impl Param {
     }
 
     /// Whether a form is converted to JSON before this value is read.
-    pub(crate) fn converts_form(&self, service: &Service) -> bool {
-        self.takes_parts()
-            || self.takes_form()
-                && !service.is_flat(self.ty.ty.without_option(), |it| service.is_text(it))
+    pub(crate) fn converts_form(&self) -> bool {
+        self.takes_parts() || self.takes_form()
     }
 }
 

@@ -70,8 +70,8 @@ pub use multipart::{Multipart, Part, PartKind, body_or_parts, multipart, optiona
 pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
-    Place, cookie, from_form, header, headers, items, list, optional, pairs, path, path_rest,
-    query, query_without, required,
+    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,
+    query_without, required,
 };
 pub use rejection::Rejection;
 #[doc(hidden)]

@@ -177,21 +177,6 @@ pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
     })
 }
 
-/// Decodes a urlencoded form as a struct.
-///
-/// # Errors
-///
-/// 400 when a field is missing or has a wrong value.
-pub fn from_form<T: DeserializeOwned>(form: &[u8]) -> Result<T, Rejection> {
-    read_query(form, &|_| false).map_err(|error| match error {
-        TextError::Missing(field) => missing(Place::Form, &field),
-        TextError::Invalid { field: Some(field), detail } => invalid(Place::Form, &field, &detail),
-        TextError::Invalid { field: None, detail } => {
-            Problem::new(400).with_detail(format_args!("form: {detail}")).into()
-        }
-    })
-}
-
 /// Like [`query`], but ignores the fields `keys`, which hold credentials.
 ///
 /// # Errors

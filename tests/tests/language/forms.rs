@@ -122,3 +122,13 @@ async fn the_document_and_the_mock_describe_all_of_it() {
     );
     (0..20).for_each(|seed| _ = FormsMock::with_seed(seed).unwrap());
 }
+
+#[tokio::test]
+async fn a_struct_without_nested_values_follows_the_same_rules() {
+    for form in ["ages=3&ages=4", "ages[]=3&ages[]=4", "ages[1]=4&ages[0]=3"] {
+        let request = doudou_rt::client::Client::from(client()).request(Method::POST);
+        let call = request.literal("/owner").text_body(form).media_type(FORM);
+        let owner = call.send::<Value, PetError>().await.unwrap();
+        assert_eq!(owner["ages"], json!([3, 4]), "{form}");
+    }
+}

@@ -91,7 +91,7 @@ fn remove_outdated(folder: &Path, products: &[(PathBuf, String)]) -> Result<()> 
             && fs::read_to_string(&path)
                 .is_ok_and(|text| text.starts_with(&format!("// {MARKER}")));
         if is_generated && products.iter().all(|it| folder.join(&it.0) != path) {
-            fs::remove_file(&path).context(&format!("can't remove {}", files::shown(&path)))?;
+            fs::remove_file(&path).context(format!("can't remove {}", files::shown(&path)))?;
         }
     }
     Ok(())

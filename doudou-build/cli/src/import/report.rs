@@ -45,7 +45,7 @@ fn rewritten_values(api: &Api) -> String {
             "A property that the document doesn't name is dropped, unless its struct has the field `extra`.",
         ),
         fields().any(is_optional_null).then_some(
-            "An optional property that is `null` is then left out, unless its type is a `Maybe`.",
+            "An optional property that may be `null` treats `null` as absent, unless its type is a `Maybe`.",
         ),
     ];
     let lines = used.map(|it| it.1).chain(structural.into_iter().flatten());

@@ -134,7 +134,7 @@ impl<'a> Flattening<'a> {
                 "uniqueItems" => alternative.unique |= value == true,
                 "items" if !value.is_array() => alternative.items.push(child()),
                 "items" | "prefixItems" | "x-prefixItems" => {
-                    alternative.first_items = child().items().collect()
+                    alternative.first_items = child().items().collect();
                 }
                 "properties" => self.add_fields(node, &child()),
                 "required" => alternative.required.extend(listed.iter().filter_map(Value::as_str)),

@@ -67,7 +67,7 @@ impl Types<'_> {
         };
         match &def.kind {
             TypeKind::Struct(fields) | TypeKind::Tuple(fields) => {
-                lost.extend(fields.fields.iter().filter_map(look))
+                lost.extend(fields.fields.iter().filter_map(look));
             }
             TypeKind::Enum(item) => {
                 for variant in &item.variants {

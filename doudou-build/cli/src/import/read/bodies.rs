@@ -179,9 +179,8 @@ impl<'a> Reader<'a> {
             } else if chosen.encoding == Encoding::Form
                 && name == MULTIPART
                 && has_same_fields(&chosen, &other)
+                || site.in_request && is_unlabelled_json(&chosen, &other, &name)
             {
-                chosen.media_types.extend(self.is_service().then_some(name));
-            } else if site.in_request && is_unlabelled_json(&chosen, &other, &name) {
                 chosen.media_types.extend(self.is_service().then_some(name));
             } else if chosen.encoding >= Encoding::Text || is_same_json && site.in_request {
                 chosen.encoding = other.encoding;

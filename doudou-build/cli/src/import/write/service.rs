@@ -132,7 +132,7 @@ impl Writer<'_> {
         );
         match (module, &names[..]) {
             (Some(module), _) => {
-                source.line(depth + 1, format!("{module}::{name}({}).await", names.join(", ")))
+                source.line(depth + 1, format!("{module}::{name}({}).await", names.join(", ")));
             }
             (None, []) => {}
             (None, [only]) => source.line(depth + 1, format!("let _ = {only};")),

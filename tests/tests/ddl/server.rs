@@ -237,7 +237,8 @@ pub(crate) struct Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        let sql = format!("DROP DATABASE IF EXISTS `{}`", self.name);
+        // A task of the test may be in a transaction, which it can't end while this thread waits.
+        let sql = format!("SET lock_wait_timeout = 2; DROP DATABASE IF EXISTS `{}`", self.name);
         // A panic here would hide the cause of a test failure.
         let _ = on_a_thread(execute(&self.server.url, &sql));
     }

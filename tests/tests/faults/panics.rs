@@ -10,8 +10,7 @@ const PANIC: &str = "GET /panic HTTP/1.1\r\nHost: x\r\n\r\n";
 #[test]
 fn ten_thousand_panics_are_as_many_500s_on_connections_that_live() {
     const CONNECTIONS: usize = 4;
-    // A debug build records its requests, by default in more memory than this test allows.
-    let target = Target::start(&[("GDD_RECORD_LIMIT", "1MiB")]);
+    let target = Target::start(&[]);
     let panics = |each: usize| {
         thread::scope(|scope| {
             for _ in 0..CONNECTIONS {

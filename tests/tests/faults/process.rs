@@ -49,6 +49,8 @@ impl Target {
             ("GDD_PORT", ""),
             ("GDD_BANNER", "off"),
             ("GDD_MANAGE_ENABLE", "on"),
+            // A debug build records its requests. Filling the default 8 MiB would look like a leak.
+            ("GDD_RECORD_LIMIT", "1MiB"),
         ];
         program::start(
             limited(files, PROGRAM).stdin(Stdio::null()),

@@ -10,7 +10,7 @@ use super::builder::{Builder, Statement};
 use super::dialect::Equality;
 use super::scope::Scope;
 use super::select::window;
-use super::tree::{Node, Projection, Right, Rows, Select, Term};
+use super::tree::{Node, Owners, Projection, Relation, Right, Rows, Select, Term};
 use super::write::InsertMode;
 use crate::error::Result;
 use crate::table::Shape;
@@ -19,6 +19,8 @@ use crate::value::Bound;
 /// A full cache is emptied, since requests can choose filters and sort orders without limit.
 const MAX_BYTES: usize = 2 << 20;
 const MAX_KEY_LENGTH: usize = 256;
+/// Each length of a list has its own text, so longer lists would displace all other statements.
+const MAX_LIST_LENGTH: usize = 256;
 
 /// Statement texts by [`Outline::key`].
 #[derive(Default)]
@@ -66,6 +68,7 @@ impl Builder {
 #[derive(Clone, Copy)]
 enum Kind {
     Select,
+    Count,
     Union,
     Insert,
     Update,
@@ -84,7 +87,7 @@ pub(super) struct Outline {
 
 impl Outline {
     fn new(shape: &'static Shape, kind: Kind) -> Self {
-        let mut key = Vec::with_capacity(32);
+        let mut key = Vec::with_capacity(48);
         key.extend([std::ptr::from_ref(shape).addr(), kind as usize]);
         Self { shape, key, values: Vec::with_capacity(8) }
     }
@@ -92,6 +95,12 @@ impl Outline {
     pub(super) fn select(builder: &Builder, select: &Select, with_total: bool) -> Option<Self> {
         let mut outline = Self::new(select.rows.shape, Kind::Select);
         outline.query(&builder.scope(select.rows.shape, None), select, with_total)?;
+        Some(outline)
+    }
+
+    pub(super) fn count(builder: &Builder, select: &Select) -> Option<Self> {
+        let mut outline = Self::new(select.rows.shape, Kind::Count);
+        outline.query(&builder.scope(select.rows.shape, None), select, false)?;
         Some(outline)
     }
 
@@ -149,8 +158,8 @@ impl Outline {
     fn query(&mut self, scope: &Scope<'_>, select: &Select, with_total: bool) -> Option<()> {
         let Select {
             rows,
-            projection: Projection::Row,
-            owners: None,
+            projection,
+            owners,
             having: None,
             sorts,
             limit,
@@ -169,11 +178,85 @@ impl Outline {
             self.column(scope, sort.term, true)?;
             self.key.push(sort.descending.into());
         }
-        self.rows(scope, rows)?;
+        self.projection(projection)?;
+        match owners {
+            Some(owners) => self.owned_rows(scope, rows, owners)?,
+            None => {
+                self.key.push(0);
+                self.rows(scope, rows)?;
+            }
+        }
         if with_total {
             self.values.extend_from_within(..);
         }
         self.window(scope, select)
+    }
+
+    fn projection(&mut self, projection: &Projection) -> Option<()> {
+        match projection {
+            Projection::Row => self.key.push(0),
+            Projection::Terms(terms) => {
+                self.key.extend([1, terms.len()]);
+                for Term { column, function } in terms {
+                    self.key.extend([*column, function.map_or(0, |it| it as usize + 1)]);
+                }
+            }
+            Projection::Joined(joins) => {
+                self.key.extend([2, joins.len()]);
+                for join in joins {
+                    self.key.extend([join.continues, join.outer].map(usize::from));
+                    self.relation(join.relation);
+                }
+            }
+            Projection::Numbered(_) => return None,
+        }
+        Some(())
+    }
+
+    fn relation(&mut self, Relation { column, target, target_column }: Relation) {
+        self.key.extend([column, std::ptr::from_ref(target).addr(), target_column]);
+    }
+
+    /// Follows [`Scope::restrict_to`]: a join with the keys comes before the filter, and a condition
+    /// with them after it.
+    fn owned_rows(&mut self, scope: &Scope<'_>, rows: &Rows, owners: &Owners) -> Option<()> {
+        let Owners { shape, path, keys, is_joined } = owners;
+        self.key.extend([path.len(), std::ptr::from_ref(*shape).addr(), usize::from(*is_joined)]);
+        path.iter().for_each(|relation| self.relation(*relation));
+        let (first, keys) = (path[0], keys.iter().map(Some));
+        if !is_joined && path.len() == 1 {
+            self.rows(scope, rows)?;
+            return self.list(scope, Term::column(first.target_column), keys);
+        }
+        let (shape, column) =
+            if *is_joined { (*shape, first.column) } else { (first.target, first.target_column) };
+        self.list(&scope.builder.scope(shape, None), Term::column(column), keys)?;
+        self.rows(scope, rows)
+    }
+
+    /// Adds the test for whether a column has one of the values. `None` is another operand.
+    fn list<'v>(
+        &mut self,
+        scope: &Scope<'_>,
+        term: Term,
+        mut values: impl ExactSizeIterator<Item = Option<&'v Bound>>,
+    ) -> Option<()> {
+        if values.len() > MAX_LIST_LENGTH || matches!(scope.equality(term), Equality::Template(_)) {
+            return None;
+        }
+        self.key.push(values.len());
+        self.column(scope, term, false)?;
+        self.values.reserve(values.len());
+        values.try_for_each(|value| self.argument(scope, term, value?))
+    }
+
+    /// Adds a value that is compared with a term, unless it needs more than a placeholder.
+    fn argument(&mut self, scope: &Scope<'_>, term: Term, value: &Bound) -> Option<()> {
+        match scope.argument(term, value.clone()) {
+            Ok(Expr::Value(argument)) if *value != Bound::Null => self.values.push(argument),
+            _ => return None,
+        }
+        Some(())
     }
 
     fn window(&mut self, scope: &Scope<'_>, select: &Select) -> Option<()> {
@@ -216,7 +299,7 @@ impl Outline {
     fn node(&mut self, scope: &Scope<'_>, node: &Node) -> Option<()> {
         match node {
             Node::Absent | Node::Constant(true) => self.key.push(0),
-            Node::Compare(term, operator, Right::Value(value)) if !matches!(value, Bound::Null) => {
+            Node::Compare(term, operator, Right::Value(value)) => {
                 self.key.push(1);
                 self.operator(*operator)?;
                 let is_ordered = !matches!(operator, BinOper::Equal | BinOper::NotEqual);
@@ -225,10 +308,7 @@ impl Outline {
                     (Equality::Flag, Bound::Integer(flag)) if !is_ordered => {
                         self.key.push(usize::from(*flag != 0));
                     }
-                    (Equality::Operator, _) => match scope.argument(*term, value.clone()) {
-                        Ok(Expr::Value(value)) => self.values.push(value),
-                        _ => return None,
-                    },
+                    (Equality::Operator, _) => self.argument(scope, *term, value)?,
                     _ => return None,
                 }
             }
@@ -241,6 +321,24 @@ impl Outline {
                 self.operator(*operator)?;
                 nodes.iter().try_for_each(|node| self.node(scope, node))?;
             }
+            Node::In(term, values) => {
+                self.key.push(4);
+                let values = values.iter().map(|right| match right {
+                    Right::Value(value) => Some(value),
+                    _ => None,
+                });
+                self.list(scope, *term, values)?;
+            }
+            Node::Has(relation, rows) => {
+                self.key.extend([5, std::ptr::from_ref(rows.shape).addr()]);
+                self.relation(*relation);
+                self.rows(&scope.builder.scope(rows.shape, None), rows)?;
+            }
+            Node::Not(node) => {
+                self.key.push(6);
+                self.node(scope, node)?;
+            }
+            Node::Constant(false) => self.key.push(7),
             _ => return None,
         }
         (self.key.len() <= MAX_KEY_LENGTH).then_some(())

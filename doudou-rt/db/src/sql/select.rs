@@ -77,12 +77,15 @@ impl Builder {
     }
 
     pub(crate) fn count(&self, select: &Select) -> Result<Statement> {
-        if !select.is_limited() && !select.for_update {
-            return Ok(reading(self.windowed(self.writer(), select, self.total(select)?), select));
-        }
-        let writer = self.writer().text("SELECT count(*) FROM (");
-        let writer = self.write_select(writer, select, self.source(select, Content::None)?);
-        Ok(reading(writer.text(") AS counted").finish(select.rows.shape), select))
+        self.cached(Outline::count(self, select), || {
+            if !select.is_limited() && !select.for_update {
+                return Ok(self.windowed(self.writer(), select, self.total(select)?));
+            }
+            let writer = self.writer().text("SELECT count(*) FROM (");
+            let writer = self.write_select(writer, select, self.source(select, Content::None)?);
+            Ok(writer.text(") AS counted").finish(select.rows.shape))
+        })
+        .map(|statement| reading(statement, select))
     }
 
     /// Returns whether a sort by a term must say where `NULL` belongs. That keeps an index from

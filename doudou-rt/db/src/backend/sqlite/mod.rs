@@ -27,6 +27,10 @@ use crate::error::{Error, Result};
 use crate::options::{Options, Target};
 use crate::sql::Builder;
 
+/// The rows that the driver's thread may be ahead of their reader. With sqlx's 50, it would sleep
+/// and wake for each further row of a busy service.
+const ROW_BUFFER: usize = 1000;
+
 pub(super) fn offline_builder() -> Arc<Builder> {
     Builder::new(SqliteDialect::new(None), "")
 }
@@ -44,7 +48,8 @@ pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
     doudou_schema::sqlite::open(url, options.wait)
         .await
         .map_err(|error| Error::Connection(error.to_string()))?;
-    let mut driver = driver.busy_timeout(options.wait).disable_statement_logging();
+    let mut driver =
+        driver.busy_timeout(options.wait).row_buffer_size(ROW_BUFFER).disable_statement_logging();
     for (name, compare) in collations::ALL {
         driver = driver.collation(name, compare);
     }

@@ -148,6 +148,14 @@ impl Db {
         OUTSIDE.try_with(|outside| outside.contains(&self.identity())).unwrap_or(false)
     }
 
+    /// Returns whether an operation would take a connection of its own from the pool.
+    pub(super) fn is_open_pool(&self) -> bool {
+        self.pinned.is_none()
+            && !self.is_outside()
+            && self.joined().is_none()
+            && !self.shared.pool.is_closed()
+    }
+
     /// Reserves the connection for an operation.
     pub(super) fn session(
         &self,

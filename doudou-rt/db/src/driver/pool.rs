@@ -140,9 +140,13 @@ impl Pool {
         self.turn.is_some()
     }
 
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Relaxed)
+    }
+
     /// Waits for a permit of background work, if the caller is such work.
     pub(crate) async fn admit(&self) -> Result<Option<OwnedSemaphorePermit>> {
-        if self.is_closed.load(Ordering::Relaxed) {
+        if self.is_closed() {
             return Err(closed());
         }
         if BACKGROUND.try_with(|()| ()).is_err() {

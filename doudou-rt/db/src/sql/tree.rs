@@ -167,6 +167,35 @@ impl Node {
         }
     }
 
+    /// Returns whether a condition is false for every row, as `is_in` is without values. Handwritten
+    /// SQL beside it makes that uncertain, because only the database finds its mistakes.
+    pub(crate) fn matches_nothing(&self) -> bool {
+        match self {
+            Self::Constant(value) => !value,
+            Self::In(_, values) => values.is_empty(),
+            Self::Has(_, rows) => rows.node.matches_nothing(),
+            Self::List(BinOper::And, nodes) => {
+                nodes.iter().any(Self::matches_nothing) && !nodes.iter().any(Self::is_handwritten)
+            }
+            Self::List(_, nodes) => nodes.iter().all(Self::matches_nothing),
+            _ => false,
+        }
+    }
+
+    /// Returns whether a condition may contain handwritten SQL.
+    fn is_handwritten(&self) -> bool {
+        let is_query = |right: &Right| matches!(right, Right::Query(_));
+        match self {
+            Self::Raw(..) | Self::InQuery(..) => true,
+            Self::Compare(_, _, right) => is_query(right),
+            Self::In(_, values) => values.iter().any(is_query),
+            Self::Has(_, rows) => rows.node.is_handwritten(),
+            Self::Not(node) => node.is_handwritten(),
+            Self::List(_, nodes) => nodes.iter().any(Self::is_handwritten),
+            _ => false,
+        }
+    }
+
     /// Returns whether a term is certain to be `NULL` in all matching rows, or in none.
     pub(crate) fn settles_null(&self, term: Term) -> bool {
         match self {

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 use crate::{all_urls, named, start};
 
 /// Runs a future as a recorded request.
-async fn recorded(work: impl Future<Output = ()>) -> Entry {
+pub(crate) async fn recorded(work: impl Future<Output = ()>) -> Entry {
     let recorder = Recorder::new("shop", 1 << 20);
     let origin = Origin::Request { route: 0, peer: [127, 0, 0, 1].into() };
     let mut root = recorder.request(origin, &mut Current::get(), "GET", "/", std::iter::empty());

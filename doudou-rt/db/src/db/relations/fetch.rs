@@ -1,7 +1,5 @@
 //! Reads the related rows of many rows, and groups them by their owners.
 
-use std::collections::HashMap;
-
 use crate::db::handle::Db;
 use crate::error::Result;
 use crate::sql::tree::{Owners, Relation, Select};
@@ -29,44 +27,119 @@ pub(super) struct Fetch {
     pub(super) key_of: KeyOf,
 }
 
+/// Identifies the value of a key.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Identity {
+    Integer(i128),
+    Tagged(String),
+}
+
+impl Identity {
+    fn of(key: &Bound) -> Self {
+        if let Bound::Integer(number) = key {
+            Self::Integer(*number)
+        } else {
+            Self::Tagged(key.to_tagged())
+        }
+    }
+}
+
+/// The value that an owner makes of its related rows.
+pub(super) trait Gather<R>: Default + Send + 'static {
+    fn add(&mut self, row: R);
+}
+
+impl<R: Send + 'static> Gather<R> for Vec<R> {
+    fn add(&mut self, row: R) {
+        self.push(row);
+    }
+}
+
+/// A parent.
+impl<R: Send + 'static> Gather<R> for Option<R> {
+    fn add(&mut self, row: R) {
+        *self = Some(row);
+    }
+}
+
+/// A count.
+impl Gather<Self> for u64 {
+    fn add(&mut self, count: Self) {
+        *self += count;
+    }
+}
+
 #[derive(Default)]
 struct Found {
     batches: Vec<Fetched>,
-    /// The batch and the position of each row, by the tagged key of its owner.
-    groups: HashMap<String, Vec<(usize, usize)>>,
+    /// For each row, the key of its owner, its batch and its position; sorted.
+    places: Vec<(Identity, usize, usize)>,
+}
+
+impl Found {
+    /// Returns the batch and the position of each row of an owner.
+    fn of(&self, key: Identity) -> impl Iterator<Item = (&Fetched, usize)> {
+        let first = self.places.partition_point(|place| place.0 < key);
+        let own = self.places[first..].iter().take_while(move |place| place.0 == key);
+        own.map(|&(_, batch, row)| (&self.batches[batch], row))
+    }
 }
 
 impl Fetch {
     /// Returns the rows of each key. Owners that share a row each get a copy.
-    pub(super) async fn run<R: Read>(self, db: &Db, keys: &[Bound]) -> Result<Vec<Vec<R>>> {
+    pub(super) async fn run<R: Read, V: Gather<R>>(
+        self,
+        db: &Db,
+        keys: &[Bound],
+    ) -> Result<Vec<Option<V>>> {
+        let most = if self.is_parent { 1 } else { usize::MAX };
         let found = self.find(db, keys, R::WIDTH).await?;
-        let rows_of = |key: &Bound| {
-            let places = found.groups.get(&key.to_tagged()).into_iter().flatten();
-            places.map(|&(batch, row)| found.batches[batch].read(row, 0)).collect()
-        };
-        keys.iter().map(rows_of).collect()
+        let mut values = Vec::with_capacity(keys.len());
+        for key in keys {
+            let mut value = V::default();
+            for (batch, row) in found.of(Identity::of(key)).take(most) {
+                value.add(batch.read(row, 0)?);
+            }
+            values.push(Some(value));
+        }
+        Ok(values)
     }
 
     async fn find(mut self, db: &Db, keys: &[Bound], width: usize) -> Result<Found> {
-        self.select.sorts = self.select.total_order();
+        // A primary key leads to one row, which needs no order.
+        if !self.is_parent || self.select.rows.shape.key() != [self.path[0].target_column] {
+            self.select.sorts = self.select.total_order();
+        }
         let mut found = Found::default();
-        let mut keys: Vec<&Bound> = keys.iter().filter(|key| **key != Bound::Null).collect();
-        keys.retain(|key| found.groups.insert(key.to_tagged(), Vec::new()).is_none());
+        if self.is_needless(db) {
+            return Ok(found);
+        }
+        let mut keys = distinct(keys);
         // Other keys can be equal for the database although they are spelled differently.
         let is_exact = keys.iter().all(|key| matches!(key, Bound::Integer(_) | Bound::Uuid(_)));
         // Joining the owners would repeat a parent for all its children, so that is the last resort.
         if is_exact || self.is_parent {
             self.read(db, (&keys, false), width, &mut found).await?;
-            keys.retain(|key| found.groups[&key.to_tagged()].is_empty());
         }
         if !is_exact {
+            keys.retain(|key| found.of(Identity::of(key)).next().is_none());
             self.read(db, (&keys, true), width, &mut found).await?;
         }
         Ok(found)
     }
 
+    /// Returns whether the query is valid and can find no row. Its aggregates are grouped by their
+    /// owners, so they yield no row either.
+    ///
+    /// A transaction still runs it: it may have failed, or take its snapshot with this statement.
+    fn is_needless(&self, db: &Db) -> bool {
+        self.select.rows.node.matches_nothing()
+            && db.is_open_pool()
+            && db.shared.pool.source.builder().select(&self.select).is_ok()
+    }
+
     async fn read(
-        &self,
+        &mut self,
         db: &Db,
         (keys, is_joined): (&[&Bound], bool),
         width: usize,
@@ -75,17 +148,25 @@ impl Fetch {
         for keys in keys.chunks(MAX_KEYS) {
             let keys: Vec<Bound> = keys.iter().map(|&key| key.clone()).collect();
             let owners = Owners { shape: self.owner, path: self.path.clone(), keys, is_joined };
-            let select = Select { owners: Some(Box::new(owners)), ..self.select.clone() };
-            let rows = db.select(self.operation, &select).await?;
+            self.select.owners = Some(Box::new(owners));
+            let rows = db.select(self.operation, &self.select).await?;
+            found.places.reserve(rows.len());
             for row in 0..rows.len() {
-                let key = (self.key_of)(&rows, row, width)?.to_tagged();
-                let group = found.groups.entry(key).or_default();
-                if !self.is_parent || group.is_empty() {
-                    group.push((found.batches.len(), row));
-                }
+                let key = Identity::of(&(self.key_of)(&rows, row, width)?);
+                found.places.push((key, found.batches.len(), row));
             }
             found.batches.push(rows);
         }
+        found.places.sort_unstable();
         Ok(())
     }
+}
+
+/// Returns each key once, and omits `NULL`.
+fn distinct(keys: &[Bound]) -> Vec<&Bound> {
+    let mut keys = Vec::from_iter(keys.iter().map(|key| (Identity::of(key), key)));
+    keys.retain(|it| *it.1 != Bound::Null);
+    keys.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+    keys.dedup_by(|one, other| one.0 == other.0);
+    keys.iter().map(|it| it.1).collect()
 }

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use futures_util::future::BoxFuture;
 
-use super::fetch::Fetch;
+use super::fetch::{Fetch, Gather};
 use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::table::Table;
@@ -53,24 +53,35 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     fn start(self, db: &Db, rows: &[T]) -> Values<V> {
         (self.read)(db.clone(), rows.iter().map(|row| row.bind_column(self.column)).collect())
     }
-}
 
-impl<T: Table, R: Read + Send + 'static> Related<T, Vec<R>> {
-    pub(super) fn rows(fetch: Fetch) -> Self {
-        Self::new(fetch.path[0].column, |db, keys| async move {
-            Ok(fetch.run(&db, &keys).await?.into_iter().map(Some).collect())
-        })
+    pub(super) fn rows<R: Read + 'static>(fetch: Fetch) -> Self
+    where
+        V: Gather<R>,
+    {
+        Self::new(fetch.path[0].column, |db, keys| async move { fetch.run(&db, &keys).await })
     }
 
-    /// Loads further relations for the rows of all lists together.
-    pub(super) fn nest<L: Load<Table = R>>(self, relations: L) -> Related<T, Vec<L::Row>> {
+    /// Loads further relations for the rows of all owners together.
+    pub(super) fn nest<L: Load, W: Gather<L::Row>>(self, relations: L) -> Related<T, W>
+    where
+        V: IntoIterator<Item = L::Table>,
+    {
         let read = self.read;
         Related::new(self.column, |db, keys| async move {
             let lists = read(db.clone(), keys).await?;
-            let lengths: Vec<_> = lists.iter().map(|list| list.as_ref().map(Vec::len)).collect();
-            let all = lists.into_iter().flatten().flatten().collect();
+            let mut all = Vec::with_capacity(lists.len());
+            let mut append = |list: V| {
+                let before = all.len();
+                all.extend(list);
+                all.len() - before
+            };
+            let lengths = Vec::from_iter(lists.into_iter().map(|list| list.map(&mut append)));
             let mut loaded = relations.load(&db, all).await?.into_iter();
-            let mut take = |length| loaded.by_ref().take(length).flatten().collect();
+            let mut take = |length| {
+                let mut value = W::default();
+                loaded.by_ref().take(length).flatten().for_each(|row| value.add(row));
+                value
+            };
             Ok(lengths.into_iter().map(|length| length.map(&mut take)).collect())
         })
     }
@@ -157,7 +168,7 @@ tuples!(A B C D E F G H I J K);
 impl Db {
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
-    /// It runs one query for each relation and 10,000 rows. As in a join, a row is omitted if its
+    /// It runs at most one query for each relation and 10,000 rows. As in a join, a row is omitted if its
     /// [`parent`](super::parent) is required but deleted.
     pub fn load<L: Load>(
         &self,

@@ -81,13 +81,14 @@ impl<T: Table, R: Table> Many<T, R> {
     {
         let mut terms = Vec::new();
         selection.push_terms(&mut terms);
-        Related::rows(self.fetch(Projection::Terms(terms)))
+        Related::rows::<S::Row>(self.fetch(Projection::Terms(terms)))
     }
 
     /// Loads the number of related rows.
     pub fn count(self) -> Related<T, u64> {
-        let unsorted = Self { sorts: Vec::new(), ..self };
-        unsorted.select(count()).and_then(|counts| Some(counts.into_iter().sum()))
+        let (unsorted, mut terms) = (Self { sorts: Vec::new(), ..self }, Vec::new());
+        Selection::<R>::push_terms(count(), &mut terms);
+        Related::rows::<u64>(unsorted.fetch(Projection::Terms(terms)))
     }
 
     /// Loads whether there is a related row.
@@ -122,7 +123,7 @@ impl<T: Table, R: Table> IntoRelated for Many<T, R> {
     type Value = Vec<R>;
 
     fn into_related(self) -> Related<T, Vec<R>> {
-        Related::rows(self.fetch(Projection::Row))
+        Related::rows::<R>(self.fetch(Projection::Row))
     }
 }
 
@@ -148,6 +149,6 @@ impl Db {
         column: Column<C, V, P>,
     ) -> Result<Vec<(P, Vec<C>)>> {
         let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
-        self.load(parents, Related::rows(fetch)).await
+        self.load(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
     }
 }

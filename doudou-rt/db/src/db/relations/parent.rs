@@ -49,7 +49,7 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     {
         let mut terms = Vec::new();
         selection.push_terms(&mut terms);
-        Self::only(self.list::<S::Row>(Projection::Terms(terms)))
+        Self::only(self.optional::<S::Row>(Projection::Terms(terms)))
     }
 
     /// Loads the parent in a tuple with relations of its own.
@@ -57,15 +57,18 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     where
         V::Map<L::Row>: 'static,
     {
-        Self::only(self.list::<R>(Projection::Row).nest(relations))
+        Self::only(self.optional::<R>(Projection::Row).nest::<L, Option<L::Row>>(relations))
     }
 
     fn rows(&mut self) -> Rows {
         self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
     }
 
-    fn list<X: Read + Send + 'static>(mut self, projection: Projection) -> Related<T, Vec<X>> {
-        Related::rows(Fetch {
+    fn optional<X: Read + Send + 'static>(
+        mut self,
+        projection: Projection,
+    ) -> Related<T, Option<X>> {
+        Related::rows::<X>(Fetch {
             operation: "load",
             owner: T::shape(),
             path: vec![self.step.relation()],
@@ -75,11 +78,11 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         })
     }
 
-    fn only<X: Send + 'static>(list: Related<T, Vec<X>>) -> Related<T, V::Map<X>>
+    fn only<X: Send + 'static>(parent: Related<T, Option<X>>) -> Related<T, V::Map<X>>
     where
         V::Map<X>: 'static,
     {
-        list.and_then(|mut rows| V::require(rows.pop()))
+        parent.and_then(V::require)
     }
 }
 
@@ -91,7 +94,7 @@ where
     type Value = V::Map<R>;
 
     fn into_related(self) -> Related<T, V::Map<R>> {
-        Self::only(self.list::<R>(Projection::Row))
+        Self::only(self.optional::<R>(Projection::Row))
     }
 }
 

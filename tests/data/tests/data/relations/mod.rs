@@ -4,13 +4,15 @@
 
 mod guide;
 
+use doudou_context::recording::Kind;
 use doudou_data_tests::places::{Bank, City, Country, River};
 use doudou_data_tests::places_dao::{self, bank, city, country};
 use doudou_data_tests::{blog as domain, blog_dao as dao};
-use doudou_db::{Backend, Db, Error, Tables, children, count, parent};
+use doudou_db::{Backend, Condition, Db, Error, Tables, children, count, parent};
 use futures_util::future::try_join_all;
 
 use self::dao::{article, author, favorite};
+use crate::recording::recorded;
 use crate::{postgres_server, server};
 
 const GUIDE: &str = include_str!("../../../../../docs/guides/relations.md");
@@ -105,6 +107,51 @@ async fn a_key_may_be_spelled_as_its_collation_allows() {
         let relation = parent(city::COUNTRY).with(children(city::COUNTRY).count());
         let loaded = db.load(cities, relation).await.unwrap();
         assert!(loaded.iter().map(|(_, (it, cities))| (&*it.code, *cities)).eq([("de", 4); 4]));
+    }
+}
+
+/// Returns the number of statements that some work runs.
+async fn statements_of(work: impl Future<Output = ()>) -> usize {
+    recorded(work).await.spans.iter().filter(|span| span.kind == Kind::Statement).count()
+}
+
+#[tokio::test]
+async fn a_relation_that_can_match_nothing_takes_no_statement() {
+    for db in databases(places_dao::TABLES).await {
+        let cities = add_cities(&db, &["de"]).await;
+        db.insert(&River { id: 1, size: None, gone: false }).await.unwrap();
+        db.insert(&Bank { city_id: 1, river_id: 1, bridges: 2, gone: false }).await.unwrap();
+        let none = || bank::RIVER_ID.is_in(None::<i64>);
+        let banks = |filter: Condition<Bank>| children(bank::CITY_ID).filter(filter);
+        let load_empty = async |db: &Db| {
+            let relations = (
+                banks(none()),
+                banks(none().and(bank::BRIDGES.eq(2))).count(),
+                banks(none().or(none())).exists(),
+                banks(bank::CITY_ID.has(city::ID.is_in(None::<i64>))).select(bank::BRIDGES.sum()),
+                parent(city::COUNTRY).filter(country::CODE.is_in(None::<&str>)),
+            );
+            let row = db.load_one(cities[0].clone(), relations).await.unwrap();
+            assert_eq!(row, (cities[0].clone(), vec![], 0, false, vec![], None));
+        };
+        assert_eq!(statements_of(load_empty(&db)).await, 0);
+
+        let count = async |filter| db.load_one(cities[0].clone(), banks(filter).count()).await;
+        for filter in [none().not(), none().or(bank::BRIDGES.eq(2))] {
+            assert_eq!(count(filter).await.unwrap().1, 1);
+        }
+        assert!(count(none().and(Condition::raw("no_such_column = 1", ()))).await.is_err());
+        let unsound = banks(none()).sort(bank::BRIDGES.sum().asc());
+        fails!(db.load(cities.clone(), unsound), Error::Unsupported(_), "without groups");
+
+        let in_transaction = db.transaction(async |inner| {
+            assert!(statements_of(load_empty(&inner)).await >= 5);
+            fails!(count(none()), Error::Outside);
+            Ok::<_, Error>(())
+        });
+        in_transaction.await.unwrap();
+        db.close().await;
+        fails!(count(none()), Error::Connection(_));
     }
 }
 

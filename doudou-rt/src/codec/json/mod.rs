@@ -6,10 +6,11 @@
 
 mod compound;
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::mem;
 
 use compound::Compound;
+use serde::ser::Error as _;
 use serde::{Serialize, Serializer};
 use serde_json::{Error, Result};
 
@@ -21,6 +22,23 @@ pub(super) struct Writer {
     pub(super) buffer: Vec<u8>,
     /// Whether the next string is already JSON.
     is_verbatim: bool,
+}
+
+/// Appends text as it is.
+impl fmt::Write for Writer {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.push(text);
+        Ok(())
+    }
+
+    fn write_char(&mut self, letter: char) -> fmt::Result {
+        if letter.is_ascii() {
+            self.buffer.push(letter as u8);
+        } else {
+            self.push(letter.encode_utf8(&mut [0; 4]));
+        }
+        Ok(())
+    }
 }
 
 impl Writer {
@@ -36,6 +54,21 @@ impl Writer {
     #[inline(never)]
     fn delegate<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
         serde_json::to_writer(&mut self.buffer, value)
+    }
+
+    /// Writes a formatted string. A time arrives letter by letter, so the search for escapes waits
+    /// for the whole text.
+    #[inline(never)]
+    fn formatted(&mut self, text: fmt::Arguments<'_>) -> Result<()> {
+        let start = self.buffer.len();
+        self.push("\"");
+        fmt::write(self, text).map_err(Error::custom)?;
+        if has_escapes(&self.buffer[start + 1..]) {
+            let written = self.buffer.split_off(start);
+            return self.delegate(str::from_utf8(&written[1..]).map_err(Error::custom)?);
+        }
+        self.push("\"");
+        Ok(())
     }
 
     /// Writes `"name":`. Where this is inlined, a constant name is checked and quoted at compile
@@ -138,7 +171,7 @@ impl<'w> Serializer for &'w mut Writer {
     }
 
     fn collect_str<T: Display + ?Sized>(self, value: &T) -> Result<()> {
-        self.delegate(&format_args!("{value}"))
+        self.formatted(format_args!("{value}"))
     }
 
     #[inline]

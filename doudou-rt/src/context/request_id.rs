@@ -30,12 +30,11 @@ pub(crate) struct RequestIds {
 
 impl RequestIds {
     pub(crate) fn new() -> Self {
-        let bits = random();
-        let (first, second) = (hex((bits >> 32) as u32), hex(bits as u32));
+        let digits = hex(random());
         let mut server = *b"00000000-0000-4000-";
-        server[..8].copy_from_slice(&first);
-        server[9..13].copy_from_slice(&second[..4]);
-        server[15..18].copy_from_slice(&second[5..]);
+        server[..8].copy_from_slice(&digits[..8]);
+        server[9..13].copy_from_slice(&digits[8..12]);
+        server[15..18].copy_from_slice(&digits[13..]);
         Self { server, next: AtomicU64::new(random()) }
     }
 
@@ -65,13 +64,11 @@ impl RequestIds {
     }
 
     fn make(&self) -> [u8; LENGTH] {
-        let bits = mix(self.next.fetch_add(1, Ordering::Relaxed)) | (1 << 63);
-        let (first, second) = (hex((bits >> 32) as u32), hex(bits as u32));
+        let digits = hex(mix(self.next.fetch_add(1, Ordering::Relaxed)) | (1 << 63));
         let mut id = [b'-'; LENGTH];
         id[..19].copy_from_slice(&self.server);
-        id[19..23].copy_from_slice(&first[..4]);
-        id[24..28].copy_from_slice(&first[4..]);
-        id[28..].copy_from_slice(&second);
+        id[19..23].copy_from_slice(&digits[..4]);
+        id[24..].copy_from_slice(&digits[4..]);
         id
     }
 }
@@ -90,7 +87,9 @@ fn hold(id: &[u8; LENGTH]) -> Option<HeaderValue> {
         memory.put_slice(id);
         Some(memory.split().freeze())
     };
-    HeaderValue::from_maybe_shared(MEMORY.try_with(take).ok()??).ok()
+    // With a known length, the check of the bytes needs no loop.
+    let id = MEMORY.try_with(take).ok()?.filter(|id| id.len() == LENGTH)?;
+    HeaderValue::from_maybe_shared(id).ok()
 }
 
 fn is_valid(id: &HeaderValue) -> bool {
@@ -106,14 +105,23 @@ fn mix(number: u64) -> u64 {
     bits ^ (bits >> 29)
 }
 
-/// Converts a number to eight hexadecimal digits, all in parallel within one `u64`.
-fn hex(number: u32) -> [u8; 8] {
-    let mut bytes = u64::from(number);
-    bytes = (bytes | (bytes << 16)) & 0x0000_ffff_0000_ffff;
-    bytes = (bytes | (bytes << 8)) & 0x00ff_00ff_00ff_00ff;
-    bytes = (bytes | (bytes << 4)) & 0x0f0f_0f0f_0f0f_0f0f;
-    let letters = ((bytes + 0x0606_0606_0606_0606) >> 4) & 0x0101_0101_0101_0101;
-    (bytes + 0x3030_3030_3030_3030 + letters * u64::from(b'a' - b'0' - 10)).to_be_bytes()
+/// The two hexadecimal digits of each byte.
+const PAIRS: [[u8; 2]; 256] = {
+    let (digits, mut pairs, mut byte) = (b"0123456789abcdef", [[0; 2]; 256], 0);
+    while byte < pairs.len() {
+        pairs[byte] = [digits[byte >> 4], digits[byte & 0xf]];
+        byte += 1;
+    }
+    pairs
+};
+
+/// Converts a number to hexadecimal digits.
+#[inline(always)]
+fn hex(number: u64) -> [u8; 16] {
+    let mut digits = [0; 16];
+    let pairs = number.to_be_bytes().map(|byte| PAIRS[usize::from(byte)]);
+    digits.copy_from_slice(pairs.as_flattened());
+    digits
 }
 
 #[cfg(test)]
@@ -139,8 +147,8 @@ mod tests {
 
     #[test]
     fn hex_matches_standard_formatting() {
-        for number in [0, 9, 10, 0xdead_beef, 0x0123_4567, 0x89ab_cdef, u32::MAX] {
-            assert_eq!(hex(number), *format!("{number:08x}").as_bytes());
+        for number in [0, 9, 10, 0xdead_beef, 0x0123_4567_89ab_cdef, u64::MAX] {
+            assert_eq!(hex(number), *format!("{number:016x}").as_bytes());
         }
     }
 

@@ -1,10 +1,10 @@
 #![doc = include_str!("../README.md")]
 
 // The program uses the library by its public paths.
-#[cfg(feature = "cli")]
+#[cfg(feature = "commands")]
 extern crate self as doudou_ddl;
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "commands")]
 #[doc(hidden)]
 pub mod cli;
 mod dao;

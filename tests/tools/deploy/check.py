@@ -282,6 +282,7 @@ def main(target, home):
         KUBECACHEDIR=f"{home}/kubecache",
         CARGO_TARGET_DIR=str(target),
         CARGO_NET_OFFLINE="true",
+        CARGO_INCREMENTAL="0",
         CARGO_PROFILE_DEV_DEBUG="0",
         no_proxy="*",
     )

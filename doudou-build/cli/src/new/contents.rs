@@ -59,10 +59,13 @@ const BOOKS: &[(&str, &str)] = &[
     ("tests/api.rs", template!("books/test.rs.in")),
 ];
 
-/// The `[profile.dev]` section of Cargo.toml. Cargo accepts profiles only in the root manifest.
+/// The profiles of Cargo.toml. Cargo accepts profiles only in the root manifest.
 const PROFILE: &str = "
 [profile.dev]
 debug = \"line-tables-only\" # builds faster; a panic still names its line
+
+[profile.dev.package.\"*\"]
+debug = false # for dependencies; set it to true to step into them
 ";
 
 /// Returns the sample application.
@@ -72,7 +75,7 @@ pub(super) fn books(names: &Names) -> Application {
     Application {
         files: fill_all(BOOKS, &values),
         dependencies: String::new(),
-        features: vec!["db"],
+        features: vec!["db-sqlite"],
         settings: fill(template!("books/env"), &values),
         sync: sync_statement(names),
     }

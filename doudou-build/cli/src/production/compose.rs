@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use doudou_schema::Kind;
 use doudou_text::dotenv::Files;
 use doudou_text::yaml::Node;
 use serde_json::{Value, json};
 
 use super::image::{self, Dockerfile};
-use super::random;
-use super::service::{Database, Service, System, Variables};
+use super::service::{Service, System, Variables};
 use super::settings::{self, GOSSIP_KEY};
+use super::{database, random};
 use crate::arguments::production::Compose;
 use crate::outcome::{Context, Result, failure};
 use crate::project::Workspace;
@@ -59,6 +60,7 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
     for service in &system.services {
         project.add(service, &key)?;
     }
+    project.warn_of_left_volumes(root);
     project.write(root)?;
 
     if needs_push {
@@ -100,7 +102,7 @@ impl<'a> Project<'_, 'a> {
         });
         let has_own =
             ["DATABASE_URL", "DB_HOST"].iter().any(|it| service.settings.value(it).is_some());
-        let database = service.database().filter(|_| !has_own);
+        let database = database::preferred(service.package).filter(|_| !has_own);
         if let Some(database) = database {
             secret
                 .insert("DATABASE_URL".into(), self.add_database(name, database, &mut container)?);
@@ -124,13 +126,13 @@ impl<'a> Project<'_, 'a> {
     fn add_database(
         &mut self,
         service: &str,
-        database: Database,
+        database: Kind,
         container: &mut Value,
     ) -> Result<String> {
         let (server, password_name, scheme) = match database {
-            Database::Postgres => ("postgres", "POSTGRES_PASSWORD", "postgres"),
-            Database::MySql => ("mariadb", "MARIADB_PASSWORD", "mysql"),
-            Database::Sqlite => {
+            Kind::Postgres => ("postgres", "POSTGRES_PASSWORD", "postgres"),
+            Kind::MySql => ("mariadb", "MARIADB_PASSWORD", "mysql"),
+            Kind::Sqlite => {
                 // A new volume gets the owner of this folder, the user of the image.
                 let volume = format!("{service}-sqlite");
                 container["volumes"] = json!([format!("{volume}:/home/nonroot")]);
@@ -147,7 +149,7 @@ impl<'a> Project<'_, 'a> {
             .help(format!("set DATABASE_URL in its .env.{}.local", self.system.profile)));
         }
         let password = self.kept_secret(&name, password_name, random::password)?;
-        let (image, folder, environment, test) = if database == Database::Postgres {
+        let (image, folder, environment, test) = if database == Kind::Postgres {
             let environment = json!({"POSTGRES_USER": "app", "POSTGRES_DB": "app"});
             // The server that initialises the files listens only on a socket.
             let test = json!(["CMD", "pg_isready", "--host=127.0.0.1", "--username=app"]);
@@ -193,6 +195,19 @@ impl<'a> Project<'_, 'a> {
             failure!("{} lacks {name}", files::shown(&path))
                 .help("restore the line, or delete the file to get a new value")
         })
+    }
+
+    /// A new driver gives a service another database, which would look like a loss of its data.
+    fn warn_of_left_volumes(&self, root: &Path) {
+        let text = fs::read_to_string(root.join(FILE)).unwrap_or_default();
+        let earlier = doudou_build::tooling::yaml_documents(&text).unwrap_or_default();
+        let volumes = earlier.iter().filter_map(|it| it["volumes"].as_object()).flatten();
+        for (name, _) in volumes.filter(|(name, _)| self.document["volumes"].get(name).is_none()) {
+            output::warning(format_args!(
+                "the database in the volume {name} is no longer used. Docker keeps it, but its \
+                 rows aren't copied to another database"
+            ));
+        }
     }
 
     fn write(self, root: &Path) -> Result<()> {

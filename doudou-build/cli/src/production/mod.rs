@@ -3,6 +3,7 @@
 //! `settings` reads the files of a profile, and `service` derives what each service gets from them.
 
 mod compose;
+mod database;
 mod image;
 mod kubernetes;
 mod push;

@@ -1,5 +1,6 @@
 //! `doudou push`: builds and pushes images, then points the manifests to them.
 
+use super::database;
 use super::image::{self, Engine};
 use super::kubernetes::{self, manifest};
 use super::service::{self, Service, System};
@@ -40,7 +41,9 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
     for (service, image) in &images {
         manifest::plan(&system, service, image)?.into_iter().try_for_each(manifest::Edit::save)?;
         let url = service.settings.value("DATABASE_URL");
-        if service.database().is_some() && url.is_none_or(|url| url.starts_with("sqlite:")) {
+        if database::preferred(service.package).is_some()
+            && url.is_none_or(|url| url.starts_with("sqlite:"))
+        {
             output::note(format_args!(
                 "a SQLite file would be lost with its pod: unless the secret `{}` names a database \
                  server already, set DATABASE_URL in {}",

@@ -9,6 +9,7 @@ use doudou_rt::Config;
 use doudou_rt::config::Mode;
 use doudou_text::dotenv;
 
+use super::database;
 use super::settings::{self, PRODUCTION, Settings};
 use crate::arguments::production::Scope;
 use crate::outcome::{Result, failure};
@@ -35,13 +36,6 @@ pub(super) enum Kind {
     Deployment,
     /// Nodes of a cluster.
     StatefulSet,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Database {
-    Postgres,
-    MySql,
-    Sqlite,
 }
 
 pub(super) struct System<'a> {
@@ -122,6 +116,7 @@ impl<'a> System<'a> {
         let system = Self { workspace, profile: profile.to_owned(), services };
         for service in system.chosen() {
             service.settings.warn();
+            database::warn_of_missing_driver(service.package, &service.settings);
             let long = service.package.folder().join(".env.production");
             if requested.is_none() && default == PRODUCTION && long.is_file() {
                 let file = files::shown(&long);
@@ -228,20 +223,6 @@ impl Service<'_> {
 
     fn shutdown_delay(&self) -> u64 {
         seconds(self.settings.config.shutdown_delay.max(SHUTDOWN_DELAY))
-    }
-
-    /// Returns the database that suits production best among those that the service links.
-    pub(super) fn database(&self) -> Option<Database> {
-        let crates = self.package.doudou_crates().filter(|it| it.kind.is_none());
-        let features: Vec<&str> = crates.flat_map(|it| &it.features).map(String::as_str).collect();
-        [
-            (Database::Postgres, &["db-postgres"][..]),
-            (Database::MySql, &["db", "db-mysql", "db-bigdecimal", "db-time"]),
-            (Database::Sqlite, &["db-sqlite"]),
-        ]
-        .into_iter()
-        .find(|(_, names)| names.iter().any(|name| features.contains(name)))
-        .map(|(database, _)| database)
     }
 }
 

@@ -12,8 +12,8 @@ fn services(folder: &Folder) -> Value {
 #[test]
 fn each_service_gets_the_database_of_its_features() {
     let folder = Folder::workspace(&["a", "b", "c", "d"]);
-    folder.replace("b/Cargo.toml", "\"db\"", "\"db\", \"db-postgres\"");
-    folder.replace("c/Cargo.toml", "\"db\"", "\"db-sqlite\"");
+    folder.replace("a/Cargo.toml", "db-sqlite", "db");
+    folder.replace("b/Cargo.toml", "db-sqlite", "db\", \"db-postgres");
     folder.write("d/.env.compose.local", "DATABASE_URL=mysql://own\nGDD_LOG_FORMAT=text");
     folder.write("a/.env.prod.local", "DATABASE_URL=mysql://production");
     ["a", "b"].iter().for_each(|name| folder.write(&format!("{name}/.env"), "GDD_PORT=80"));
@@ -46,4 +46,29 @@ fn a_second_run_keeps_the_passwords_and_a_foreign_file() {
     folder.write("compose.yaml", "mine");
     folder.expect(2, run, &["compose.override.yaml"]);
     assert_eq!(folder.read("compose.yaml"), "mine");
+}
+
+#[test]
+fn a_change_of_the_database_names_the_volume_with_the_old_rows() {
+    let folder = Folder::project("shop");
+    assert!(!folder.run(0, "doudou compose && doudou compose").contains("warning"));
+    folder.replace("Cargo.toml", "db-sqlite", "db-postgres");
+    folder.expect(0, "doudou compose", &["the volume shop-sqlite is no longer used"]);
+}
+
+#[test]
+fn a_database_without_a_driver_gets_the_command_that_adds_it() {
+    for (setting, feature) in [
+        ("DATABASE_URL=postgres://a/b", "db-postgres"),
+        ("DATABASE_URL=MariaDB://a/b", "db-mysql"),
+        ("DB_HOST=a", "db-mysql"),
+    ] {
+        let folder = Folder::project("shop");
+        folder.write(".env.prod.local", setting);
+        let cure = format!("cargo add -p shop doudou-rt --features {feature}");
+        for command in ["doudou push -r team", "doudou compose --env prod"] {
+            folder.expect(0, command, &[&cure]);
+        }
+        assert!(!folder.run(0, &format!("{cure} && doudou push -r team")).contains("no driver"));
+    }
 }

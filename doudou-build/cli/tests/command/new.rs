@@ -140,3 +140,26 @@ fn the_workflow_fails_on_a_breaking_change() {
     folder.expect(1, "BASE=HEAD bash -e ../step", &["1 breaking change"]);
     folder.expect(0, &format!("BASE={} bash -e ../step", "0".repeat(40)), &["no earlier commit"]);
 }
+
+/// Returns the crates that a package compiles twice in one version, as for its build script and
+/// for its program.
+fn compiled_twice(folder: &Folder, options: &str) -> Vec<String> {
+    let tree = format!("cargo tree --quiet --duplicates --depth 0 --edges no-dev {options}");
+    let tree = folder.run(0, &tree);
+    let crates: Vec<&str> = tree.lines().filter(|line| !line.is_empty()).collect();
+    let twice = crates.windows(2).filter(|pair| pair[0] == pair[1]);
+    twice.map(|pair| pair[0].split(' ').next().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn a_newcomer_compiles_one_driver_and_little_twice() {
+    let folder = Folder::project("shop");
+    let tree = folder.run(0, "cargo tree");
+    let crates = ["sqlx-sqlite", "sqlx-mysql", "sqlx-postgres", "rustls"];
+    assert_eq!(crates.map(|name| tree.contains(name)), [true, false, false, false]);
+    // The build script's copy has no driver.
+    assert_eq!(compiled_twice(&folder, ""), ["doudou-schema"]);
+
+    let command = format!("--locked --manifest-path '{}/Cargo.toml'", env!("CARGO_MANIFEST_DIR"));
+    assert_eq!(compiled_twice(&folder, &command), [""; 0]);
+}

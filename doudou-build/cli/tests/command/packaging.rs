@@ -90,7 +90,7 @@ fn cargo_resolves_every_library_from_the_git_url_of_the_repository() {
         "doudou-build =",
         &format!("doudou-link.git = '{url}'\ndoudou-build ="),
     );
-    folder.replace("Cargo.toml", r#"features = ["db""#, r#"features = ["jobs", "db""#);
+    folder.replace("Cargo.toml", r#"features = ["db"#, r#"features = ["jobs", "db"#);
     let tree = folder.run(0, "cargo tree --prefix none");
     assert!(!tree.contains("warning:") && !tree.contains("error:"), "{tree}");
     for (name, _) in crates(&folder).iter().filter(|(name, _)| name != "doudou") {

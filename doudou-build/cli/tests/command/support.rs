@@ -40,6 +40,10 @@ impl Folder {
             symlink(recorder, bin.join(tool)).unwrap();
         }
         symlink(env!("CARGO_BIN_EXE_doudou"), bin.join("doudou")).unwrap();
+        // Only the projects are compiled incrementally, because only they are edited.
+        fs::create_dir(home.path().join(".cargo")).unwrap();
+        let profile = "profile.dev.package.'*'.incremental = false";
+        fs::write(home.path().join(".cargo/config.toml"), profile).unwrap();
         Self { home, current }
     }
 
@@ -104,6 +108,7 @@ impl Folder {
         }
         // Most dependencies are compiled already in the workspace's target folder.
         command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap());
+        command.env_remove("CARGO_INCREMENTAL");
         command.env_remove("DATABASE_URL").stdin(Stdio::null()).envs([
             ("CARGO_PROFILE_DEV_DEBUG", "0"),
             ("CARGO_NET_OFFLINE", "true"),

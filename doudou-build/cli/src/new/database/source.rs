@@ -29,7 +29,7 @@ impl Source {
     pub(super) fn features(&self, tables: &[Table]) -> Vec<&'static str> {
         let fits_sqlite = || Kind::Sqlite.check(tables).iter().all(|found| found.is_warning);
         match self.kind {
-            Kind::MySql => vec!["db"],
+            Kind::MySql => vec!["db-mysql", "db-sqlite"],
             Kind::Postgres if fits_sqlite() => vec!["db-postgres", "db-sqlite"],
             Kind::Postgres => vec!["db-postgres"],
             Kind::Sqlite => vec!["db-sqlite"],

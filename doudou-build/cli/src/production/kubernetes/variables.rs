@@ -6,6 +6,7 @@ use super::documents::{items, text};
 use super::manifest::{self, GOSSIP_SECRET};
 use super::secret::Secret;
 use crate::outcome::{Result, failure};
+use crate::production::database;
 use crate::production::service::{Kind, Service, Variables};
 use crate::production::settings::{self, Settings};
 use crate::{files, output};
@@ -37,7 +38,11 @@ pub(super) fn check_secret(
     };
     let file = &service.settings.secret_file;
     let has_database = ["DATABASE_URL", "DB_HOST"].into_iter().any(is_set);
-    if service.database().is_some() && !has_database && secret.is_missing() && !file.exists() {
+    if database::preferred(service.package).is_some()
+        && !has_database
+        && secret.is_missing()
+        && !file.exists()
+    {
         let (name, file) = (&service.name, files::shown(file));
         return Err(failure!(
             "{name} has no database: neither {file} nor the secret `{name}` exists"

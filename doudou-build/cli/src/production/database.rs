@@ -1,0 +1,45 @@
+//! The databases that a service has drivers for.
+
+use doudou_schema::Kind;
+use doudou_schema::target::Target;
+
+use super::settings::Settings;
+use crate::output;
+use crate::project::Package;
+
+/// The features of doudou-rt that link each driver. The best database for production comes first.
+const DRIVERS: [(Kind, &[&str]); 3] = [
+    (Kind::Postgres, &["db-postgres"]),
+    (Kind::MySql, &["db-mysql", "db", "db-bigdecimal", "db-time"]),
+    (Kind::Sqlite, &["db-sqlite", "db", "db-bigdecimal", "db-time"]),
+];
+
+fn links(package: &Package, features: &[&str]) -> bool {
+    let crates = package.doudou_crates().filter(|it| it.kind.is_none());
+    crates.flat_map(|it| &it.features).any(|name| features.contains(&&**name))
+}
+
+/// Returns the database that suits production best among those that a package links.
+pub(super) fn preferred(package: &Package) -> Option<Kind> {
+    DRIVERS.iter().find(|(_, features)| links(package, features)).map(|(kind, _)| *kind)
+}
+
+/// Warns if a profile names a database whose driver the package lacks. It is no error, because
+/// another crate may enable the feature.
+pub(super) fn warn_of_missing_driver(package: &Package, settings: &Settings) {
+    let named = match settings.value("DATABASE_URL") {
+        Some(url) => Target::kind_of(url),
+        None => settings.value("DB_HOST").map(|_| Kind::MySql),
+    };
+    if let Some((_, features)) = DRIVERS.iter().find(|(kind, _)| Some(*kind) == named)
+        && preferred(package).is_some()
+        && !links(package, features)
+    {
+        output::warning(format_args!(
+            "{name} has no driver for the database of this profile, so it won't start. Before you \
+             build its image, run `cargo add -p {name} doudou-rt --features {}`",
+            features[0],
+            name = package.name,
+        ));
+    }
+}

@@ -1,7 +1,7 @@
 //! Runs cargo from a test.
 
 use std::env;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Returns a cargo command that builds into the workspace's target folder, where most dependencies
@@ -19,4 +19,20 @@ pub fn command(tmp: &str) -> Command {
         }
     }
     cargo
+}
+
+/// Returns the path of a program of the workspace, and builds it unless `tests/run` has done so.
+/// `file` is the name of a binary, or `examples/NAME`.
+///
+/// # Panics
+/// If the build fails.
+pub fn program(tmp: &str, package: &str, file: &str) -> PathBuf {
+    if env::var_os("DOUDOU_WORKSPACE_BUILT").is_none() {
+        let target = file.strip_prefix("examples/").map_or(["--bin", file], |it| ["--example", it]);
+        let mut build = command(tmp);
+        build.args(["build", "--locked", "--offline", "--package", package]).args(target);
+        let status = build.current_dir(env!("CARGO_MANIFEST_DIR")).status();
+        assert!(status.is_ok_and(|it| it.success()), "{file} can't be built");
+    }
+    Path::new(tmp).with_file_name("debug").join(file)
 }

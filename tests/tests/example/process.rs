@@ -102,29 +102,12 @@ enum Part {
     Caller,
 }
 
-/// The program, built by the cargo that built this test.
 fn program(part: Part) -> &'static Path {
     static PROGRAMS: [OnceLock<PathBuf>; 2] = [const { OnceLock::new() }; 2];
-    let target: &[&str] = match part {
-        Part::Service => &["--bin", "example-svc"],
-        Part::Caller => &["--example", "caller"],
+    let file = match part {
+        Part::Service => "example-svc",
+        Part::Caller => "examples/caller",
     };
-    PROGRAMS[part as usize].get_or_init(|| build(target))
-}
-
-fn build(program: &[&str]) -> PathBuf {
-    let build = doudou_tests::cargo::command(env!("CARGO_TARGET_TMPDIR"))
-        .args(["build", "--package", "example-svc", "--locked", "--offline"])
-        .args(program)
-        .args(["--message-format", "json-render-diagnostics"])
-        .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap())
-        .stderr(Stdio::inherit())
-        .output()
-        .unwrap();
-    assert!(build.status.success(), "the example can't be built");
-    let executable = build.stdout.split(|byte| *byte == b'\n').find_map(|line| {
-        let message: serde_json::Value = serde_json::from_slice(line).ok()?;
-        Some(PathBuf::from(message["executable"].as_str()?))
-    });
-    executable.expect("cargo names the program that it built")
+    let find = || doudou_tests::cargo::program(env!("CARGO_TARGET_TMPDIR"), "example-svc", file);
+    PROGRAMS[part as usize].get_or_init(find)
 }

@@ -21,6 +21,8 @@ fn reloading_loses_no_request() {
         folder.write(".env", &(settings.replace("6060", &port.to_string()) + more));
     };
     configure(port, "");
+    let without_driver = "DATABASE_URL=postgres://127.0.0.1:1/a doudou run --once --port 0";
+    folder.expect(2, without_driver, &["run `cargo add doudou-rt --features db-postgres`"]);
     let mut running = folder.start("doudou svc run -w --bin live-shop -- hello");
     running.wait_for("first Some(\"hello\")");
     running.wait_for("watching");

@@ -101,8 +101,8 @@ impl Target {
             Kind::Sqlite => ("SQLite", "sqlite"),
         };
         Error::Options(format!(
-            "this program was built without {name}: in Cargo.toml, add the feature `db-{feature}` \
-             to doudou-rt, or `{feature}` to doudou-db"
+            "this program was built without {name}: run `cargo add doudou-rt --features \
+             db-{feature}`. If you use doudou-db without doudou-rt, add its feature `{feature}`"
         ))
     }
 }

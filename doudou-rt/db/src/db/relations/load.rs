@@ -168,8 +168,8 @@ tuples!(A B C D E F G H I J K);
 impl Db {
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
-    /// It runs at most one query for each relation and 10,000 rows. As in a join, a row is omitted if its
-    /// [`parent`](super::parent) is required but deleted.
+    /// It runs at most one query for each relation and 10,000 rows. As in a join, a row is omitted
+    /// if its [`parent`](super::parent) is required but deleted.
     pub fn load<L: Load>(
         &self,
         rows: Vec<L::Table>,

@@ -145,7 +145,9 @@ fn metrics_are_labelled_with_templates_and_unknown_paths_share_one_label() {
         "/users/{id}/dept",
         "unmatched",
     ];
-    assert_eq!(paths, BTreeSet::from(expected));
+    // The example has this page if it is built together with a package that has jobs.
+    let optional = BTreeSet::from(["/go-doudou/jobs"]);
+    assert_eq!(&paths - &optional, BTreeSet::from(expected));
 }
 
 #[test]

@@ -318,10 +318,7 @@ fn listen_fds_without_a_socket_fails_startup() {
 }
 
 #[test]
-fn a_certificate_for_a_program_without_tls_is_refused() {
-    let errors = refusal(&[("GDD_TLS_CERT", "cert.pem"), ("GDD_TLS_KEY", "key.pem")]);
-    assert!(errors.contains("GDD_TLS_CERT and GDD_TLS_KEY are set"), "{errors}");
-    assert!(errors.contains("turn on the feature `tls` of doudou-rt"), "{errors}");
+fn a_key_without_a_certificate_is_refused() {
     let errors = refusal(&[("GDD_TLS_KEY", "key.pem")]);
     assert!(errors.contains("GDD_TLS_KEY is set, but GDD_TLS_CERT isn't"), "{errors}");
 }

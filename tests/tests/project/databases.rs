@@ -10,7 +10,7 @@ use super::source::{Sources, code, crates, paths};
 /// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
 /// released functions, which take MySQL's model. `production` chooses a Compose container.
 const SELECTORS: [(&str, &[&str]); 5] = [
-    ("doudou", &["new/database/source", "production/compose", "production/service"]),
+    ("doudou", &["new/database/source", "production/compose", "production/database"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit", "parse"]),
     ("doudou-jobs", &["store/dialect"]),

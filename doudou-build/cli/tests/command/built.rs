@@ -21,8 +21,6 @@ fn reloading_loses_no_request() {
         folder.write(".env", &(settings.replace("6060", &port.to_string()) + more));
     };
     configure(port, "");
-    let without_driver = "DATABASE_URL=postgres://127.0.0.1:1/a doudou run --once --port 0";
-    folder.expect(2, without_driver, &["run `cargo add doudou-rt --features db-postgres`"]);
     let mut running = folder.start("doudou svc run -w --bin live-shop -- hello");
     running.wait_for("first Some(\"hello\")");
     running.wait_for("watching");
@@ -70,6 +68,21 @@ fn reloading_loses_no_request() {
     running.stop(Signal::KILL);
     wait_until(|| is_free(port) && is_free(port + 1));
     folder.expect(2, "doudou svc run --port 0", &["the build failed"]);
+}
+
+#[test]
+fn a_setting_that_needs_a_feature_names_it() {
+    let folder = Folder::project("plain-shop");
+    for (settings, cure) in [
+        (
+            "DATABASE_URL=postgres://127.0.0.1:1/a",
+            "run `cargo add doudou-rt --features db-postgres`",
+        ),
+        ("DATABASE_URL=mysql://127.0.0.1:1/a", "run `cargo add doudou-rt --features db-mysql`"),
+        ("GDD_TLS_CERT=cert.pem GDD_TLS_KEY=key.pem", "turn on the feature `tls` of doudou-rt"),
+    ] {
+        folder.expect(2, &format!("{settings} doudou run --once --port 0"), &[cure]);
+    }
 }
 
 #[test]

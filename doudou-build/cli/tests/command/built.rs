@@ -73,13 +73,15 @@ fn reloading_loses_no_request() {
 #[test]
 fn a_setting_that_needs_a_feature_names_it() {
     let folder = Folder::project("plain-shop");
+    let tls = "GDD_TLS_CERT and GDD_TLS_KEY are set, but this program was built without TLS; turn \
+               on the feature `tls` of doudou-rt";
     for (settings, cure) in [
         (
             "DATABASE_URL=postgres://127.0.0.1:1/a",
             "run `cargo add doudou-rt --features db-postgres`",
         ),
         ("DATABASE_URL=mysql://127.0.0.1:1/a", "run `cargo add doudou-rt --features db-mysql`"),
-        ("GDD_TLS_CERT=cert.pem GDD_TLS_KEY=key.pem", "turn on the feature `tls` of doudou-rt"),
+        ("GDD_TLS_CERT=cert.pem GDD_TLS_KEY=key.pem", tls),
     ] {
         folder.expect(2, &format!("{settings} doudou run --once --port 0"), &[cure]);
     }

@@ -75,6 +75,11 @@ impl Reader {
             let name = &command[..command.find('=').unwrap()];
             let keep = format!("echo \"{name}='${name}'\" >> ../variables");
             self.folder.run(0, &format!("touch ../variables; . ../variables; {command}; {keep}"));
+        } else if command.starts_with("cargo add ") {
+            // The new crate would get its newest version, which may not be downloaded.
+            self.running = None;
+            self.folder.expect(0, command, &parts);
+            self.folder.enter("");
         } else if command == "kill %1" {
             assert_eq!(self.jobs[0].stop(Signal::TERM), Some(0));
         } else if command == "doudou run" {

@@ -99,11 +99,33 @@ impl<'a> Cell<'a> {
 /// Parses a date, with or without a time and an offset, in the forms that common tools write. The
 /// result is in UTC.
 pub(crate) fn parse_date_time(text: &str) -> chrono::ParseResult<NaiveDateTime> {
-    DateTime::parse_from_rfc3339(text)
+    // The first parser is the fastest. With a zone, it takes the form that the data layer writes.
+    let is_own = matches!(text.as_bytes().get(19..), Some([b'.', _, _, _, _, _, b'0'..=b'9']));
+    let zoned = if is_own { Cow::Owned([text, "Z"].concat()) } else { text.into() };
+    DateTime::parse_from_rfc3339(&zoned)
         .map(|time| time.naive_utc())
         .or_else(|_| text.parse())
         .or_else(|_| text.parse::<NaiveDate>().map(Into::into))
         .or_else(|_| text.parse::<DateTime<FixedOffset>>().map(|time| time.naive_utc()))
         .or_else(|_| NaiveDateTime::parse_from_str(&text.replacen('T', " ", 1), "%F %R"))
         .or_else(|_| NaiveDateTime::parse_from_str(text, "%F %T%.f"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse_date_time;
+
+    #[test]
+    fn times_as_long_as_the_stored_form_keep_their_meaning() {
+        for (text, expected) in [
+            ("2020-01-02T03:04:05.000006", Some("2020-01-02 03:04:05.000006")),
+            ("2020-01-02 03:04:05.000006", Some("2020-01-02 03:04:05.000006")),
+            ("2020-01-02T03:04:05.00006Z", Some("2020-01-02 03:04:05.000060")),
+            ("2020-01-02T03:04:05.6+0100", Some("2020-01-02 02:04:05.600")),
+            ("2020-02-30T03:04:05.000006", None),
+        ] {
+            let parsed = parse_date_time(text).ok().map(|time| time.to_string());
+            assert_eq!(parsed.as_deref(), expected, "{text}");
+        }
+    }
 }

@@ -27,8 +27,8 @@ use service::Service;
 use signals::POLL_INTERVAL;
 use watch::Watcher;
 
-/// Pause between two scans for changed files.
-const SCAN_INTERVAL: Duration = Duration::from_millis(200);
+/// Pause between two checks whether a service has ended, if no files are watched.
+const EXIT_INTERVAL: Duration = Duration::from_millis(200);
 
 struct Session<'a> {
     arguments: &'a Run,
@@ -94,7 +94,7 @@ impl<'a> Session<'a> {
                     None => {}
                 }
             }
-            sleep(SCAN_INTERVAL);
+            sleep(EXIT_INTERVAL);
         }
         Ok(())
     }
@@ -113,14 +113,16 @@ impl<'a> Session<'a> {
                     ));
                 }
             }
-            if let Some(changed) = self.watcher.changes() {
-                if changed.iter().any(|path| path.ends_with("Cargo.toml")) && self.is_outdated() {
-                    output::status("the services or their manifests changed, starting again");
-                    return End::Outdated;
-                }
-                self.react(&changed);
+            let began = Instant::now();
+            let Some(changed) = self.watcher.changes() else {
+                sleep(watch::pause_after(began.elapsed()));
+                continue;
+            };
+            if changed.iter().any(|path| path.ends_with("Cargo.toml")) && self.is_outdated() {
+                output::status("the services or their manifests changed, starting again");
+                return End::Outdated;
             }
-            sleep(SCAN_INTERVAL);
+            self.react(&changed);
         }
         End::Stopped
     }

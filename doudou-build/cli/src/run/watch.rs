@@ -14,7 +14,10 @@ use crate::files;
 use crate::project::{Package, Workspace};
 
 /// Time for an editor to finish saving.
-const SETTLE_TIME: Duration = Duration::from_millis(50);
+const SETTLE_TIME: Duration = Duration::from_millis(20);
+/// The limits of the pause between two scans.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(40);
+const LONGEST_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) type Stamp = (SystemTime, u64);
 type Snapshot = BTreeMap<PathBuf, Stamp>;
@@ -38,6 +41,12 @@ pub(super) struct Watcher {
 pub(super) fn stamp(path: &Path) -> Option<Stamp> {
     let metadata = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
     Some((metadata.modified().ok()?, metadata.len()))
+}
+
+/// Returns the pause after a scan that took this long. Within its limits, scanning takes 2 % of a
+/// core, so a small project's edit is noticed sooner.
+pub(super) fn pause_after(scan: Duration) -> Duration {
+    scan.saturating_mul(50).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)
 }
 
 /// Whether a file is a `.env` file. Backup and swap files of editors are not.

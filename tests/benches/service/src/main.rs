@@ -29,7 +29,7 @@ type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Resu
 
 const DATABASES: [&str; 3] = ["sqlite", "mariadb", "postgres"];
 /// The reads come first, so that they always find the same rows.
-const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
+const LOADS: [&str; 6] = ["get", "page", "articles", "relations", "mixed", "writes"];
 const ROUNDS: usize = 5;
 const SECONDS: u32 = 2;
 
@@ -75,7 +75,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
         let settings = "fsync = on\nsynchronous_commit = on\nfull_page_writes = on";
         let server = Box::leak(Box::new(postgres_server::private(settings, &[])));
         let database = server.database("bench").await;
-        let names = ["doudou", "sqlx", "tokio-postgres"];
+        let names = ["doudou", "sqlx", "sqlx with deadpool", "tokio-postgres"];
         compare(&database.server.name, &database.url, &names, loads).await?;
     }
     Ok(())
@@ -86,7 +86,9 @@ async fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> R
     rows::fill(url).await?;
     let services =
         names.iter().map(|name| Process::start(name, url)).collect::<Result<Vec<_>>>()?;
-    for target in ["/books/7", "/books?after=7", "/articles?offset=20"] {
+    for target in
+        ["/books/7", "/books?after=7", "/articles?offset=20", "/articles?offset=20&apart=true"]
+    {
         for (name, peer) in names.iter().zip(&services).skip(1) {
             assert_eq!(peer.get(target)?, services[0].get(target)?, "{name} differs in {target}");
         }

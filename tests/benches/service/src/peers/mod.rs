@@ -1,5 +1,6 @@
 //! The same endpoints on axum, with handwritten SQL and without middleware.
 
+mod relations;
 mod with_sqlx;
 mod with_tokio_postgres;
 
@@ -31,20 +32,13 @@ const ARTICLES: &str = "SELECT a.id, slug, title, description, created_at, updat
     FROM (SELECT id, slug, title, description, created_at, updated_at, author_id \
           FROM article ORDER BY id DESC LIMIT 20 OFFSET ?) a \
     JOIN `user` u ON u.id = author_id ORDER BY a.id DESC";
+const TAGS: &str = "SELECT article_id, name FROM article_tag JOIN tag ON tag.id = tag_id \
+    WHERE article_id IN (…) ORDER BY name";
 
 type BookRow = (i64, String, i32);
 type Text = Option<String>;
 type Time = DateTime<Utc>;
 type ArticleRow<Id> = (Id, String, String, String, Time, Time, String, Text, Text, i64);
-
-/// Returns the query for the tags of this many articles.
-fn tags_sql(articles: usize) -> String {
-    format!(
-        "SELECT article_id, name FROM article_tag JOIN tag ON tag.id = tag_id \
-         WHERE article_id IN ({}) ORDER BY name",
-        vec!["?"; articles].join(", ")
-    )
-}
 
 /// Rewrites placeholders and quotes for PostgreSQL.
 fn numbered(sql: &str) -> String {
@@ -59,16 +53,24 @@ struct Sql {
     page: Arc<str>,
     add: Arc<str>,
     articles: Arc<str>,
-    /// By the number of articles.
+    whole_articles: Arc<str>,
+    // These are indexed by the number of their keys.
     tags: Vec<Arc<str>>,
+    authors: Vec<Arc<str>>,
+    favorites: Vec<Arc<str>>,
 }
 
 impl Sql {
     fn new(rewrite: fn(&str) -> String) -> Self {
-        let [read, page, add, articles] =
-            [READ, PAGE, ADD, ARTICLES].map(|sql| rewrite(sql).into());
-        let tags = (0..=20).map(|count| rewrite(&tags_sql(count)).into()).collect();
-        Self { read, page, add, articles, tags }
+        let [read, page, add, articles, whole_articles] =
+            [READ, PAGE, ADD, ARTICLES, relations::ARTICLES].map(|sql| rewrite(sql).into());
+        let [tags, authors, favorites] =
+            [TAGS, relations::AUTHORS, relations::FAVORITES].map(|sql| {
+                let with_keys =
+                    |count| rewrite(&sql.replace('…', &vec!["?"; count].join(", "))).into();
+                (0..=20).map(with_keys).collect()
+            });
+        Self { read, page, add, articles, whole_articles, tags, authors, favorites }
     }
 }
 
@@ -97,12 +99,16 @@ trait Store: Send + Sync + 'static {
     fn page(&self, after: i64) -> impl Future<Output = Result<Vec<Book>>> + Send;
     fn add(&self, book: Draft) -> impl Future<Output = Result<Book>> + Send;
     fn articles(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
+    /// Returns the same as `articles`; see [`relations`].
+    fn articles_apart(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
 }
 
 #[derive(Deserialize)]
 struct Position {
     #[serde(alias = "offset")]
     after: i64,
+    #[serde(default)]
+    apart: bool,
 }
 
 fn reply<T>(result: Result<T>) -> Result<Json<T>, (StatusCode, String)> {
@@ -113,8 +119,10 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
     let read = async |store: State<Arc<S>>, id: Path<i64>| reply(store.read(*id).await);
     let page = async |store: State<Arc<S>>, at: Query<Position>| reply(store.page(at.after).await);
     let add = async |store: State<Arc<S>>, book: Json<Draft>| reply(store.add(book.0).await);
-    let articles =
-        async |store: State<Arc<S>>, at: Query<Position>| reply(store.articles(at.after).await);
+    let articles = async |store: State<Arc<S>>, at: Query<Position>| match at.apart {
+        true => reply(store.articles_apart(at.after).await),
+        false => reply(store.articles(at.after).await),
+    };
     let router = Router::new()
         .route("/books/{id}", get(read))
         .route("/books", get(page).post(add))
@@ -127,6 +135,7 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
 pub async fn serve(name: &str, url: &str, port: u16) -> Result<()> {
     match url.split(':').next() {
         _ if name == "tokio-postgres" => listen(with_tokio_postgres::connect(url)?, port).await,
+        _ if name == "sqlx with deadpool" => listen(with_sqlx::in_deadpool(url).await?, port).await,
         Some("sqlite") => listen(with_sqlx::sqlite(url).await?, port).await,
         Some("mysql") => listen(with_sqlx::mysql(url).await?, port).await,
         _ => listen(with_sqlx::postgres(url).await?, port).await,

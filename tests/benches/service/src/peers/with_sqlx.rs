@@ -1,62 +1,98 @@
-//! sqlx with its default pool.
+//! sqlx with its default pool, or with deadpool.
 
 use conduit::articles::svc::List;
+use deadpool::unmanaged;
+use sqlx::query::QueryAs;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
-use sqlx::{AssertSqlSafe, Database, MySql, Pool, Postgres, Sqlite, query_as, query_scalar};
+use sqlx::{
+    AssertSqlSafe, Connection as _, MySql, PgConnection, Pool, Postgres, Sqlite, query_as,
+    query_scalar,
+};
 
-use super::{ArticleRow, COUNT, Sql, Store, book, list, numbered};
+use super::relations::{Article, join};
+use super::{ArticleRow, COUNT, POOL_SIZE, Sql, Store, book, list, numbered};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
 
-pub(super) struct Sqlx<D: Database>(Pool<D>, Sql);
+pub(super) struct Sqlx<P>(P, Sql);
 
-pub(super) async fn sqlite(url: &str) -> Result<Sqlx<Sqlite>> {
+pub(super) async fn sqlite(url: &str) -> Result<Sqlx<Pool<Sqlite>>> {
     let options = url.parse::<SqliteConnectOptions>()?;
     let options = options.journal_mode(SqliteJournalMode::Wal).synchronous(SqliteSynchronous::Full);
     Ok(Sqlx(Pool::connect_with(options).await?, Sql::new(str::to_owned)))
 }
 
-pub(super) async fn mysql(url: &str) -> Result<Sqlx<MySql>> {
+pub(super) async fn mysql(url: &str) -> Result<Sqlx<Pool<MySql>>> {
     Ok(Sqlx(Pool::connect(url).await?, Sql::new(str::to_owned)))
 }
 
-pub(super) async fn postgres(url: &str) -> Result<Sqlx<Postgres>> {
+pub(super) async fn postgres(url: &str) -> Result<Sqlx<Pool<Postgres>>> {
     Ok(Sqlx(Pool::connect(url).await?, Sql::new(numbered)))
 }
 
+/// Unlike sqlx's pool, this one pings no connection. So it shows the limit of sqlx's driver.
+pub(super) async fn in_deadpool(url: &str) -> Result<Sqlx<unmanaged::Pool<PgConnection>>> {
+    let mut connections = Vec::new();
+    for _ in 0..POOL_SIZE {
+        connections.push(PgConnection::connect(url).await?);
+    }
+    Ok(Sqlx(connections.into(), Sql::new(numbered)))
+}
+
+/// Runs a statement with some arguments, and returns its rows.
+macro_rules! rows {
+    ($connection:expr, $sql:expr, $arguments:expr) => {{
+        let query =
+            $arguments.into_iter().fold(query_as(AssertSqlSafe($sql.clone())), QueryAs::bind);
+        let mut connection = $connection.await?;
+        query.fetch_all(&mut *connection).await?
+    }};
+}
+
 macro_rules! store {
-    ($database:ty, $article_id:ty) => {
-        impl Store for Sqlx<$database> {
+    ($pool:ty, $acquire:ident, $id:ty) => {
+        impl Store for Sqlx<$pool> {
             async fn read(&self, id: i64) -> Result<Book> {
                 let query = query_as(AssertSqlSafe(self.1.read.clone())).bind(id);
-                Ok(book(query.fetch_one(&self.0).await?))
+                Ok(book(query.fetch_one(&mut *self.0.$acquire().await?).await?))
             }
 
             async fn page(&self, after: i64) -> Result<Vec<Book>> {
-                let query = query_as(AssertSqlSafe(self.1.page.clone())).bind(after);
-                Ok(query.fetch_all(&self.0).await?.into_iter().map(book).collect())
+                Ok(rows!(self.0.$acquire(), self.1.page, [after]).into_iter().map(book).collect())
             }
 
             async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
                 let query = query_as(AssertSqlSafe(self.1.add.clone())).bind(title).bind(price);
                 // On SQLite, `fetch_one` would return the row before its commit.
-                Ok(book(query.fetch_all(&self.0).await?.pop().ok_or("no row")?))
+                let mut rows = query.fetch_all(&mut *self.0.$acquire().await?).await?;
+                Ok(book(rows.pop().ok_or("no row")?))
             }
 
             async fn articles(&self, offset: i64) -> Result<List> {
-                let count = query_scalar(COUNT).fetch_one(&self.0).await?;
-                let query = query_as(AssertSqlSafe(self.1.articles.clone())).bind(offset);
-                let rows: Vec<ArticleRow<$article_id>> = query.fetch_all(&self.0).await?;
-                let query = query_as(AssertSqlSafe(self.1.tags[rows.len()].clone()));
-                let query = rows.iter().fold(query, |query, row| query.bind(row.0));
-                let tags = query.fetch_all(&self.0).await?;
-                Ok(list(count, rows, tags))
+                let count = query_scalar(COUNT).fetch_one(&mut *self.0.$acquire().await?).await?;
+                let rows: Vec<ArticleRow<$id>> =
+                    rows!(self.0.$acquire(), self.1.articles, [offset]);
+                let ids = Vec::from_iter(rows.iter().map(|row| row.0));
+                Ok(list(count, rows, rows!(self.0.$acquire(), self.1.tags[ids.len()], &ids)))
+            }
+
+            async fn articles_apart(&self, offset: i64) -> Result<List> {
+                let Self(pool, sql) = self;
+                let count = query_scalar(COUNT).fetch_one(&mut *pool.$acquire().await?).await?;
+                let rows: Vec<Article<$id>> = rows!(pool.$acquire(), sql.whole_articles, [offset]);
+                let (ids, author_ids): (Vec<_>, Vec<_>) =
+                    rows.iter().map(|it| (it.0, it.5)).unzip();
+                let authors = rows!(pool.$acquire(), sql.authors[ids.len()], author_ids);
+                let tags = rows!(pool.$acquire(), sql.tags[ids.len()], &ids);
+                let favorites = rows!(pool.$acquire(), sql.favorites[ids.len()], &ids);
+                Ok(list(count, join(rows, &authors, &favorites), tags))
             }
         }
     };
 }
 
-store!(Sqlite, i64);
-store!(MySql, u64);
-store!(Postgres, i64);
+store!(Pool<Sqlite>, acquire, i64);
+store!(Pool<MySql>, acquire, u64);
+store!(Pool<Postgres>, acquire, i64);
+store!(unmanaged::Pool<PgConnection>, get, i64);

@@ -9,6 +9,8 @@ FOLDER keeps the builds, and a second run with it repeats only the edits.
 
 import http.client
 import os
+import re
+import secrets
 import shutil
 import socket
 import statistics
@@ -16,14 +18,23 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import namedtuple
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[2]
 EDITS = 15
-# The first line of the handler that adds a book, in both projects.
-HANDLER = "let NewBook { title, price } = book"
+SECRET = secrets.token_hex(32)
+
+# A pattern in a handler of both projects, its replacement, and the request whose answer then has the mark.
+Change = namedtuple("Change", "old new request")
+ADD_BOOK = Change(
+    r"let NewBook { title, price } = book.*",
+    r'\g<0> let title = title + "MARK";',
+    ("POST", "/books", '{"title": "Emma", "price": 1}'),
+)
+GET_TAGS = Change(r"Tags { (?:tags: )?(.*) }\)", r'Tags { tags: [\1, vec!["MARK".to_owned()]].concat() })', ("GET", "/tags"))
 
 
 def run(folder, *command):
@@ -40,8 +51,8 @@ def first_builds(home):
     installation = run(REPOSITORY, *install, "--root", home, "--target-dir", home / "installation")
     print(f"installing the command: {installation:.0f} CPU seconds\n")
     run(home, "doudou", "new", "bookshop", "--doudou", REPOSITORY.as_uri())
-    shutil.copytree(HERE / "axum", home / "axum")
-    folders = [home / "bookshop", home / "axum"]
+    shutil.copytree(HERE / "axum-bookshop", home / "axum-bookshop")
+    folders = [home / "bookshop", home / "axum-bookshop"]
     for folder in folders:
         run(folder, "cargo", "fetch", "--quiet")
     # At the same time, so that both see the same machine.
@@ -49,18 +60,33 @@ def first_builds(home):
     print(f"first build, CPU seconds: doudou {ours:.0f}, axum {theirs:.0f}, ratio {ours / theirs:.2f}")
 
 
+def build_conduits(home):
+    """Builds the tutorial's application with the dependencies that its pages add, and its peer."""
+    ours, source = home / "conduit", REPOSITORY / "tests/conduit"
+    run(home, "doudou", "new", "conduit", "--doudou", REPOSITORY.as_uri())
+    shutil.rmtree(ours / "src")
+    shutil.copytree(source / "src", ours / "src")
+    shutil.copy(source / "build.rs", ours)
+    for page in "users", "articles", "jobs":
+        text = (REPOSITORY / f"docs/tutorial/conduit/{page}.md").read_text()
+        for command in re.findall(r"^\$ (cargo add .*)", text, re.MULTILINE):
+            run(ours, *command.split(), "--quiet")
+    for folder in ours, shutil.copytree(HERE / "axum-conduit", home / "axum-conduit"):
+        run(folder, "cargo", "build", "--quiet")
+
+
 def free_port():
     with socket.create_server(("127.0.0.1", 0)) as listener:
         return listener.getsockname()[1]
 
 
-def await_answer(port, mark):
-    """Adds books until the service puts `mark` into a title."""
+def await_answer(port, request, mark):
+    """Repeats a request until its answer contains `mark`."""
     deadline = time.monotonic() + 300
     while time.monotonic() < deadline:
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=300)
         try:
-            connection.request("POST", "/books", '{"title": "Emma", "price": 1}', {"content-type": "application/json"})
+            connection.request(*request, headers={"content-type": "application/json"})
             if mark.encode() in connection.getresponse().read():
                 return
         except (OSError, http.client.HTTPException):
@@ -72,18 +98,21 @@ def await_answer(port, mark):
 
 
 class Project:
-    """A running project. Without a watcher, its command is started again right after each edit."""
+    """A running project. Without a watcher, `cargo run` is started again right after each edit."""
 
-    def __init__(self, folder, file, command, watches):
-        self.folder, self.file, self.command, self.watches = folder, folder / file, command, watches
-        self.port, self.original, self.process = free_port(), self.file.read_text(), None
+    def __init__(self, file, change, watches):
+        self.folder = next(folder for folder in file.parents if (folder / "Cargo.toml").exists())
+        self.file, self.change, self.watches = file, change, watches
+        self.port, self.original, self.process = free_port(), file.read_text(), None
         self.start()
-        await_answer(self.port, "Emma")
+        await_answer(self.port, change.request, "{")
 
     def start(self):
-        variables = os.environ | {"PORT": str(self.port), "GDD_PORT": str(self.port), "GDD_HOST": "127.0.0.1"}
+        port = str(self.port)
+        variables = os.environ | {"PORT": port, "GDD_PORT": port, "GDD_HOST": "127.0.0.1", "JWT_SECRET": SECRET}
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        self.process = subprocess.Popen(self.command, cwd=self.folder, env=variables, **quiet)
+        command = ["doudou" if self.watches else "cargo", "run"]
+        self.process = subprocess.Popen(command, cwd=self.folder, env=variables, **quiet)
 
     def stop(self):
         self.process.terminate()
@@ -91,21 +120,21 @@ class Project:
 
     def edit(self, mark):
         """Returns the seconds from saving the handler to its new answer."""
-        [line] = [line for line in self.original.splitlines() if HANDLER in line]
+        text, count = re.subn(self.change.old, self.change.new.replace("MARK", mark), self.original)
+        assert count == 1, f"the handler is not in {self.file}"
         began = time.monotonic()
-        self.file.write_text(self.original.replace(line, f'{line} let title = title + "{mark}";'))
+        self.file.write_text(text)
         if not self.watches:
             self.stop()
             self.start()
-        await_answer(self.port, mark)
+        await_answer(self.port, self.change.request, mark)
         return time.monotonic() - began
 
 
-def edits(home):
-    ours = Project(home / "bookshop", "src/bookshop.rs", ["doudou", "run"], watches=True)
-    theirs = Project(home / "axum", "src/main.rs", ["cargo", "run"], watches=False)
+def edits(name, change, our_file, their_file):
+    ours, theirs = Project(our_file, change, watches=True), Project(their_file, change, watches=False)
     try:
-        # The first edit adds a line, and the others only change it.
+        # The first edit adds code, and the others only change it.
         pairs = [(ours.edit(f"<{n}>"), theirs.edit(f"<{n}>")) for n in range(EDITS + 1)][1:]
     finally:
         for project in ours, theirs:
@@ -113,16 +142,19 @@ def edits(home):
             project.file.write_text(project.original)
     doudou, axum = map(statistics.median, zip(*pairs))
     ratio = statistics.median(a / b for a, b in pairs)
-    print(f"from saving to the answer, seconds: doudou {doudou:.2f}, axum {axum:.2f}, ratio {ratio:.2f}")
+    print(f"{name}, seconds from saving to the answer: doudou {doudou:.2f}, axum {axum:.2f}, ratio {ratio:.2f}")
 
 
 def main(home):
     for name in [name for name in os.environ if name.startswith(("CARGO_TARGET", "CARGO_PROFILE", "CARGO_INCR"))]:
         del os.environ[name]
     os.environ["PATH"] = f"{home}/bin:{os.environ['PATH']}"
-    if not (home / "axum").exists():
+    if not (home / "bookshop").exists():
         first_builds(home)
-    edits(home)
+    if not (home / "conduit").exists():
+        build_conduits(home)
+    edits("Conduit", GET_TAGS, home / "conduit/src/articles/mod.rs", home / "axum-conduit/src/articles.rs")
+    edits("a new project", ADD_BOOK, home / "bookshop/src/bookshop.rs", home / "axum-bookshop/src/main.rs")
 
 
 if __name__ == "__main__":

@@ -329,9 +329,10 @@ fn mutate(document: &Value, pieces: &[Value], numbers: &mut Numbers) -> Value {
 fn no_document_makes_the_comparison_panic_and_none_differs_from_itself() {
     let (pieces, mut numbers) = (pieces(), Numbers(1));
     let (mut found, mut kinds) = (0, BTreeSet::new());
+    let rounds = if std::env::var_os("DOUDOU_SOAK").is_some() { 30 } else { 8 };
     for (path, text) in golden() {
         let good: Value = serde_json::from_str(&text).unwrap();
-        for _ in 0..30 {
+        for _ in 0..rounds {
             let bad = mutate(&good, &pieces, &mut numbers).to_string();
             let result = catch_unwind(|| {
                 assert_eq!(compat_all(&bad, &bad).unwrap(), [], "{bad}");
@@ -346,7 +347,7 @@ fn no_document_makes_the_comparison_panic_and_none_differs_from_itself() {
             }
         }
     }
-    assert!(found > 1000 && kinds.len() > 15, "only {found} changes: {kinds:?}");
+    assert!(found > 33 * rounds && kinds.len() > 15, "only {found} changes: {kinds:?}");
 }
 
 #[test]

@@ -95,8 +95,10 @@ async fn a_killed_run_can_be_resumed() {
         let run = undisturbed.run("sync").ended(0);
         assert!(run.err.contains("[30/30] "), "{}", run.err);
         let expected = undisturbed.database.dump().await;
-        // The other servers behave much like the first here.
-        for at in (0..STATEMENTS).step_by(if number == 0 { 1 } else { 6 }) {
+        // The sample meets each kind of statement and each pause. The other servers behave much
+        // like the first here.
+        let tries_all = number == 0 && std::env::var_os("DOUDOU_SOAK").is_some();
+        for at in (0..STATEMENTS).step_by(if tries_all { 1 } else { 4 }) {
             let project = killed(server, at).await;
             project.run("sync").ended(0);
             assert_eq!(project.database.dump().await, expected, "{} at {at}", server.name);

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use sqlx::postgres::{PgConnectOptions, PgConnection};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
-use super::server::{STARTING, free_port, on_a_thread, other_urls};
+use super::server::{STARTING, files_folder, free_port, on_a_thread, other_urls};
 
 /// A server under test.
 #[derive(Debug)]
@@ -110,7 +110,7 @@ impl Process {
     /// Runs two shell commands, and waits until the second accepts the superuser on `$PORT`.
     fn start(prepare: &str, serve: &str, files: &[(String, &str)]) -> Self {
         let _starting = STARTING.lock();
-        let home = std::env::temp_dir().join(unique("doudou-postgres-"));
+        let home = files_folder().join(unique("doudou-postgres-"));
         std::fs::create_dir_all(home.join("files")).unwrap();
         let port = free_port();
         for (name, content) in files {

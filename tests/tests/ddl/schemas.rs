@@ -206,21 +206,27 @@ impl Package {
         // It doesn't exist on the first run.
         let _ = std::fs::remove_dir_all(&dir);
         std::fs::create_dir_all(dir.join("src")).unwrap();
-        let manifest = format!(
-            "[package]\nname = \"schemas\"\nedition = \"2024\"\n\n\
+        // The real `derive(Table)` does nothing either, but would compile the generator once more.
+        // The tests of `doudou new --database` compile such structs with it.
+        let derive = "#[proc_macro_derive(Table, attributes(dd, sqlx))]\n\
+                      pub fn table(_: proc_macro::TokenStream) -> proc_macro::TokenStream { Default::default() }";
+        let own = "package = { name = 'derive', edition = '2024' }\n\
+                   lib = { path = 'lib.rs', proc-macro = true }";
+        std::fs::create_dir(dir.join("derive")).unwrap();
+        std::fs::write(dir.join("derive/lib.rs"), derive).unwrap();
+        std::fs::write(dir.join("derive/Cargo.toml"), own).unwrap();
+        let manifest = "[package]\nname = \"schemas\"\nedition = \"2024\"\n\n\
              [dependencies]\n\
              bigdecimal = \"0.4\"\n\
-             chrono = {{ version = \"0.4\", default-features = false, features = [\"std\"] }}\n\
-             doudou-rt = {{ path = {:?}, default-features = false }}\n\
-             rust_decimal = {{ version = \"1\", default-features = false }}\n\
+             chrono = { version = \"0.4\", default-features = false, features = [\"std\"] }\n\
+             doudou-rt = { package = \"derive\", path = \"derive\" }\n\
+             rust_decimal = { version = \"1\", default-features = false }\n\
              serde_json = \"1\"\n\n\
              [dependencies.sqlx]\n\
              version = \"0.9\"\n\
              default-features = false\n\
              features = [\"mysql\", \"derive\", \"json\", \"chrono\", \"rust_decimal\", \"bigdecimal\"]\n\n\
-             [workspace]\n",
-            root.join("doudou-rt").display().to_string(),
-        );
+             [workspace]\n";
         std::fs::write(dir.join("Cargo.toml"), manifest).unwrap();
         // Reuse the locked versions, so that the build works offline.
         std::fs::copy(root.join("Cargo.lock"), dir.join("Cargo.lock")).unwrap();

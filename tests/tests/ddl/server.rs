@@ -58,8 +58,13 @@ pub(crate) fn killable() -> (&'static TestServer, PathBuf) {
     (Box::leak(Box::new(private("-mortal", &[], &[]))), home("-mortal"))
 }
 
+/// Returns the folder for the files of private servers: `DOUDOU_SERVER_FILES`, or the temporary one.
+pub(crate) fn files_folder() -> PathBuf {
+    std::env::var_os("DOUDOU_SERVER_FILES").map_or_else(std::env::temp_dir, PathBuf::from)
+}
+
 fn home(suffix: &str) -> PathBuf {
-    std::env::temp_dir().join(format!("doudou-mariadb-{}{suffix}", std::process::id()))
+    files_folder().join(format!("doudou-mariadb-{}{suffix}", std::process::id()))
 }
 
 /// Runs the server until stdin closes at the end of the test process, then deletes its files.

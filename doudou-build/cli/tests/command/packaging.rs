@@ -44,9 +44,9 @@ fn publish(folder: &Folder, files: &Path, name: &str) -> Url {
     url
 }
 
-/// The unpacked crates are consumed through git, so that one build covers both ways.
-#[test]
-fn a_service_runs_on_the_packed_crates_from_a_git_url() {
+/// Packs the crates, compares them with their sources, and returns a project that uses them. It
+/// takes them through git, so that one project covers both ways.
+fn project_on_packed_crates(name: &str) -> Folder {
     let mut folder = Folder::empty();
     let (crates, root) = (crates(&folder), repository().display());
     let selection: Vec<_> = crates.iter().map(|(name, _)| format!("-p {name}")).collect();
@@ -63,18 +63,30 @@ fn a_service_runs_on_the_packed_crates_from_a_git_url() {
             "set -e; tar xzf packed/package/{name}.crate -C unpacked; cd unpacked/{name}
             rm -f .cargo_vcs_info.json
             for file in LICENSE-MIT LICENSE-APACHE; do cmp $file '{root}'/$file; done
-            for dir in src templates; do test ! -d '{source}'/$dir || diff -r $dir '{source}'/$dir; done"
+            for it in src templates README.md; do test ! -e '{source}'/$it || diff -r $it '{source}'/$it; done"
         );
         folder.run(0, &script);
     }
-    let url = publish(&folder, &folder.current.join("unpacked"), "doudou-packed");
-    folder.run(0, &format!("doudou new packed-shop --doudou {url}"));
-    folder.enter("packed-shop");
+    let url = publish(&folder, &folder.current.join("unpacked"), &format!("crates-of-{name}"));
+    folder.run(0, &format!("doudou new {name} --doudou {url}"));
+    folder.enter(name);
     // Packed crates depend on each other through the registry.
     let libraries = crates.iter().filter(|(name, _)| name != "doudou");
     let patches: Vec<_> = libraries.map(|(name, _)| format!("{name}.git = '{url}'\n")).collect();
     let manifest = folder.read("Cargo.toml") + "\n[patch.crates-io]\n" + &patches.concat();
     folder.write("Cargo.toml", &manifest);
+    folder
+}
+
+#[test]
+fn the_packed_crates_have_their_sources_and_find_each_other() {
+    project_on_packed_crates("sealed-shop").expect(0, "cargo tree", &["doudou-db v"]);
+}
+
+#[test]
+#[ignore = "compiles all crates again; `tests/run --soak` runs it"]
+fn a_service_runs_on_the_packed_crates_from_a_git_url() {
+    let folder = project_on_packed_crates("packed-shop");
     folder.expect(0, "cargo test --test api", &["test result: ok. 2 passed"]);
 }
 

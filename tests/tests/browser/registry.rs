@@ -35,6 +35,18 @@ fn registry(node: &Example) -> Value {
     Wire::connect(&node.address).get("/go-doudou/registry.json").json()
 }
 
+/// Waits until a node lists itself. Its pages answer before that.
+fn own_address(node: &Example) -> String {
+    let start = Instant::now();
+    loop {
+        if let Some(address) = registry(node)["nodes"][0]["address"].as_str() {
+            return address.to_owned();
+        }
+        assert!(start.elapsed() < PATIENCE, "the node never joined");
+        thread::sleep(Duration::from_millis(20));
+    }
+}
+
 /// Waits until the browser has written this screenshot.
 fn reached(page: &JoinHandle<Value>, image: &Path) {
     let start = Instant::now();
@@ -48,7 +60,7 @@ fn reached(page: &JoinHandle<Value>, image: &Path) {
 #[test]
 fn nodes_that_join_die_and_leave_are_seen_without_loading_the_page_anew() {
     let first = node("node-a", "");
-    let seed = registry(&first)["nodes"][0]["address"].as_str().unwrap().to_owned();
+    let seed = own_address(&first);
     let images =
         ["alone", "three", "dead", "left"].map(|name| screenshot(&format!("registry-{name}.png")));
     let [alone, three, dead, left] = images.clone().map(|image| image.to_str().unwrap().to_owned());

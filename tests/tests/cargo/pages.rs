@@ -42,7 +42,10 @@ fn the_package_of_the_manual_setup_builds_without_warnings() {
 #[test]
 fn a_debug_build_of_a_program_compiles_neither_hyper_nor_the_tasks_of_the_server() {
     let package = manual_setup("compiled-once");
-    let check = package.run(&["rustc", "--bin", "users", "--", "--emit=llvm-ir=program.ll"]);
+    // With the features of a new project, this shares the build of the command's tests.
+    package.edit("Cargo.toml", "doudou-rt = {", "doudou-rt = { features = ['db-sqlite'],");
+    let emit = ["--emit=llvm-ir=program.ll", "-Ccodegen-units=1"];
+    let check = package.run(&[&["rustc", "--bin", "users", "--"][..], &emit].concat());
     assert!(check.success, "{}{}", check.errors, check.rendered());
     let code = std::fs::read_to_string(package.dir.join("program.ll")).unwrap();
     // A comment with its name precedes each function.

@@ -49,8 +49,8 @@ class Images:
             (root / name).symlink_to(f"usr/{name}")
         shutil.copy("/etc/ld.so.cache", root / "etc")
         # Other values would make cargo compile the dependencies again.
-        names = ["CARGO_INCREMENTAL", "CARGO_PROFILE_DEV_DEBUG", "RUSTFLAGS"]
-        variables = " ".join(f"{name}={shlex.quote(os.environ[name])}" for name in names if name in os.environ)
+        names = [name for name in os.environ if name.startswith(("CARGO_INCREMENTAL", "CARGO_PROFILE_", "RUSTFLAGS"))]
+        variables = " ".join(f"{name}={shlex.quote(os.environ[name])}" for name in names)
         script(root / "opt/bin/cargo", CARGO.format(target=quote(target), home=quote(cargo_home), variables=variables))
         self.commit(root, builder, "--env", "PATH=/opt/bin:/opt/rust/bin:/usr/bin", "--env", "HOME=/root")
 

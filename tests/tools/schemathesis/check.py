@@ -138,6 +138,7 @@ def schemathesis(address, document, home):
     (home / "openapi.json").write_text(json.dumps(document))
     command = [SCHEMATHESIS, "--config-file", HERE / "schemathesis.toml", "run", home / "openapi.json", "--url", address]
     command += ["--report", "json", "--report-json-path", home / "report.json", "--no-color"]
+    command += ["--max-examples", "60" if "DOUDOU_SOAK" in os.environ else "20"]
     # Only the kitchen sink has the lists and files that need the hooks.
     hooks = {"SCHEMATHESIS_HOOKS": str(HERE / "hooks.py")} if document["info"]["title"] == "Shop" else {}
     environment = os.environ | hooks

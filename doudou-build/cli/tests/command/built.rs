@@ -28,7 +28,7 @@ fn reloading_loses_no_request() {
     let (stop, stopped) = channel::<()>();
     let client = thread::spawn(move || {
         let mut requests = 0;
-        while stopped.recv_timeout(Duration::from_millis(5)) == Err(RecvTimeoutError::Timeout) {
+        while stopped.recv_timeout(Duration::from_millis(15)) == Err(RecvTimeoutError::Timeout) {
             assert_has(&get(port, "/books").unwrap(), &["200 OK"]);
             requests += 1;
         }

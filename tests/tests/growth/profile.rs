@@ -14,8 +14,7 @@ pub(super) fn assert_linear(work: impl Fn(usize)) {
     if let Ok(size) = std::env::var(SIZE) {
         return work(size.parse().unwrap());
     }
-    let size = if std::env::var_os("DOUDOU_SOAK").is_some() { 10 } else { 6 };
-    let (small, large) = (instructions(size), instructions(4 * size));
+    let (small, large) = (instructions(10), instructions(40));
     assert!(small.len() > 500, "the profile has no function names");
     // Linear work grows 4 times and quadratic work 16 times.
     let grows = |(name, count): &(&String, &u64)| {

@@ -67,7 +67,8 @@ async fn a_standby_serves_reads_and_takes_over_after_a_failover() {
     primary.process.as_ref().unwrap().stop();
     fails!(start(&url("read-write"), &[]), _, "the server is read-only");
     standby.run("SELECT pg_promote()").await.unwrap();
-    // A read is repeated if its idle connection turns out to be lost.
+    // The pool tests a connection that was idle for this long, and replaces it if it is lost.
+    tokio::time::sleep(Duration::from_millis(500)).await;
     assert_eq!(names(&writer).await.len(), 2);
     writer.insert(named("Di")).await.unwrap();
     assert_eq!(writer.count(user::all()).await.unwrap(), 3);

@@ -149,6 +149,17 @@ impl Drop for Program {
     }
 }
 
+/// Repeats a read that a signal has interrupted. Linux does not restart a read with a timeout, and
+/// even an ignored `SIGCHLD` interrupts it if another thread is just starting a program.
+pub fn uninterrupted(mut read: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
+    loop {
+        match read() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => return result,
+        }
+    }
+}
+
 /// Prints a line that bypasses output capture, so that passing tests can show measurements.
 pub fn say(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");

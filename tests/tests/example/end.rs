@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use doudou_tests::program::uninterrupted;
+
 use crate::process::{Example, PATIENCE, home};
 use crate::wire::{Wire, request};
 
@@ -115,7 +117,7 @@ fn the_service_manager_is_told_of_the_start_and_the_end() {
     manager.set_read_timeout(Some(PATIENCE)).unwrap();
     let next = || {
         let mut bytes = [0; 1024];
-        let length = manager.recv(&mut bytes).unwrap();
+        let length = uninterrupted(|| manager.recv(&mut bytes)).unwrap();
         String::from_utf8(bytes[..length].to_vec()).unwrap()
     };
     let mut example = Example::spawn(home, &[("NOTIFY_SOCKET", path.to_str().unwrap())]).started();

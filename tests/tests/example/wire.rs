@@ -3,6 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 
+use doudou_tests::program::uninterrupted;
 use serde_json::Value;
 
 use crate::process::PATIENCE;
@@ -123,7 +124,7 @@ impl Wire {
 
     fn read(&mut self) -> bool {
         let mut bytes = [0; 16 * 1024];
-        match self.stream.read(&mut bytes) {
+        match uninterrupted(|| self.stream.read(&mut bytes)) {
             Ok(count) => {
                 self.buffer.extend_from_slice(&bytes[..count]);
                 count > 0

@@ -4,6 +4,8 @@ use std::io::Read;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use doudou_tests::program::uninterrupted;
+
 use crate::frames::{DATA, Frames, frame, post};
 use crate::process::{MIB, PATIENCE, Target};
 use crate::wire::Wire;
@@ -69,7 +71,7 @@ fn stalled_readers_are_dropped_and_use_bounded_memory() {
         .collect();
     for wire in &slow {
         // The first byte or a reset shows that the connection was accepted.
-        let _ = wire.stream.peek(&mut [0]);
+        let _ = uninterrupted(|| wire.stream.peek(&mut [0]));
     }
     target.wait_for_files(files);
     assert!(other.ping());

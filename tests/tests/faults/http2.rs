@@ -1,6 +1,6 @@
 //! Attacks specific to HTTP/2.
 
-use std::io::{Read, Write};
+use std::io::{self, Write};
 use std::net::TcpStream;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
@@ -22,8 +22,7 @@ fn flood(stream: &mut TcpStream, piece: &[u8], bytes: usize) {
 
 /// Discards incoming data until the connection closes.
 fn drain(mut stream: TcpStream) {
-    let mut bytes = [0; 64 * 1024];
-    while stream.read(&mut bytes).is_ok_and(|count| count > 0) {}
+    let _ = io::copy(&mut stream, &mut io::sink());
 }
 
 /// Returns the number of requests in flight.

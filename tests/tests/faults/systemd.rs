@@ -6,6 +6,8 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::process::Command;
 
+use doudou_tests::program::uninterrupted;
+
 use crate::process::{MODES, PATIENCE, PROGRAM, Target, curl};
 
 /// Kills the process when dropped.
@@ -60,6 +62,6 @@ fn readiness_is_reported_to_an_abstract_socket() {
     manager.set_read_timeout(Some(PATIENCE)).unwrap();
     let _target = Target::start(&[("NOTIFY_SOCKET", &format!("@{name}"))]);
     let mut message = [0; 8];
-    manager.recv(&mut message).unwrap();
+    uninterrupted(|| manager.recv(&mut message)).unwrap();
     assert_eq!(&message, b"READY=1\n");
 }

@@ -3,6 +3,8 @@
 use std::io::{ErrorKind, Read, Result, Write};
 use std::net::{Shutdown, TcpStream};
 
+use doudou_tests::program::uninterrupted;
+
 use crate::process::PATIENCE;
 
 /// A request for `GET /ping`.
@@ -107,7 +109,7 @@ impl Wire {
     /// Reads some bytes and returns their count, or 0 after a close or reset.
     pub(crate) fn read(&mut self) -> usize {
         let mut bytes = [0; 16 * 1024];
-        match self.stream.read(&mut bytes) {
+        match uninterrupted(|| self.stream.read(&mut bytes)) {
             Ok(count) => {
                 self.buffer.extend_from_slice(&bytes[..count]);
                 count

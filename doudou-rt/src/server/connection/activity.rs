@@ -400,8 +400,10 @@ impl Activity {
         if self.in_flight.load(Acquire) > 0 || blocked != 0 {
             return Verdict::Keep;
         }
+        // In the other order, a request that arrives now could be charged with the idle time.
+        let phase = self.phase();
         let since = self.since.load(Relaxed);
-        match self.phase() {
+        match phase {
             Phase::New | Phase::Head if passed(since, limits.read) => {
                 Verdict::Drop("timeout while reading the request head")
             }
@@ -430,11 +432,11 @@ impl Activity {
 
     fn enter(&self, phase: Phase) {
         self.since.store(self.clock.now(), Relaxed);
-        self.phase.store(phase as u8, Relaxed);
+        self.phase.store(phase as u8, Release);
     }
 
     fn phase(&self) -> Phase {
-        match self.phase.load(Relaxed) {
+        match self.phase.load(Acquire) {
             0 => Phase::New,
             1 => Phase::Head,
             2 => Phase::Idle,

@@ -327,13 +327,17 @@ impl Scope<'_> {
             Change::Now => self.dialect.now(Some(&form.stored), Purpose::Store).map_err(failed),
             Change::From(source) => self.copy(source, column),
             Change::Cases(cases) => {
+                let own = self.builder.can.infers_arguments.then(|| self.column(column));
+                // Without `ELSE`, `NULL` needs no case. MySQL would make the other values binary
+                // for it, and store their bytes without converting them to the column's charset.
+                let is_needed = |case: &&(_, Bound)| own.is_some() || case.1 != Bound::Null;
+                let cases = Vec::from_iter(cases.0.iter().filter(is_needed));
                 // A server may give an argument that is `NULL` a type, and convert the others to it.
                 let value = |value: &Bound| match value {
                     Bound::Null => Ok(Expr::cust("NULL")),
                     value => self.store(column, value.clone()).map(Expr::Value),
                 };
-                let own = self.builder.can.infers_arguments.then(|| self.column(column));
-                self.cases(cases.0.iter().map(|(node, it)| (node, value(it))), own)
+                self.cases(cases.into_iter().map(|(node, it)| (node, value(it))), own)
             }
             Change::By(step) => {
                 self.check_fit(column)?;

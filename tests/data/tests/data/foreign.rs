@@ -239,3 +239,28 @@ async fn text_beyond_a_columns_charset_is_invalid_and_keeps_the_transaction() {
         transaction.await.unwrap();
     }
 }
+
+#[tokio::test]
+async fn an_upsert_beside_a_null_converts_text_to_the_columns_charset() {
+    for server in server::servers() {
+        let schema = server.database("latin").await;
+        let db = start(&schema.url, &[]).await.unwrap();
+        schema.run("ALTER TABLE user MODIFY email varchar(64) CHARACTER SET latin1").await.unwrap();
+        let mut users =
+            [db.insert(named("a")).await.unwrap(), db.insert(named("b")).await.unwrap()];
+        for emails in [[Some("zoé@example.com"), None], [None, Some("rené@example.com")]] {
+            users.iter_mut().zip(emails).for_each(|(user, new)| user.email = new.map(Into::into));
+            let stored = db.upsert_many(&users, dao::user::unique::PRIMARY).await.unwrap();
+            assert!(stored.iter().map(|user| user.email.as_deref()).eq(emails), "{stored:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn aggregates_of_large_and_small_floats_sort_by_their_value_on_sqlite() {
+    let row = |(id, price)| format!("({id}, '2026-01-05', {price}, '{}', 0)", Uuid::nil().simple());
+    let rows = [(1, "1e16"), (2, "9"), (3, "0.5"), (4, "0.00002")].map(row).join(", ");
+    let db = sales(Db::connect("sqlite::memory:").await.unwrap(), "real", &rows).await;
+    let sorted = sale::all().sort(sale::PRICE.max().desc()).select(sale::ID).distinct();
+    assert_eq!(db.list(sorted).await.unwrap(), [1, 2, 3, 4]);
+}

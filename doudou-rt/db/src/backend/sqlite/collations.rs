@@ -1,5 +1,6 @@
 //! Collations that compare texts by the values that they spell.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use chrono::{SubsecRound as _, Timelike as _};
@@ -11,7 +12,17 @@ use crate::value::parse_date_time;
 type Compare = fn(&str, &str) -> Ordering;
 
 pub(super) const ALL: [(&str, Compare); 3] =
-    [("decimal", decimal::compare), ("doudou_time", times), ("doudou_json", documents)];
+    [("decimal", decimals), ("doudou_time", times), ("doudou_json", documents)];
+
+/// Also reads the exponent with which SQLite writes a large or small float.
+fn decimals(left: &str, right: &str) -> Ordering {
+    let [left, right] =
+        [left, right].map(|text| match text.contains('e').then(|| text.parse::<f64>()) {
+            Some(Ok(number)) => Cow::Owned(number.to_string()),
+            _ => Cow::Borrowed(text),
+        });
+    decimal::compare(&left, &right)
+}
 
 /// Compares by the microsecond. Texts that are no times come last.
 fn times(left: &str, right: &str) -> Ordering {

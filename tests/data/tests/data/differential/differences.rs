@@ -87,7 +87,7 @@ pub(super) fn of_increasing(db: &Db, pair: &Pair) -> bool {
 
 /// Returns whether the result of adding may fit the column on only some databases.
 pub(super) fn of_range(pair: &Pair) -> bool {
-    pair.is_on("bit year float")
+    pair.is_on("binary bit year float")
 }
 
 /// Returns what a database does in each case that the random operations avoid.

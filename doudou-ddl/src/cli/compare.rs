@@ -10,7 +10,7 @@ use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::fills;
 use doudou_schema::jobs::{self, Missing};
 use doudou_schema::plan::{Allow, Error, Options};
-use doudou_schema::release::{Pass, Release, Role, Version};
+use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};
@@ -50,7 +50,9 @@ impl Compared<'_> {
 
     /// Counts the tables to create, change and drop.
     pub(crate) fn summary(&self) -> String {
-        text::summary(&self.pass.plan, self.for_jobs.len())
+        let next = self.pass.survey.differences().iter().filter(|it| it.verdict == Verdict::Next);
+        let later = Vec::from_iter(next.map(|it| &*it.table));
+        text::summary(&self.pass.plan, self.for_jobs.len(), &later)
     }
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.

@@ -9,7 +9,7 @@ use super::{pending, text};
 
 /// Formats the summary and the kept differences as comments.
 pub(crate) fn head(plan: &Plan) -> String {
-    let mut script = format!("-- {}\n", text::summary(plan, 0));
+    let mut script = format!("-- {}\n", text::summary(plan, 0, &[]));
     for kept in &plan.kept {
         comment(&mut script, &format!("kept: {}: {}", kept.table, kept.reason));
     }

@@ -119,9 +119,9 @@ pub(crate) fn refusal(RefusedChange { table, change }: &RefusedChange) -> String
     tame(&line)
 }
 
-/// Counts the tables to create, change and drop.
-pub(crate) fn summary(plan: &Plan, more_to_create: usize) -> String {
-    let mut signs: BTreeMap<&str, Sign> = BTreeMap::new();
+/// Counts the tables to create, change and drop. `later` are changed after the plan's statements.
+pub(crate) fn summary(plan: &Plan, more_to_create: usize, later: &[&str]) -> String {
+    let mut signs = BTreeMap::from_iter(later.iter().map(|table| (*table, Sign::Change)));
     for statement in &plan.statements {
         let table_sign = table_sign(std::slice::from_ref(statement));
         let known = signs.entry(&statement.table).or_insert(table_sign);
@@ -292,14 +292,16 @@ kept as it is:
     #[test]
     fn the_summary_counts_tables() {
         let mut plan = example();
-        assert_eq!(summary(&plan, 0), "1 to create, 1 to change, 0 to drop");
+        assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 0 to drop");
         let key = change(Sign::Add, "foreign key `k`", "", Risk::Safe);
         let alter = "ALTER TABLE `biz_dept` ADD CONSTRAINT `k` …";
         plan.statements.push(statement_of("biz_dept", alter, vec![key]));
         let gone = change(Sign::Remove, "table", "", Risk::LosesData);
         plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", vec![gone]));
-        assert_eq!(summary(&plan, 0), "1 to create, 1 to change, 1 to drop");
-        assert_eq!(summary(&Plan::default(), 0), "0 to create, 0 to change, 0 to drop");
+        assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 1 to drop");
+        assert_eq!(summary(&Plan::default(), 0, &[]), "0 to create, 0 to change, 0 to drop");
+        let later = ["biz_dept", "biz_y", "biz_y"];
+        assert_eq!(summary(&plan, 0, &later), "1 to create, 2 to change, 1 to drop");
     }
 
     #[test]

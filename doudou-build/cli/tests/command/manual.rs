@@ -254,6 +254,7 @@ fn the_guide_on_releases_works() {
     // The script lacks the copy of the values, so none of it may run.
     let script = reader.folder.run(0, "doudou ddl plan --ignore-versions --format sql");
     assert!(script.lines().all(|line| line.starts_with("--")), "{script}");
+    reader.folder.expect(0, "doudou ddl plan --ignore-versions", &["then:", "1 to change"]);
 
     reader.follow_block(&end[0]);
     reader.run(&format!("curl localhost:{}/books\n990\n1290", port + 1));

@@ -5,7 +5,9 @@ use std::fmt::Write as _;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use doudou_schema::declared::TableName;
-use sea_query::{IntoTableRef as _, QueryStatement, SqlWriterValues, TableRef, Value};
+use sea_query::{
+    IntoTableRef as _, QueryStatement, SelectStatement, SqlWriterValues, TableRef, Value,
+};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::cache::Texts;
@@ -115,6 +117,15 @@ impl Writer<'_> {
     pub(super) fn query(mut self, query: &QueryStatement) -> Self {
         self.dialect.write(query, &mut self.sql);
         self
+    }
+
+    /// Adds the joins and the order of a query that has no columns, table or arguments.
+    pub(super) fn clauses(self, query: SelectStatement) -> Self {
+        let mut sql = self.dialect.writer();
+        self.dialect.write(&QueryStatement::Select(query), &mut sql);
+        let (text, values) = sql.into_parts();
+        debug_assert!(values.0.is_empty());
+        self.text(text.trim_start_matches("SELECT "))
     }
 
     pub(super) fn window(mut self, [limit, offset]: [Option<u64>; 2]) -> Self {

@@ -10,7 +10,7 @@ use super::builder::{Builder, Statement};
 use super::dialect::Equality;
 use super::scope::Scope;
 use super::select::window;
-use super::tree::{Node, Owners, Projection, Relation, Right, Rows, Select, Term};
+use super::tree::{Fold, Node, Owners, Projection, Relation, Right, Rows, Select, Term};
 use super::write::InsertMode;
 use crate::error::Result;
 use crate::table::Shape;
@@ -70,6 +70,7 @@ enum Kind {
     Select,
     Count,
     Union,
+    Folded,
     Insert,
     Update,
     Delete,
@@ -110,6 +111,27 @@ impl Outline {
         let scope = builder.scope(first.rows.shape, None);
         parts.iter().try_for_each(|part| outline.query(&scope, part, false))?;
         outline.window(&scope, first)?;
+        Some(outline)
+    }
+
+    pub(super) fn folded(builder: &Builder, select: &Select, folds: &[Fold]) -> Option<Self> {
+        let mut outline = Self::new(select.rows.shape, Kind::Folded);
+        outline.key.push(folds.len());
+        for fold in folds {
+            match fold {
+                Fold::Parent { relation, columns, with_deleted } => {
+                    outline.key.extend([0, usize::from(*with_deleted), columns.len()]);
+                    outline.key.extend(columns);
+                    outline.relation(*relation);
+                }
+                Fold::Count(relation, rows) => {
+                    outline.key.push(1);
+                    outline.relation(*relation);
+                    outline.rows(&builder.scope(rows.shape, None), rows)?;
+                }
+            }
+        }
+        outline.query(&builder.scope(select.rows.shape, None), select, false)?;
         Some(outline)
     }
 

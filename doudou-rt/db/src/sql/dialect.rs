@@ -39,6 +39,8 @@ pub(crate) struct Capabilities {
     pub(crate) joins_ranges: bool,
     /// Whether a limit is an argument. Otherwise it is in the text, where the planner sees it.
     pub(crate) binds_limit: bool,
+    /// Whether a limited subquery with long values stays in memory.
+    pub(crate) nests_wide_rows: bool,
     /// Whether an argument gets its type from the expression around it.
     pub(crate) infers_arguments: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.

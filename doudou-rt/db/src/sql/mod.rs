@@ -6,6 +6,7 @@ mod coerce;
 mod condition;
 pub(crate) mod decimal;
 mod dialect;
+mod folded;
 mod having;
 mod related;
 mod scope;

@@ -5,6 +5,7 @@ use sea_query::{BinOper, Expr, ExprTrait as _, Query, QueryStatement, SelectStat
 
 use super::builder::{Builder, Effect, Statement, Writer};
 use super::cache::Outline;
+use super::folded::sort_name;
 use super::scope::Scope;
 use super::tree::{Change, Function, Node, Projection, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
@@ -21,6 +22,8 @@ pub(super) enum Content {
     Results,
     /// The one value of a subquery, named `k`.
     Operand,
+    /// The subquery of [`Builder::folded`]: unconverted columns, and the sort keys.
+    Listed,
 }
 
 impl Builder {
@@ -48,7 +51,7 @@ impl Builder {
     ) -> Result<Statement> {
         // An index that has `NULL` at its other end can still serve each of the two parts.
         if let ([Node::Absent], Some(&first)) = (&ranges[..], select.sorts.first())
-            && self.moves_null(select, first.term)
+            && self.moves_null(select, &first)
         {
             let parts = [!first.descending, first.descending];
             ranges = parts.map(|is_null| Node::IsNull(first.term, is_null)).into();
@@ -88,9 +91,12 @@ impl Builder {
         .map(|statement| reading(statement, select))
     }
 
-    /// Returns whether a sort by a term must say where `NULL` belongs. That keeps an index from
+    /// Returns whether a sort key must say where `NULL` belongs. That keeps an index from
     /// serving the order, unless it declares the same place.
-    fn moves_null(&self, select: &Select, term: Term) -> bool {
+    pub(super) fn moves_null(&self, select: &Select, &Sort { term, path, .. }: &Sort) -> bool {
+        if !path.is_empty() {
+            return !self.can.sorts_null_first;
+        }
         let (shape, is_count) = (select.rows.shape, term.function == Some(Function::Count));
         let column = &shape.columns()[term.column];
         if self.can.sorts_null_first || !column.nullable || is_count {
@@ -118,7 +124,7 @@ impl Builder {
     }
 
     /// Writes a query with the limit and the lock of `select`.
-    fn write_select<'a>(
+    pub(super) fn write_select<'a>(
         &self,
         writer: Writer<'a>,
         select: &Select,
@@ -194,6 +200,9 @@ impl Builder {
                 query.expr(Expr::cust(if groups.is_some() { "count(*)" } else { "1" }));
                 return Ok(query);
             }
+            (Content::Listed, _) => {
+                query.exprs(self.listed_columns(shape).into_iter().map(|at| scope.column(at)));
+            }
             (Content::Operand, Projection::Terms(terms)) => {
                 query.expr_as(scope.operand(terms[0], groups.is_some())?, "k");
             }
@@ -224,17 +233,19 @@ impl Builder {
         }
         for (at, sort) in select.sorts.iter().enumerate() {
             check_sort(sort, groups.as_deref())?;
-            let (value, moves_null) = if sort.path.is_empty() {
+            let mut value = if sort.path.is_empty() {
                 if !sort.breaks_ties {
                     scope.check_order(sort.term)?;
                 }
-                (scope.sorted(sort.term, groups.is_some())?, self.moves_null(select, sort.term))
+                scope.sorted(sort.term, groups.is_some())?
             } else {
-                let value =
-                    scope.related_value(&mut query, (at, sort), select.rows.with_deleted)?;
-                (value, !self.can.sorts_null_first)
+                scope.related_value(&mut query, (at, sort), select.rows.with_deleted)?
             };
-            self.dialect.sort(&mut query, value, sort.descending, moves_null);
+            if content == Content::Listed {
+                query.expr_as(value, sort_name(at));
+                value = Expr::col(sort_name(at));
+            }
+            self.dialect.sort(&mut query, value, sort.descending, self.moves_null(select, sort));
         }
         Ok(query)
     }
@@ -291,7 +302,7 @@ fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
     Err(Error::Unsupported(message.into()))
 }
 
-fn reading(statement: Statement, select: &Select) -> Statement {
+pub(super) fn reading(statement: Statement, select: &Select) -> Statement {
     Statement {
         effect: if select.for_update { Effect::Lasting } else { Effect::None },
         ..statement

@@ -31,7 +31,11 @@ impl Scope<'_> {
     }
 
     /// Returns the target column of a relation, and a query without columns on `rows`.
-    fn related(&self, relation: Relation, rows: &Rows) -> Result<(Expr, SelectStatement)> {
+    pub(super) fn related(
+        &self,
+        relation: Relation,
+        rows: &Rows,
+    ) -> Result<(Expr, SelectStatement)> {
         let target = self.builder.scope(rows.shape, Some(self.builder.table(rows.shape).into()));
         let mut query = Query::select();
         query.from(self.builder.table_ref(rows.shape)).and_where_option(target.filter(rows)?);

@@ -300,6 +300,25 @@ pub(crate) struct Join {
     pub(crate) outer: bool,
 }
 
+/// A relation whose value a list reads in its own statement.
+#[derive(Debug, Clone)]
+pub(crate) enum Fold {
+    /// Some columns of the row that a primary key leads to.
+    Parent { relation: Relation, columns: Vec<usize>, with_deleted: bool },
+    /// The number of matching children.
+    Count(Relation, Rows),
+}
+
+impl Fold {
+    /// Returns the number of its columns.
+    pub(crate) fn width(&self) -> usize {
+        match self {
+            Self::Parent { columns, .. } => columns.len(),
+            Self::Count(..) => 1,
+        }
+    }
+}
+
 /// The rows whose related rows a query selects. Each result ends with the key of its owner.
 #[derive(Debug, Clone)]
 pub(crate) struct Owners {
@@ -388,7 +407,7 @@ pub enum Change {
     By(Box<(BinOper, Bound)>),
     /// The value that a term of the row had before the update.
     From(Term),
-    /// The value for the first condition that the row meets.
+    /// The value for the one condition that the row meets. Not all values are `NULL`.
     Cases(Cases),
 }
 

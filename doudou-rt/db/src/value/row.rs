@@ -31,6 +31,12 @@ pub(crate) trait ResultRows: Send + Sync {
 /// The result rows of a statement.
 pub(crate) struct Fetched(pub(crate) Box<dyn ResultRows>);
 
+impl fmt::Debug for Fetched {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Fetched").field("len", &self.len()).finish()
+    }
+}
+
 impl Fetched {
     pub(crate) fn len(&self) -> usize {
         self.0.len()

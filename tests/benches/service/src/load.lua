@@ -9,9 +9,8 @@ function request()
   if load == "writes" or load == "mixed" and math.random(10) == 1 then
     local headers = { ["content-type"] = "application/json" }
     return wrk.format("POST", "/books", headers, '{"title":"Persuasion","price":1250}')
-  elseif load == "articles" or load == "relations" then
-    local apart = load == "relations" and "&apart=true" or ""
-    return wrk.format("GET", "/articles?offset=" .. 20 * math.random(0, 4) .. apart)
+  elseif load == "articles" then
+    return wrk.format("GET", "/articles?offset=" .. 20 * math.random(0, 4))
   elseif load == "page" then
     return wrk.format("GET", "/books?after=" .. math.random(9000))
   end

@@ -29,7 +29,7 @@ type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Resu
 
 const DATABASES: [&str; 3] = ["sqlite", "mariadb", "postgres"];
 /// The reads come first, so that they always find the same rows.
-const LOADS: [&str; 6] = ["get", "page", "articles", "relations", "mixed", "writes"];
+const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
 const ROUNDS: usize = 5;
 const SECONDS: u32 = 2;
 
@@ -86,9 +86,7 @@ async fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> R
     rows::fill(url).await?;
     let services =
         names.iter().map(|name| Process::start(name, url)).collect::<Result<Vec<_>>>()?;
-    for target in
-        ["/books/7", "/books?after=7", "/articles?offset=20", "/articles?offset=20&apart=true"]
-    {
+    for target in ["/books/7", "/books?after=7", "/articles?offset=20"] {
         for (name, peer) in names.iter().zip(&services).skip(1) {
             assert_eq!(peer.get(target)?, services[0].get(target)?, "{name} differs in {target}");
         }

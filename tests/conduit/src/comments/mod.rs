@@ -13,9 +13,9 @@ doudou_rt::include_service!(pub mod api, "comments/svc");
 impl Comments for App {
     async fn get_comments(&self, me: Context<Option<Login>>, slug: String) -> Result<Thread> {
         let article = self.db.one(article::SLUG.eq(slug)).await?;
-        let rows = self.db.list(comment::ARTICLE_ID.eq(article.id)).await?;
         let author = parent(comment::AUTHOR_ID).with(is_followed_by(*me.principal()));
-        Ok(Thread { comments: self.db.load(rows, author).await?.into_iter().map(view).collect() })
+        let rows = self.db.list_with(comment::ARTICLE_ID.eq(article.id), author).await?;
+        Ok(Thread { comments: rows.into_iter().map(view).collect() })
     }
 
     async fn comment(&self, me: Context<Login>, slug: String, body: OfComment) -> Result<Posted> {

@@ -20,8 +20,8 @@ use crate::value::{Bound, FieldKind};
 
 pub(super) struct MySqlDialect {
     can: Capabilities,
-    /// Whether JSON is a type of its own. MariaDB stores it as text.
-    has_json_type: bool,
+    /// Whether it is not MariaDB, which stores JSON as text.
+    is_mysql: bool,
     json_equality: Equality,
 }
 
@@ -41,6 +41,7 @@ impl MySqlDialect {
             sorts_null_first: true,
             joins_ranges: true,
             binds_limit: true,
+            nests_wide_rows: false,
             infers_arguments: false,
             has_zero_dates: true,
             rewrites_strings: true,
@@ -56,7 +57,7 @@ impl MySqlDialect {
             (true, true) => Equality::Template("(JSON_EQUALS(?, ?) = 1)"),
             (true, false) => Equality::Operator,
         };
-        Self { can, has_json_type: !is_mariadb(0), json_equality }
+        Self { can, is_mysql: !is_mariadb(0), json_equality }
     }
 }
 
@@ -151,7 +152,7 @@ impl Dialect for MySqlDialect {
             _ if column.is_json() => {
                 let view = match ty {
                     Type::Json => "?".to_owned(),
-                    _ if self.has_json_type => cast("JSON"),
+                    _ if self.is_mysql => cast("JSON"),
                     _ => exact_text,
                 };
                 Form { equality: self.json_equality, ..plain.viewed(view, Type::TEXT) }
@@ -172,7 +173,11 @@ impl Dialect for MySqlDialect {
             _ if matches!(ty, Type::Enum(_)) && column.members().is_none() => {
                 plain.viewed("CONCAT(?)", Type::TEXT)
             }
-            _ if *ty == Type::Json && self.has_json_type => plain.viewed(exact_text, Type::TEXT),
+            _ if *ty == Type::Json && self.is_mysql => plain.viewed(exact_text, Type::TEXT),
+            // In MySQL 8.4, `IN` with arguments finds no `time` unless it uses an index.
+            _ if matches!(ty, Type::Time(_)) && self.is_mysql => {
+                Form { equality: Equality::Template("(? = ?)"), ..plain }
+            }
             // MariaDB's `min` and `max` return the digits of a `bit` as its bytes.
             _ if column.is_bits => Form { order: Some("(? + 0)"), ..plain },
             _ => plain,

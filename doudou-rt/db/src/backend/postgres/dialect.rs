@@ -32,6 +32,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorts_null_first: false,
     joins_ranges: false,
     binds_limit: false,
+    nests_wide_rows: true,
     infers_arguments: true,
     has_zero_dates: false,
     rewrites_strings: false,

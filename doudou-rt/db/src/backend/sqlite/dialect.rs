@@ -36,6 +36,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorts_null_first: true,
     joins_ranges: false,
     binds_limit: true,
+    nests_wide_rows: true,
     infers_arguments: false,
     has_zero_dates: false,
     rewrites_strings: false,

@@ -21,10 +21,18 @@ pub(super) struct Fetch {
     pub(super) operation: &'static str,
     pub(super) owner: &'static Shape,
     pub(super) path: Vec<Relation>,
-    /// Whether the owners refer to the rows, so that each has at most one.
-    pub(super) is_parent: bool,
+    pub(super) yields: Yield,
     pub(super) select: Select,
     pub(super) key_of: KeyOf,
+}
+
+/// The value that a [`Fetch`] finds for each owner.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Yield {
+    /// At most one row.
+    Parent,
+    List,
+    Count,
 }
 
 /// Identifies the value of a key.
@@ -92,7 +100,7 @@ impl Fetch {
         db: &Db,
         keys: &[Bound],
     ) -> Result<Vec<Option<V>>> {
-        let most = if self.is_parent { 1 } else { usize::MAX };
+        let most = if self.yields == Yield::Parent { 1 } else { usize::MAX };
         let found = self.find(db, keys, R::WIDTH).await?;
         let mut values = Vec::with_capacity(keys.len());
         for key in keys {
@@ -106,8 +114,9 @@ impl Fetch {
     }
 
     async fn find(mut self, db: &Db, keys: &[Bound], width: usize) -> Result<Found> {
+        let is_parent = self.yields == Yield::Parent;
         // A primary key leads to one row, which needs no order.
-        if !self.is_parent || self.select.rows.shape.key() != [self.path[0].target_column] {
+        if !is_parent || self.select.rows.shape.key() != [self.path[0].target_column] {
             self.select.sorts = self.select.total_order();
         }
         let mut found = Found::default();
@@ -118,7 +127,7 @@ impl Fetch {
         // Other keys can be equal for the database although they are spelled differently.
         let is_exact = keys.iter().all(|key| matches!(key, Bound::Integer(_) | Bound::Uuid(_)));
         // Joining the owners would repeat a parent for all its children, so that is the last resort.
-        if is_exact || self.is_parent {
+        if is_exact || is_parent {
             self.read(db, (&keys, false), width, &mut found).await?;
         }
         if !is_exact {

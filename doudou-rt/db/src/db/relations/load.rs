@@ -6,8 +6,10 @@ use std::marker::PhantomData;
 use futures_util::future::BoxFuture;
 
 use super::fetch::{Fetch, Gather};
+use super::list::{Columns, List};
 use crate::db::handle::Db;
 use crate::error::{Error, Result};
+use crate::query::IntoQuery;
 use crate::table::Table;
 use crate::value::{Bound, Read};
 
@@ -17,10 +19,18 @@ type Values<V> = BoxFuture<'static, Result<Vec<Option<V>>>>;
 /// A value of type `V` that [`Db::load`] reads from other tables for each row of `T`.
 #[must_use]
 pub struct Related<T, V> {
-    /// The position of the column whose values `read` takes.
+    /// The position of the column of `T` at which the relation starts.
     column: usize,
-    read: Box<dyn FnOnce(Db, Vec<Bound>) -> Values<V> + Send>,
+    source: Source,
+    read: Box<dyn FnOnce(Db, Source) -> Values<V> + Send>,
     table: PhantomData<fn() -> T>,
+}
+
+/// The place from which the related rows come.
+enum Source {
+    /// A statement of their own. The keys of their owners are added at the start.
+    Statement(Box<Fetch>, Vec<Bound>),
+    List(Columns),
 }
 
 impl<T, V> fmt::Debug for Related<T, V> {
@@ -30,11 +40,16 @@ impl<T, V> fmt::Debug for Related<T, V> {
 }
 
 impl<T, V> Related<T, V> {
-    fn new<F>(column: usize, read: impl FnOnce(Db, Vec<Bound>) -> F + Send + 'static) -> Self
+    fn new<F>(
+        column: usize,
+        source: Source,
+        read: impl FnOnce(Db, Source) -> F + Send + 'static,
+    ) -> Self
     where
         F: Future<Output = Result<Vec<Option<V>>>> + Send + 'static,
     {
-        Self { column, read: Box::new(|db, keys| Box::pin(read(db, keys))), table: PhantomData }
+        let read = Box::new(|db, source| Box::pin(read(db, source)) as Values<V>);
+        Self { column, source, read, table: PhantomData }
     }
 }
 
@@ -45,20 +60,39 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         W: 'static,
     {
         let read = self.read;
-        Related::new(self.column, move |db, keys| async move {
-            Ok(read(db, keys).await?.into_iter().map(|it| it.and_then(convert)).collect())
+        Related::new(self.column, self.source, move |db, source| async move {
+            Ok(read(db, source).await?.into_iter().map(|it| it.and_then(convert)).collect())
         })
     }
 
-    fn start(self, db: &Db, rows: &[T]) -> Values<V> {
-        (self.read)(db.clone(), rows.iter().map(|row| row.bind_column(self.column)).collect())
+    fn start(mut self, db: &Db, rows: &[T]) -> Values<V> {
+        if let Source::Statement(_, keys) = &mut self.source {
+            keys.extend(rows.iter().map(|row| row.bind_column(self.column)));
+        }
+        (self.read)(db.clone(), self.source)
+    }
+
+    /// Lets the statement of a list read this relation, if it can.
+    fn folded(mut self, list: &mut List) -> Self {
+        if let Source::Statement(fetch, _) = &self.source
+            && let Some(columns) = list.add(fetch)
+        {
+            self.source = Source::List(columns);
+        }
+        self
     }
 
     pub(super) fn rows<R: Read + 'static>(fetch: Fetch) -> Self
     where
         V: Gather<R>,
     {
-        Self::new(fetch.path[0].column, |db, keys| async move { fetch.run(&db, &keys).await })
+        let column = fetch.path[0].column;
+        Self::new(column, Source::Statement(Box::new(fetch), Vec::new()), |db, source| async move {
+            match source {
+                Source::Statement(fetch, keys) => fetch.run(&db, &keys).await,
+                Source::List(columns) => columns.read(),
+            }
+        })
     }
 
     /// Loads further relations for the rows of all owners together.
@@ -67,8 +101,8 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         V: IntoIterator<Item = L::Table>,
     {
         let read = self.read;
-        Related::new(self.column, |db, keys| async move {
-            let lists = read(db.clone(), keys).await?;
+        Related::new(self.column, self.source, |db, source| async move {
+            let lists = read(db.clone(), source).await?;
             let mut all = Vec::with_capacity(lists.len());
             let mut append = |list: V| {
                 let before = all.len();
@@ -124,6 +158,14 @@ pub trait Load: Send + 'static {
 
     #[doc(hidden)]
     fn load(self, db: &Db, rows: Vec<Self::Table>) -> Values<Self::Row>;
+
+    #[doc(hidden)]
+    fn fold_into(self, _: &mut List) -> impl Load<Table = Self::Table, Row = Self::Row> + use<Self>
+    where
+        Self: Sized,
+    {
+        self
+    }
 }
 
 impl<A: IntoRelated> Load for A {
@@ -132,6 +174,10 @@ impl<A: IntoRelated> Load for A {
 
     fn load(self, db: &Db, rows: Vec<A::Table>) -> Values<Self::Row> {
         (self,).load(db, rows)
+    }
+
+    fn fold_into(self, list: &mut List) -> impl Load<Table = A::Table, Row = Self::Row> + use<A> {
+        self.into_related().folded(list)
     }
 }
 
@@ -159,6 +205,15 @@ macro_rules! tuples {
                     Ok(rows.into_iter().map(complete).collect())
                 })
             }
+
+            #[allow(non_snake_case)]
+            fn fold_into(
+                self,
+                list: &mut List,
+            ) -> impl Load<Table = T, Row = Self::Row> + use<T, $($name),*> {
+                let ($($name,)*) = self;
+                ($($name.into_related().folded(list),)*)
+            }
         }
     };
 }
@@ -166,6 +221,24 @@ macro_rules! tuples {
 tuples!(A B C D E F G H I J K);
 
 impl Db {
+    /// Returns the rows of a query, each in a tuple with the values of the relations.
+    ///
+    /// The result is that of [`list`](Self::list) followed by [`load`](Self::load), in fewer
+    /// statements. The query itself reads parents that have no filter, and the `count` or `exists`
+    /// of children whose foreign key starts an index.
+    pub fn list_with<L: Load>(
+        &self,
+        query: impl IntoQuery<Table = L::Table, Row = L::Table>,
+        relations: L,
+    ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
+        let (db, mut list) = (self.clone(), List::new(self.prepare(query)));
+        let relations = relations.fold_into(&mut list);
+        Box::pin(async move {
+            let rows = list.run(&db).await?.all()?;
+            db.load(rows, relations).await
+        })
+    }
+
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
     /// It runs at most one query for each relation and 10,000 rows. As in a join, a row is omitted

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use sea_query::BinOper;
 
-use super::fetch::{Fetch, KeyOf, key_of};
+use super::fetch::{Fetch, KeyOf, Yield, key_of};
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
 use crate::error::Result;
@@ -88,7 +88,10 @@ impl<T: Table, R: Table> Many<T, R> {
     pub fn count(self) -> Related<T, u64> {
         let (unsorted, mut terms) = (Self { sorts: Vec::new(), ..self }, Vec::new());
         Selection::<R>::push_terms(count(), &mut terms);
-        Related::rows::<u64>(unsorted.fetch(Projection::Terms(terms)))
+        Related::rows::<u64>(Fetch {
+            yields: Yield::Count,
+            ..unsorted.fetch(Projection::Terms(terms))
+        })
     }
 
     /// Loads whether there is a related row.
@@ -111,7 +114,7 @@ impl<T: Table, R: Table> Many<T, R> {
             operation: "load",
             owner: T::shape(),
             path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
-            is_parent: false,
+            yields: Yield::List,
             select: Select { projection, sorts: self.sorts, ..Select::new(rows) },
             key_of: self.key_of,
         }

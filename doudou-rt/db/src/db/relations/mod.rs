@@ -2,6 +2,7 @@
 
 mod fetch;
 mod links;
+mod list;
 mod load;
 mod many;
 mod parent;

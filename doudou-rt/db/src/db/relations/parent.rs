@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use sea_query::BinOper;
 
-use super::fetch::{Fetch, key_of};
+use super::fetch::{Fetch, Yield, key_of};
 use super::load::{IntoRelated, Load, Related};
 use crate::query::{Column, Filter, Selection};
 use crate::sql::tree::{Node, Projection, Rows, Select, Step};
@@ -72,7 +72,7 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
             operation: "load",
             owner: T::shape(),
             path: vec![self.step.relation()],
-            is_parent: true,
+            yields: Yield::Parent,
             select: Select { projection, ..Select::new(self.rows()) },
             key_of: key_of::<V>,
         })

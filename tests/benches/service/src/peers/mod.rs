@@ -1,6 +1,5 @@
 //! The same endpoints on axum, with handwritten SQL and without middleware.
 
-mod relations;
 mod with_sqlx;
 mod with_tokio_postgres;
 
@@ -53,24 +52,16 @@ struct Sql {
     page: Arc<str>,
     add: Arc<str>,
     articles: Arc<str>,
-    whole_articles: Arc<str>,
-    // These are indexed by the number of their keys.
+    /// Indexed by the number of keys.
     tags: Vec<Arc<str>>,
-    authors: Vec<Arc<str>>,
-    favorites: Vec<Arc<str>>,
 }
 
 impl Sql {
     fn new(rewrite: fn(&str) -> String) -> Self {
-        let [read, page, add, articles, whole_articles] =
-            [READ, PAGE, ADD, ARTICLES, relations::ARTICLES].map(|sql| rewrite(sql).into());
-        let [tags, authors, favorites] =
-            [TAGS, relations::AUTHORS, relations::FAVORITES].map(|sql| {
-                let with_keys =
-                    |count| rewrite(&sql.replace('…', &vec!["?"; count].join(", "))).into();
-                (0..=20).map(with_keys).collect()
-            });
-        Self { read, page, add, articles, whole_articles, tags, authors, favorites }
+        let [read, page, add, articles] =
+            [READ, PAGE, ADD, ARTICLES].map(|sql| rewrite(sql).into());
+        let with_keys = |count| rewrite(&TAGS.replace('…', &vec!["?"; count].join(", "))).into();
+        Self { read, page, add, articles, tags: (0..=20).map(with_keys).collect() }
     }
 }
 
@@ -99,16 +90,12 @@ trait Store: Send + Sync + 'static {
     fn page(&self, after: i64) -> impl Future<Output = Result<Vec<Book>>> + Send;
     fn add(&self, book: Draft) -> impl Future<Output = Result<Book>> + Send;
     fn articles(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
-    /// Returns the same as `articles`; see [`relations`].
-    fn articles_apart(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
 }
 
 #[derive(Deserialize)]
 struct Position {
     #[serde(alias = "offset")]
     after: i64,
-    #[serde(default)]
-    apart: bool,
 }
 
 fn reply<T>(result: Result<T>) -> Result<Json<T>, (StatusCode, String)> {
@@ -119,10 +106,8 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
     let read = async |store: State<Arc<S>>, id: Path<i64>| reply(store.read(*id).await);
     let page = async |store: State<Arc<S>>, at: Query<Position>| reply(store.page(at.after).await);
     let add = async |store: State<Arc<S>>, book: Json<Draft>| reply(store.add(book.0).await);
-    let articles = async |store: State<Arc<S>>, at: Query<Position>| match at.apart {
-        true => reply(store.articles_apart(at.after).await),
-        false => reply(store.articles(at.after).await),
-    };
+    let articles =
+        async |store: State<Arc<S>>, at: Query<Position>| reply(store.articles(at.after).await);
     let router = Router::new()
         .route("/books/{id}", get(read))
         .route("/books", get(page).post(add))

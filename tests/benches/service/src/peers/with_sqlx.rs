@@ -9,7 +9,6 @@ use sqlx::{
     query_scalar,
 };
 
-use super::relations::{Article, join};
 use super::{ArticleRow, COUNT, POOL_SIZE, Sql, Store, book, list, numbered};
 use crate::Result;
 use crate::domain::Book;
@@ -75,18 +74,6 @@ macro_rules! store {
                     rows!(self.0.$acquire(), self.1.articles, [offset]);
                 let ids = Vec::from_iter(rows.iter().map(|row| row.0));
                 Ok(list(count, rows, rows!(self.0.$acquire(), self.1.tags[ids.len()], &ids)))
-            }
-
-            async fn articles_apart(&self, offset: i64) -> Result<List> {
-                let Self(pool, sql) = self;
-                let count = query_scalar(COUNT).fetch_one(&mut *pool.$acquire().await?).await?;
-                let rows: Vec<Article<$id>> = rows!(pool.$acquire(), sql.whole_articles, [offset]);
-                let (ids, author_ids): (Vec<_>, Vec<_>) =
-                    rows.iter().map(|it| (it.0, it.5)).unzip();
-                let authors = rows!(pool.$acquire(), sql.authors[ids.len()], author_ids);
-                let tags = rows!(pool.$acquire(), sql.tags[ids.len()], &ids);
-                let favorites = rows!(pool.$acquire(), sql.favorites[ids.len()], &ids);
-                Ok(list(count, join(rows, &authors, &favorites), tags))
             }
         }
     };

@@ -102,6 +102,7 @@ async fn relations_agree_with_the_model() {
             orders(&db, &model).await;
             joins(&db, &model).await;
             loads(&db, &model, least).await;
+            lists(&db, least).await;
             deletes(&db, &model, least).await;
         }
     }
@@ -223,6 +224,43 @@ async fn loads(db: &Db, model: &Model, least: i32) {
         let own = model.cities().filter(|it| it.country == country.code);
         assert_eq!(cities, Vec::from_iter(own.map(|it| (it.clone(), model.twin(it)))));
     }
+}
+
+/// `list_with` must equal `list` and `load`, which the functions above compare with the model.
+async fn lists(db: &Db, least: i32) {
+    let large = || Condition::<City>::raw("size >= ? AND id > 0", (least,));
+    let banks = || children(bank::CITY_ID);
+    let relations = || {
+        (
+            parent(city::COUNTRY).with(CITIES.count()),
+            parent(city::TWIN_ID),
+            parent(city::TWIN_ID).with_deleted().select(city::SIZE),
+            banks().count(),
+            banks().filter(bank::RIVER_ID.ge(i64::from(least)).with_deleted()).count(),
+            banks().filter(bank::RIVER_ID.has(river::SIZE.ge(least)).not()).exists(),
+            banks().filter(bank::CITY_ID.has(city::SIZE.ge(least))).count(),
+            RIVERS.select(river::ID),
+        )
+    };
+    let by_rank = country::RANK.asc().of_parent(city::COUNTRY);
+    let queries = [
+        city::all().offset(0),
+        city::SIZE.ge(least).with_deleted().sort(city::SIZE.desc()).offset(1).limit(9),
+        large().or(RIVERS.any(river::SIZE.ge(least))).sort(city::SIZE.asc()).limit(7),
+        city::all().sort([by_rank, count().desc().of_children(city::TWIN_ID)]).offset(3),
+        city::all().sort([by_rank.reverse(), city::COUNTRY.upper().asc()]).limit(12),
+        city::all().limit(0),
+    ];
+    for query in queries {
+        let expected = db.load(db.list(query.clone()).await.unwrap(), relations()).await.unwrap();
+        assert_eq!(db.list_with(query.clone(), relations()).await.unwrap(), expected, "{query:?}");
+    }
+
+    // The key of this table has two columns.
+    let query = || bank::all().sort(bank::RIVER_ID.desc()).offset(2).limit(10);
+    let relations = || (parent(bank::CITY_ID), parent(bank::RIVER_ID).with_deleted());
+    let expected = db.load(db.list(query()).await.unwrap(), relations()).await.unwrap();
+    assert_eq!(db.list_with(query(), relations()).await.unwrap(), expected);
 }
 
 /// The conditions read the table that is being changed.

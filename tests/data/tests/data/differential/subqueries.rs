@@ -51,6 +51,11 @@ pub(super) async fn check(db: &Db, (at, pair): (usize, &Pair), model: &Model, ca
 
     agrees(column(at).gt(first()).select(ID), &|key| *key > bound).await;
     let sorted = ids(all().sort(column(at).desc()).select(ID)).await;
+    let some = all().sort(column(at).desc()).offset(1).limit(10);
+    let listed = db.list_with(some, parent(ID)).await.unwrap();
+    let listed = listed.iter().map(|(row, same)| (row.id, own(row), own(same)));
+    let expected = sorted.iter().skip(1).take(10).map(|id| (*id, own(&model[id]), own(&model[id])));
+    assert_eq!(Vec::from_iter(listed), Vec::from_iter(expected), "{case}");
     let by_parent = all().sort(column(at).desc().of_parent(ID));
     assert_eq!(ids(by_parent.select(ID)).await, sorted, "{case}");
     if pair.field.class == Class::Member {

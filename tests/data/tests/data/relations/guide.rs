@@ -13,15 +13,15 @@ pub(crate) async fn list(
     reader: Option<i64>,
 ) -> db::Result<Vec<String>> {
     let newest = TAGS.any(tag::NAME.eq_some(tag)).sort(article::ID.desc());
-    let articles = db.list(newest.limit(200)).await?;
     let relations = (
         parent(article::AUTHOR_ID).with(ARTICLES.count()),
         TAGS.sort(tag::NAME.asc()).select(tag::NAME),
         FAVORITES.count(),
         FAVORITES.filter(favorite::READER_ID.is_in(reader)).exists(),
     );
+    let rows = db.list_with(newest.limit(200), relations).await?;
     let mut lines = Vec::new();
-    for (article, (author, written), tags, likes, liked) in db.load(articles, relations).await? {
+    for (article, (author, written), tags, likes, liked) in rows {
         let (title, name) = (article.title, author.name);
         lines
             .push(format!("{title} by {name} ({written}) {tags:?}, likes: {likes}, mine: {liked}"));

@@ -8,7 +8,7 @@ use doudou_context::recording::Kind;
 use doudou_data_tests::places::{Bank, City, Country, River};
 use doudou_data_tests::places_dao::{self, bank, city, country};
 use doudou_data_tests::{blog as domain, blog_dao as dao};
-use doudou_db::{Backend, Condition, Db, Error, Tables, children, count, parent};
+use doudou_db::{Backend, Condition, Db, Error, Load, Query, Tables, children, count, parent};
 use futures_util::future::try_join_all;
 
 use self::dao::{article, author, favorite};
@@ -85,7 +85,7 @@ async fn the_guide_runs_and_its_statements_do_not_grow_with_the_rows() {
             assert_eq!(guide::list(&db, None, Some(1)).await.unwrap().len(), rows);
             counts.push((between - before, statements() - between));
         }
-        assert_eq!(counts, [(8, 6); 2], "{db:?}");
+        assert_eq!(counts, [(8, 3); 2], "{db:?}");
     }
 }
 
@@ -107,12 +107,45 @@ async fn a_key_may_be_spelled_as_its_collation_allows() {
         let relation = parent(city::COUNTRY).with(children(city::COUNTRY).count());
         let loaded = db.load(cities, relation).await.unwrap();
         assert!(loaded.iter().map(|(_, (it, cities))| (&*it.code, *cities)).eq([("de", 4); 4]));
+        let listed = db.list_with(city::all(), parent(city::COUNTRY).select(country::CODE)).await;
+        assert!(listed.unwrap().iter().map(|(_, code)| code).eq(["de"; 4]));
     }
 }
 
 /// Returns the number of statements that some work runs.
 async fn statements_of(work: impl Future<Output = ()>) -> usize {
     recorded(work).await.spans.iter().filter(|span| span.kind == Kind::Statement).count()
+}
+
+#[tokio::test]
+async fn a_list_reads_parents_and_indexed_counts_in_its_own_statement() {
+    async fn statements<L: Load<Table = City>>(db: &Db, query: Query<City>, relations: L) -> usize {
+        statements_of(async { assert_eq!(db.list_with(query, relations).await.unwrap().len(), 2) })
+            .await
+    }
+
+    for db in databases(places_dao::TABLES).await {
+        add_cities(&db, &["de"; 3]).await;
+        let (two, home) = (|| city::all().limit(2), || parent(city::COUNTRY));
+        let banks = || children(bank::CITY_ID);
+        let folded = (
+            home(),
+            home().with_deleted().select(country::RANK),
+            banks().count(),
+            banks().filter(bank::BRIDGES.gt(1)).exists(),
+            banks().filter(bank::BRIDGES.is_in(None::<i32>)).exists(),
+        );
+        assert_eq!(statements(&db, two(), folded).await, 1);
+        let apart = (
+            home().filter(country::RANK.is_null()),
+            home().select(country::CODE.upper()),
+            banks(),
+            // No index of the struct starts with this column.
+            children(city::TWIN_ID).count(),
+        );
+        assert_eq!(statements(&db, two(), apart).await, 5);
+        assert_eq!(statements(&db, two().for_update(), home()).await, 2);
+    }
 }
 
 #[tokio::test]

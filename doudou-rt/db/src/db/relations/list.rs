@@ -1,0 +1,125 @@
+//! Reads a list together with the relations that have one value for each row.
+
+use std::sync::{Arc, OnceLock};
+
+use doudou_schema::declared::{Index, IndexKey, IndexKind};
+
+use super::fetch::{Fetch, Gather, Yield};
+use crate::db::handle::Db;
+use crate::error::Result;
+use crate::sql::tree::{Fold, Node, Projection, Relation, Select};
+use crate::value::{Fetched, Read};
+
+/// The most columns of a statement with folds. PostgreSQL allows 1,664, and SQLite 2,000.
+const MAX_WIDTH: usize = 1000;
+
+/// A query for whole rows, and the relations that it reads too.
+#[derive(Debug)]
+pub struct List {
+    select: Select,
+    folds: Vec<Fold>,
+    /// The number of columns so far.
+    width: usize,
+    result: Arc<OnceLock<Fetched>>,
+}
+
+/// The columns of one relation in the result of a [`List`].
+pub(super) struct Columns {
+    result: Arc<OnceLock<Fetched>>,
+    first: usize,
+    /// A column that is `NULL` only if the parent is missing.
+    parent_key: Option<usize>,
+}
+
+impl List {
+    pub(super) fn new(select: Select) -> Self {
+        let width = select.rows.shape.columns().len();
+        Self { select, folds: Vec::new(), width, result: Arc::default() }
+    }
+
+    /// Adds a relation, unless it needs a statement of its own.
+    pub(super) fn add(&mut self, fetch: &Fetch) -> Option<Columns> {
+        // A lock would reach the related rows too.
+        if self.select.for_update || self.select.rows.shape.key().is_empty() {
+            return None;
+        }
+        let fold = fold_of(fetch).filter(|fold| self.width + fold.width() <= MAX_WIDTH)?;
+        let first = self.width;
+        let parent_key = match &fold {
+            Fold::Parent { relation, columns, .. } => {
+                columns.iter().position(|it| *it == relation.target_column).map(|at| first + at)
+            }
+            Fold::Count(..) => None,
+        };
+        self.width += fold.width();
+        self.folds.push(fold);
+        Some(Columns { result: Arc::clone(&self.result), first, parent_key })
+    }
+
+    /// Runs the statement. Its [`Columns`] can be read afterwards.
+    pub(super) async fn run(&self, db: &Db) -> Result<&Fetched> {
+        let mut session = db.session("list").await?;
+        let statement = match &self.folds[..] {
+            [] => session.builder.select(&self.select)?,
+            folds => session.builder.folded(&self.select, folds)?,
+        };
+        let rows = session.run(statement, true).await?.rows;
+        Ok(self.result.get_or_init(|| rows))
+    }
+}
+
+impl Columns {
+    /// Returns the value for each row of the list.
+    pub(super) fn read<R: Read, V: Gather<R>>(&self) -> Result<Vec<Option<V>>> {
+        let rows = self.result.get().expect("the list runs before its relations");
+        let mut values = Vec::with_capacity(rows.len());
+        for row in 0..rows.len() {
+            let mut value = V::default();
+            if self.parent_key.is_none_or(|key| !rows.0.is_null(row, key)) {
+                value.add(rows.read(row, self.first)?);
+            }
+            values.push(Some(value));
+        }
+        Ok(values)
+    }
+}
+
+/// Returns a relation as a fold, if one lookup in an index finds its value for a row.
+fn fold_of(fetch: &Fetch) -> Option<Fold> {
+    let [relation] = fetch.path[..] else { return None };
+    let Select { rows, projection, .. } = &fetch.select;
+    match fetch.yields {
+        Yield::Parent
+            if matches!(rows.node, Node::Absent)
+                && rows.shape.key() == [relation.target_column] =>
+        {
+            let mut columns: Vec<usize> = match projection {
+                Projection::Terms(terms) => (terms.iter())
+                    .map(|term| term.function.is_none().then_some(term.column))
+                    .collect::<Option<_>>()?,
+                _ => (0..rows.shape.columns().len()).collect(),
+            };
+            if !columns.contains(&relation.target_column) {
+                columns.push(relation.target_column);
+            }
+            Some(Fold::Parent { relation, columns, with_deleted: rows.with_deleted })
+        }
+        // A count that can match nothing needs no statement anyway.
+        Yield::Count if is_indexed(relation) && !rows.node.matches_nothing() => {
+            Some(Fold::Count(relation, rows.clone()))
+        }
+        _ => None,
+    }
+}
+
+/// Returns whether an ordinary index of all rows starts with the target column.
+fn is_indexed(Relation { target, target_column, .. }: Relation) -> bool {
+    let name = &target.columns()[target_column].name;
+    let serves = |index: &Index| {
+        matches!(index.kind, IndexKind::Primary | IndexKind::Unique | IndexKind::Plain)
+            && index.method.as_ref().is_none_or(|method| method == "btree")
+            && index.condition.is_none()
+            && matches!(&index.parts[0].key, IndexKey::Column(first) if first == name)
+    };
+    target.indexes().any(serves)
+}

@@ -113,7 +113,7 @@ fn check(database: &str) {
     // With `DB_SLOW_MS=0`, each statement is a line with the id of its request.
     let log = conduit.log();
     let statements = [20, 200].map(|n| log.matches(&format!("list-of-{n}-articles")).count());
-    assert_eq!(statements, [7, 7]);
+    assert_eq!(statements, [4, 4]);
 }
 
 #[test]

@@ -16,6 +16,9 @@ from pathlib import Path
 
 # Public paths of foreign items that are not exported as `crate::Name` or `std::module::Name`.
 FOREIGN = {
+    "doudou_schema::Schema": "doudou_ddl::model::Schema",
+    "doudou_schema::Server": "doudou_ddl::model::Server",
+    "doudou_schema::Table": "doudou_ddl::model::Table",
     "futures_core::BoxFuture": "futures_util::future::BoxFuture",
     "futures_core::Stream": "futures_util::Stream",
     "http::Parts": "http::request::Parts",
@@ -26,7 +29,13 @@ FOREIGN = {
     "tower_http::CorsLayer": "tower_http::cors::CorsLayer",
     "tower_http::Predicate": "tower_http::compression::Predicate",
 }
-FACADES = {"serde_core": "serde", "sqlx_core": "sqlx", "sqlx_sqlite": "sqlx::sqlite", "tracing_core": "tracing"}
+FACADES = {
+    "doudou_jobs": "doudou_rt::jobs",
+    "serde_core": "serde",
+    "sqlx_core": "sqlx",
+    "sqlx_sqlite": "sqlx::sqlite",
+    "tracing_core": "tracing",
+}
 PRELUDE = "Box Clone Copy Default Eq From Into Option Ord PartialEq PartialOrd Send String Sync Vec"
 # Unstable traits, and auto traits that are not part of the promise.
 IGNORED = "Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone UnsafeUnpin UnwindSafe"

@@ -138,7 +138,7 @@ impl Task {
             Action::Alias => format!("create the view `{target}` of the table"),
             Action::ReplaceAlias => format!("rename the table to `{target}`, in place of its view"),
             Action::Close => {
-                format!("remove the trigger of `{target}`, and the old column `{twin}`")
+                format!("finish the rename of `{twin}` to `{target}`, and remove its trigger")
             }
             Action::Abandon => {
                 format!("give up the rename of `{twin}`, and remove its copy `{target}`")

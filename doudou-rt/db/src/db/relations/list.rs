@@ -3,11 +3,13 @@
 use std::sync::{Arc, OnceLock};
 
 use doudou_schema::declared::{Index, IndexKey, IndexKind};
+use sea_query::BinOper;
 
 use super::fetch::{Fetch, Gather, Yield};
 use crate::db::handle::Db;
 use crate::error::Result;
-use crate::sql::tree::{Fold, Node, Projection, Relation, Select};
+use crate::sql::tree::{Fold, Node, Projection, Relation, Rows, Select};
+use crate::table::Shape;
 use crate::value::{Fetched, Read};
 
 /// The most columns of a statement with folds. PostgreSQL allows 1,664, and SQLite 2,000.
@@ -17,6 +19,7 @@ const MAX_WIDTH: usize = 1000;
 #[derive(Debug)]
 pub struct List {
     select: Select,
+    may_fold: bool,
     folds: Vec<Fold>,
     /// The number of columns so far.
     width: usize,
@@ -34,13 +37,29 @@ pub(super) struct Columns {
 impl List {
     pub(super) fn new(select: Select) -> Self {
         let width = select.rows.shape.columns().len();
-        Self { select, folds: Vec::new(), width, result: Arc::default() }
+        // A lock would reach the related rows too.
+        let may_fold = !select.for_update && !select.rows.shape.key().is_empty();
+        Self { select, may_fold, folds: Vec::new(), width, result: Arc::default() }
+    }
+
+    /// Returns a list that is never run, and only collects what relations need of its rows.
+    pub(super) fn of_needs(shape: &'static Shape) -> Self {
+        Self { may_fold: false, ..Self::new(Select::new(Rows::new(shape, Node::Absent))) }
+    }
+
+    /// Omits the rows that fail a condition, before the limit counts them.
+    pub(super) fn require(&mut self, condition: Node) {
+        let node = &mut self.select.rows.node;
+        *node = std::mem::replace(node, Node::Absent).combine(BinOper::And, condition);
+    }
+
+    pub(super) fn into_condition(self) -> Node {
+        self.select.rows.node
     }
 
     /// Adds a relation, unless it needs a statement of its own.
     pub(super) fn add(&mut self, fetch: &Fetch) -> Option<Columns> {
-        // A lock would reach the related rows too.
-        if self.select.for_update || self.select.rows.shape.key().is_empty() {
+        if !self.may_fold {
             return None;
         }
         let fold = fold_of(fetch).filter(|fold| self.width + fold.width() <= MAX_WIDTH)?;

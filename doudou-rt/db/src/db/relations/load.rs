@@ -10,6 +10,7 @@ use super::list::{Columns, List};
 use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
+use crate::sql::tree::Node;
 use crate::table::Table;
 use crate::value::{Bound, Read};
 
@@ -21,6 +22,8 @@ type Values<V> = BoxFuture<'static, Result<Vec<Option<V>>>>;
 pub struct Related<T, V> {
     /// The position of the column of `T` at which the relation starts.
     column: usize,
+    /// The condition that a row must meet to have a value.
+    needs: Node,
     source: Source,
     read: Box<dyn FnOnce(Db, Source) -> Values<V> + Send>,
     table: PhantomData<fn() -> T>,
@@ -40,6 +43,11 @@ impl<T, V> fmt::Debug for Related<T, V> {
 }
 
 impl<T, V> Related<T, V> {
+    /// Declares the condition without which a row is omitted. It must be the last step.
+    pub(super) fn needing(self, needs: Node) -> Self {
+        Self { needs, ..self }
+    }
+
     fn new<F>(
         column: usize,
         source: Source,
@@ -49,7 +57,7 @@ impl<T, V> Related<T, V> {
         F: Future<Output = Result<Vec<Option<V>>>> + Send + 'static,
     {
         let read = Box::new(|db, source| Box::pin(read(db, source)) as Values<V>);
-        Self { column, source, read, table: PhantomData }
+        Self { column, needs: Node::Absent, source, read, table: PhantomData }
     }
 }
 
@@ -74,6 +82,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
 
     /// Lets the statement of a list read this relation, if it can.
     fn folded(mut self, list: &mut List) -> Self {
+        list.require(std::mem::replace(&mut self.needs, Node::Absent));
         if let Source::Statement(fetch, _) = &self.source
             && let Some(columns) = list.add(fetch)
         {
@@ -223,9 +232,10 @@ tuples!(A B C D E F G H I J K);
 impl Db {
     /// Returns the rows of a query, each in a tuple with the values of the relations.
     ///
-    /// The result is that of [`list`](Self::list) followed by [`load`](Self::load), in fewer
-    /// statements. The query itself reads parents that have no filter, and the `count` or `exists`
-    /// of children whose foreign key starts an index.
+    /// It takes fewer statements than [`list`](Self::list) followed by [`load`](Self::load): the
+    /// query itself reads parents that have no filter, and the `count` or `exists` of children whose
+    /// foreign key starts an index. A row whose required parent is deleted is omitted before the
+    /// offset and the limit apply.
     pub fn list_with<L: Load>(
         &self,
         query: impl IntoQuery<Table = L::Table, Row = L::Table>,

@@ -6,6 +6,7 @@ use std::marker::PhantomData;
 use sea_query::BinOper;
 
 use super::fetch::{Fetch, Yield, key_of};
+use super::list::List;
 use super::load::{IntoRelated, Load, Related};
 use crate::query::{Column, Filter, Selection};
 use crate::sql::tree::{Node, Projection, Rows, Select, Step};
@@ -49,7 +50,8 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     {
         let mut terms = Vec::new();
         selection.push_terms(&mut terms);
-        Self::only(self.optional::<S::Row>(Projection::Terms(terms)))
+        let needs = self.needs(Node::Absent);
+        Self::only(self.optional::<S::Row>(Projection::Terms(terms)), needs)
     }
 
     /// Loads the parent in a tuple with relations of its own.
@@ -57,7 +59,23 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
     where
         V::Map<L::Row>: 'static,
     {
-        Self::only(self.optional::<R>(Projection::Row).nest::<L, Option<L::Row>>(relations))
+        let mut parents = List::of_needs(R::shape());
+        let relations = relations.fold_into(&mut parents);
+        let needs = self.needs(parents.into_condition());
+        Self::only(self.optional::<R>(Projection::Row).nest::<_, Option<L::Row>>(relations), needs)
+    }
+
+    /// Returns the condition that a required parent is not deleted and meets `nested`.
+    fn needs(&self, nested: Node) -> Node {
+        let with_deleted = self.filter.as_ref().is_some_and(|rows| rows.with_deleted);
+        let is_certain = with_deleted || R::shape().deleted.is_none();
+        if V::NULLABLE || is_certain && matches!(nested, Node::Absent) {
+            return Node::Absent;
+        }
+        let parents = Rows { shape: R::shape(), node: nested, with_deleted };
+        // Negated, it becomes a lookup for each row. For `IN`, SQLite would read all parents.
+        let lacks = Node::Not(Box::new(Node::Has(self.step.relation(), Box::new(parents))));
+        Node::Not(Box::new(lacks))
     }
 
     fn rows(&mut self) -> Rows {
@@ -78,11 +96,11 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         })
     }
 
-    fn only<X: Send + 'static>(parent: Related<T, Option<X>>) -> Related<T, V::Map<X>>
+    fn only<X: Send + 'static>(parent: Related<T, Option<X>>, needs: Node) -> Related<T, V::Map<X>>
     where
         V::Map<X>: 'static,
     {
-        parent.and_then(V::require)
+        parent.and_then(V::require).needing(needs)
     }
 }
 
@@ -94,7 +112,8 @@ where
     type Value = V::Map<R>;
 
     fn into_related(self) -> Related<T, V::Map<R>> {
-        Self::only(self.optional::<R>(Projection::Row))
+        let needs = self.needs(Node::Absent);
+        Self::only(self.optional::<R>(Projection::Row), needs)
     }
 }
 

@@ -4,10 +4,11 @@
 #![allow(clippy::print_stdout, reason = "the output of a failed test names the seed")]
 
 use std::cmp::Reverse;
+use std::fmt::Debug;
 
 use doudou_data_tests::places::{Bank, City, Country, River};
 use doudou_data_tests::places_dao::{TABLES, bank, city, country, river};
-use doudou_db::{Condition, Db, Filter, Many, Query, children, count, linked, parent};
+use doudou_db::{Condition, Db, Filter, Load, Many, Query, children, count, linked, parent};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -245,22 +246,38 @@ async fn lists(db: &Db, least: i32) {
     let by_rank = country::RANK.asc().of_parent(city::COUNTRY);
     let queries = [
         city::all().offset(0),
-        city::SIZE.ge(least).with_deleted().sort(city::SIZE.desc()).offset(1).limit(9),
-        large().or(RIVERS.any(river::SIZE.ge(least))).sort(city::SIZE.asc()).limit(7),
-        city::all().sort([by_rank, count().desc().of_children(city::TWIN_ID)]).offset(3),
-        city::all().sort([by_rank.reverse(), city::COUNTRY.upper().asc()]).limit(12),
-        city::all().limit(0),
+        city::SIZE.ge(least).with_deleted().sort(city::SIZE.desc()),
+        large().or(RIVERS.any(river::SIZE.ge(least))).sort(city::SIZE.asc()),
+        city::all().sort([by_rank, count().desc().of_children(city::TWIN_ID)]),
+        city::all().sort([by_rank.reverse(), city::COUNTRY.upper().asc()]),
+        city::all().for_update(),
     ];
     for query in queries {
-        let expected = db.load(db.list(query.clone()).await.unwrap(), relations()).await.unwrap();
-        assert_eq!(db.list_with(query.clone(), relations()).await.unwrap(), expected, "{query:?}");
+        windows(db, query, relations).await;
     }
 
-    // The key of this table has two columns.
-    let query = || bank::all().sort(bank::RIVER_ID.desc()).offset(2).limit(10);
-    let relations = || (parent(bank::CITY_ID), parent(bank::RIVER_ID).with_deleted());
-    let expected = db.load(db.list(query()).await.unwrap(), relations()).await.unwrap();
-    assert_eq!(db.list_with(query(), relations()).await.unwrap(), expected);
+    // The key of this table has two columns, and the parent needs a parent of its own.
+    let relations = || {
+        let city = parent(bank::CITY_ID).with_deleted().with(parent(city::COUNTRY));
+        (city, parent(bank::RIVER_ID).select(river::SIZE))
+    };
+    windows(db, bank::all().sort(bank::RIVER_ID.desc()), relations).await;
+}
+
+/// An offset and a limit count only the rows that have their required parents.
+async fn windows<L: Load<Row: PartialEq + Debug>>(
+    db: &Db,
+    query: Query<L::Table>,
+    relations: impl Fn() -> L,
+) {
+    let all = db.load(db.list(query.clone()).await.unwrap(), relations()).await.unwrap();
+    assert_eq!(db.list_with(query.clone(), relations()).await.unwrap(), all, "{query:?}");
+    for (offset, limit) in [(0, 0), (0, 4), (2, 5)] {
+        let part = query.clone().offset(offset).limit(limit);
+        let found = db.list_with(part.clone(), relations()).await.unwrap();
+        let expected = all.iter().skip(offset as usize).take(limit as usize);
+        assert_eq!(Vec::from_iter(&found), Vec::from_iter(expected), "{part:?}");
+    }
 }
 
 /// The conditions read the table that is being changed.

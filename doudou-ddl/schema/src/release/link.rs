@@ -138,7 +138,7 @@ impl Task {
             Action::Alias => format!("create the view `{target}` of the table"),
             Action::ReplaceAlias => format!("rename the table to `{target}`, in place of its view"),
             Action::Close => {
-                format!("finish the rename of `{twin}` to `{target}`, and remove its trigger")
+                format!("finish the rename to `{target}`: remove its trigger and `{twin}`")
             }
             Action::Abandon => {
                 format!("give up the rename of `{twin}`, and remove its copy `{target}`")

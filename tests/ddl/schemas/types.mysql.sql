@@ -79,7 +79,7 @@ CREATE TABLE checked (
   CONSTRAINT off CHECK (a + b > 0) NOT ENFORCED, CONSTRAINT `odd ``name``` CHECK (a IN (1, 2) OR c LIKE 'x%'), CHECK (a IS NOT NULL XOR b IS NULL)
 );
 CREATE TABLE places (id int NOT NULL, a point NOT NULL SRID 4326, b geometry SRID 0 DEFAULT NULL, c polygon NOT NULL /*!80003 SRID 3857 */ COMMENT 'mercator', PRIMARY KEY (id), SPATIAL KEY a (a), SPATIAL KEY c (c));
-CREATE TABLE vectors (id int NOT NULL, a vector(3) NOT NULL, b vector DEFAULT NULL, PRIMARY KEY (id));
+CREATE TABLE vectors (id int NOT NULL, /*!90000 a vector(3) NOT NULL, b vector DEFAULT NULL, */ PRIMARY KEY (id));
 CREATE TABLE parsed (a text, b varchar(50) CHARACTER SET gb18030 DEFAULT NULL, FULLTEXT KEY a (a) WITH PARSER ngram, FULLTEXT KEY b (b) /*!50100 WITH PARSER `ngram` */ COMMENT 'two letters');
 CREATE TABLE sorted (a varchar(10) COLLATE utf8mb4_0900_as_cs DEFAULT NULL, b varchar(10) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin DEFAULT NULL, c varchar(10) COLLATE utf8mb4_ja_0900_as_cs DEFAULT NULL, d varchar(10) COLLATE utf8mb4_general_ci NOT NULL DEFAULT 'x') COLLATE=utf8mb4_0900_as_ci;
 CREATE TABLE packed (a int NOT NULL, PRIMARY KEY (a)) COMPRESSION='zlib';

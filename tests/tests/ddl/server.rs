@@ -1,4 +1,4 @@
-//! The test servers: a private MariaDB that always ends with the test process, and those in
+//! The test servers: private ones that always end with the test process, and those in
 //! `DOUDOU_TEST_URLS` (comma-separated `mysql://user:password@host:port/`).
 #![allow(dead_code, reason = "the benchmarks use only part of this module")]
 
@@ -32,12 +32,17 @@ pub(crate) struct TestServer {
     guard: Option<Child>,
 }
 
-/// Every server under test, the private one first. Starts it at the first call.
+/// Every server under test, the private MariaDB first. The tests of tables also get a private
+/// MySQL. Starts them at the first call.
 pub(crate) fn servers() -> &'static [TestServer] {
     static SERVERS: OnceLock<Vec<TestServer>> = OnceLock::new();
     SERVERS.get_or_init(|| {
         let others = other_urls().filter(|url| !url.starts_with("postgres"));
-        std::iter::once(private("", &[], &[])).chain(others.map(TestServer::at)).collect()
+        let mysql = (env!("CARGO_CRATE_NAME") == "ddl").then(|| private_mysql("-mysql", &[]));
+        std::iter::once(private("", &[], &[]))
+            .chain(mysql.flatten())
+            .chain(others.map(TestServer::at))
+            .collect()
     })
 }
 
@@ -71,9 +76,8 @@ fn home(suffix: &str) -> PathBuf {
 const GUARD: &str = r#"
     trap '' INT TERM HUP
     exec 3<&0 </dev/null >"$1/log" 2>&1
-    home=$1 install="mariadb-install-db --no-defaults $2"; shift 2
-    install="$install --skip-test-db --auth-root-authentication-method=normal"
-    if $install --datadir="$home/data" 3<&-; then
+    home=$1 installer=$2 options=$3; shift 3
+    if "$installer" --no-defaults $options --datadir="$home/data" 3<&-; then
         while
             "$@" 3<&- &
             server=$!
@@ -90,6 +94,60 @@ const GUARD: &str = r#"
 /// Starts a MariaDB in a temporary directory, with additional command-line options.
 /// `files` lists the options that name a file, each with that file's content.
 pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) -> TestServer {
+    let own = [
+        "--skip-log-bin",
+        "--sync-frm=0",
+        "--performance-schema=0",
+        "--innodb-log-file-size=16M",
+        "--aria-pagecache-buffer-size=8M",
+    ];
+    let product = Product {
+        server: &mariadbd(),
+        installer: (
+            "mariadb-install-db",
+            "--skip-test-db --auth-root-authentication-method=normal",
+        ),
+        user: "--user=mysql",
+    };
+    start(&product, suffix, &[&own, options].concat(), files)
+}
+
+/// The reason to skip a test without [`private_mysql`].
+pub(crate) const NO_MYSQL: &str =
+    "DOUDOU_MYSQLD names no MySQL server, and micromamba can't install one";
+
+/// Starts the MySQL server whose program `DOUDOU_MYSQLD` names, with its binary log.
+pub(crate) fn private_mysql(suffix: &str, options: &[&str]) -> Option<TestServer> {
+    let server = &std::env::var("DOUDOU_MYSQLD").ok().filter(|path| Path::new(path).is_file())?;
+    // Some builds have another default charset.
+    let own = [
+        "--mysqlx=OFF",
+        "--sync-binlog=0",
+        "--innodb-log-writer-threads=OFF",
+        "--character-set-server=utf8mb4",
+        "--collation-server=utf8mb4_0900_ai_ci",
+    ];
+    // The program may be in root's home folder, which no other user can read.
+    let product =
+        Product { server, installer: (server, "--initialize-insecure"), user: "--user=root" };
+    Some(start(&product, suffix, &[&own, options].concat(), &[]))
+}
+
+/// The programs of MariaDB or MySQL.
+struct Product<'a> {
+    server: &'a str,
+    /// The program that creates the data directory, and its options.
+    installer: (&'a str, &'a str),
+    /// The option without which both refuse to be started by root.
+    user: &'a str,
+}
+
+fn start(
+    product: &Product<'_>,
+    suffix: &str,
+    options: &[&str],
+    files: &[(&str, &str)],
+) -> TestServer {
     let _starting = STARTING.lock();
     let home = home(suffix);
     std::fs::create_dir(&home).unwrap();
@@ -97,8 +155,7 @@ pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) ->
     let temporary = home.join("tmp");
     std::fs::create_dir(&temporary).unwrap();
     std::fs::set_permissions(&temporary, Permissions::from_mode(0o777)).unwrap();
-    // The server refuses to run as root.
-    let user = if home.metadata().unwrap().uid() == 0 { "--user=mysql" } else { "" };
+    let user = if home.metadata().unwrap().uid() == 0 { product.user } else { "" };
     let account = "CREATE USER doudou@'127.0.0.1' IDENTIFIED BY 'secret';\n\
                    GRANT ALL ON *.* TO doudou@'127.0.0.1' WITH GRANT OPTION;\n";
     std::fs::write(home.join("init.sql"), account).unwrap();
@@ -111,19 +168,17 @@ pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) ->
     let mut guard = Command::new("sh")
         .args(["-c", GUARD, "guard"])
         .arg(&home)
-        .arg(user)
-        .args([&mariadbd(), "--no-defaults", "--bind-address=127.0.0.1"])
+        .args([product.installer.0, &format!("{} {user}", product.installer.1)])
+        .args([product.server, "--no-defaults", "--bind-address=127.0.0.1"])
         .args((!user.is_empty()).then_some(user))
         .arg(path("datadir", "data"))
         .arg(path("socket", "data/sock"))
         .arg(path("pid-file", "data/pid"))
         .arg(path("init-file", "init.sql"))
         .arg(format!("--port={port}"))
-        .args(["--skip-name-resolve", "--skip-log-bin", "--sync-frm=0", "--performance-schema=0"])
+        .args(["--skip-name-resolve", "--key-buffer-size=1M", "--max-allowed-packet=16M"])
         .args(["--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"])
         .args(["--innodb-doublewrite=0", "--innodb-buffer-pool-size=64M"])
-        .args(["--innodb-log-file-size=16M", "--key-buffer-size=1M"])
-        .args(["--aria-pagecache-buffer-size=8M", "--max-allowed-packet=16M"])
         .args(options)
         .args(files.iter().map(|(option, _)| path(option, option)))
         .env("TMPDIR", &temporary)
@@ -138,7 +193,7 @@ pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) ->
         log = std::fs::read_to_string(home.join("log")).unwrap_or(log);
         let gone = guard.try_wait().unwrap().is_some();
         let late = started.elapsed() > Duration::from_secs(300);
-        assert!(!gone && !late, "no MariaDB (on Debian: apt-get install mariadb-server): {log}");
+        assert!(!gone && !late, "{} doesn't start; `tests/run` installs it: {log}", product.server);
         std::thread::sleep(Duration::from_millis(50));
     }
     TestServer { guard: Some(guard), ..TestServer::at(url) }

@@ -44,9 +44,11 @@ async fn sqlite_postgres_and_the_model_agree() {
 
 #[tokio::test]
 async fn sqlite_mysql_and_the_model_agree() {
-    let mut servers = server::servers().iter().filter(|server| !server.mariadb).peekable();
+    let private = server::private_mysql("-mysql", &[]).map(|server| &*Box::leak(Box::new(server)));
+    let others = server::servers().iter().filter(|server| !server.mariadb);
+    let mut servers = private.into_iter().chain(others).peekable();
     if servers.peek().is_none() {
-        return crate::skip::skip("DOUDOU_TEST_URLS names no MySQL 8.4 or 9");
+        return crate::skip::skip(server::NO_MYSQL);
     }
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }

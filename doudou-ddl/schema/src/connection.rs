@@ -182,7 +182,7 @@ impl Connection {
     /// # Errors
     /// The database can't hold a table, a change would break another object, or a query fails.
     pub async fn plan(&mut self, tables: &[Table], options: &Options) -> Result<Plan, Error> {
-        each!(self, own => own.plan(tables, options).await)
+        each!(self, own => own.plan(tables, &options.with_fields(tables)).await)
     }
 
     /// Returns the lock and the work of a statement of the latest plan, if the database reports them.
@@ -211,7 +211,7 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        each!(self, own => own.apply(tables, options, apply, progress).await)
+        each!(self, own => own.apply(tables, &options.with_fields(tables), apply, progress).await)
     }
 
     /// Like [`apply`](Self::apply), without the advisory lock. No other run may be active.
@@ -225,7 +225,7 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        each!(self, own => own.apply_without_lock(tables, options, apply, progress).await)
+        each!(self, own => own.apply_without_lock(tables, &options.with_fields(tables), apply, progress).await)
     }
 
     /// Returns the names of the tables that [`apply`](Self::apply) would convert to a form that the

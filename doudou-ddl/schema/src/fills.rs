@@ -14,8 +14,8 @@ use crate::plan::{Object, Plan, Sign};
 pub struct Fill<'a> {
     /// The positions of the table and of its column.
     pub position: (usize, usize),
-    table: &'a Table,
-    column: &'a Column,
+    pub(crate) table: &'a Table,
+    pub(crate) column: &'a Column,
 }
 
 /// Returns such columns among those that a plan adds to existing tables.
@@ -45,21 +45,28 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     fills
 }
 
-impl Fill<'_> {
-    /// Whether the field's type suggests that it can't read the value. Only the compiled field can
-    /// tell for certain: `serde_json::Value` reads `null`, and most `Json<T>` don't.
-    #[must_use]
-    pub fn may_be_unreadable(&self, kind: Kind) -> bool {
-        match self.column.ty {
-            Type::Date | Type::DateTime | Type::Instant => kind.has_zero_dates(),
-            Type::Json | Type::Char | Type::Address => true,
-            // As text, it is empty.
-            Type::Uuid => {
-                self.column.sql_type.as_ref().is_some_and(|it| it.to_lowercase().contains("char"))
-            }
-            _ => false,
-        }
+/// Whether the field's type shows that it can read the zero of its column. Only the compiled field
+/// can tell more: `serde_json::Value` reads `null`, and most `Json<T>` don't.
+pub(crate) fn reads_zero(field: &Column, kind: Kind) -> bool {
+    match field.ty {
+        _ if is_parsed_text(field) => false,
+        Type::Date | Type::DateTime | Type::Instant => !kind.has_zero_dates(),
+        Type::List(_) => kind.has_arrays(),
+        Type::Json | Type::Address => false,
+        _ => true,
     }
+}
+
+/// A regular expression for the texts that a `Uuid` reads.
+pub(crate) const UUID: &str = "[0-9a-fA-F]{32}|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
+
+/// Whether a field parses its value from a text column, so that it can't read an empty or a cut text.
+pub(crate) fn is_parsed_text(field: &Column) -> bool {
+    let sql_type = field.sql_type.as_deref().unwrap_or_default().to_lowercase();
+    let name = sql_type.split('(').next().unwrap_or_default();
+    let is_text = (name.contains("char") || name.contains("text")) && !sql_type.ends_with(']');
+    is_text && !matches!(field.ty, Type::Text | Type::Char | Type::Bytes | Type::Native)
+        || field.ty == Type::Address
 }
 
 impl fmt::Display for Fill<'_> {

@@ -40,6 +40,17 @@ impl Kind {
         self == Self::MySql
     }
 
+    /// Whether a generated column may depend on the time zone of the session that computes it.
+    #[must_use]
+    pub fn computes_in_session_zone(self) -> bool {
+        self == Self::MySql
+    }
+
+    /// Whether a list is stored as an array, not as JSON.
+    pub(crate) fn has_arrays(self) -> bool {
+        self == Self::Postgres
+    }
+
     /// Returns the most tolerant database that a package links. `has` tells whether the package
     /// enables a feature of doudou-rt.
     #[must_use]

@@ -151,7 +151,7 @@ pub(crate) enum Command {
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ sync --dry-run           what would happen
   doudou-ddl --pre biz_ sync                     apply; asks first on a terminal
   doudou-ddl --pre biz_ sync --allow-drop        also drop undeclared columns
-  doudou-ddl --pre biz_ sync --allow-drop --prune   also drop undeclared tables
+  doudou-ddl --pre biz_ sync --allow-drop --drop-table old   also drop the table biz_old
   doudou-ddl --pre biz_ sync --algorithm inplace --lock none   fail instead of blocking writes
   doudou-ddl --pre biz_ sync --reverse --dry-run   how the structs would be edited
   doudou-ddl --pre biz_ sync --reverse           tables → structs"))]
@@ -186,8 +186,8 @@ pub(crate) struct Sync {
     /// Allow dropping tables and columns, including their data.
     #[arg(long)]
     pub(crate) allow_drop: bool,
-    /// Allow truncating, rounding or replacing values, including NULLs in a column that becomes NOT
-    /// NULL.
+    /// Allow truncating, rounding or replacing the values that the plan counts, including NULLs
+    /// in a column that becomes NOT NULL.
     #[arg(long)]
     pub(crate) allow_data_loss: bool,
     #[command(flatten)]
@@ -221,7 +221,7 @@ pub(crate) struct Sync {
         long,
         conflicts_with_all = [
             "yes", "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
-            "wait", "lock_wait_timeout", "ignore_versions",
+            "wait", "lock_wait_timeout", "ignore_versions", "drop_table", "time_zone",
         ],
     )]
     pub(crate) reverse: bool,
@@ -257,6 +257,15 @@ pub(crate) struct Compare {
     /// constraints and indexes.
     #[arg(long)]
     pub(crate) prune: bool,
+    /// Drop this table, whose struct is gone, and no other. The prefix may be left out.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) drop_table: Vec<String>,
+    /// MySQL, MariaDB: the time zone of the sessions that use the tables, such as +08:00.
+    ///
+    /// Generated values are computed again in this zone. By default it is UTC or the server's zone,
+    /// whichever the stored values are from.
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
+    pub(crate) time_zone: Option<String>,
     /// Leave the order of columns as it is.
     #[arg(long)]
     pub(crate) ignore_order: bool,

@@ -7,15 +7,14 @@ use std::time::Duration;
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::has_jobs;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::fills;
 use doudou_schema::jobs::{self, Missing};
-use doudou_schema::plan::{Allow, Error, Options};
+use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
 
 use super::arguments::{self, Compare, PlanFormat};
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{document, domain, output, pending, script, text};
+use super::{document, domain, output, pending, script, selection, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
@@ -69,18 +68,45 @@ impl Compared<'_> {
     }
 }
 
+/// The use of a comparison.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Purpose<'a> {
+    /// A report of drift. It shows no stored values, because CI keeps its output.
+    Check,
+    /// A script. It shows none either, because it may be committed.
+    Script,
+    /// A plan for a person or a tool to read.
+    Review,
+    /// A plan to run, with these waits and permissions.
+    Sync(Waits, &'a [Allow]),
+}
+
 /// Compares the database with the structs, and passes the result to `then`.
 pub(crate) async fn compare(
     session: &Session<'_>,
     compare: &Compare,
-    (waits, allowed): (Waits, &[Allow]),
+    purpose: Purpose<'_>,
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
+    let (waits, allowed) = match purpose {
+        Purpose::Sync(waits, allowed) => (waits, allowed),
+        _ => Default::default(),
+    };
+    if !matches!(purpose, Purpose::Check) {
+        selection::require_prefix(session, compare)?;
+    }
     // The structs come first, so that invalid ones create no database file.
     let declared = domain::declared(session)?;
     let target = session.database()?;
-    let mut options = Options::default();
-    options.prefix.clone_from(&session.prefix);
+    if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
+        return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
+    }
+    let dropped = compare.drop_table.iter().map(|name| selection::full_name(name, &session.prefix));
+    let dropped = Vec::from_iter(dropped);
+    let mut options = selection::options(session);
+    options.dropped_tables.clone_from(&dropped);
+    options.time_zone.clone_from(&compare.time_zone);
+    options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
     options.ignore_order = compare.ignore_order;
     options.prune = compare.prune;
     let version =
@@ -92,10 +118,7 @@ pub(crate) async fn compare(
         let warnings = connection.take_warnings();
         output::warn(warnings.clone());
         let pass = planned.map_err(|error| failure(&error, &declared.places))?;
-        let fills = fills(&pass.plan, &declared.declared).into_iter();
-        output::warn(
-            fills.filter(|it| it.may_be_unreadable(target.kind())).map(|it| it.to_string()),
-        );
+        selection::require_drops(&dropped, &pass, &declared.declared)?;
         let for_jobs = match has_jobs(&domain::folder(session.common.domain.as_deref())?) {
             true => jobs::missing(connection, &session.prefix).await?,
             false => Vec::new(),
@@ -140,7 +163,9 @@ pub(crate) async fn show(
     arguments: &arguments::Plan,
 ) -> Result<Outcome, Failure> {
     let write = async |compared: Compared<'_>| write_plan(session, arguments, &compared);
-    compare(session, &arguments.compare, (Waits::default(), &[]), write).await
+    let purpose =
+        if arguments.format == PlanFormat::Sql { Purpose::Script } else { Purpose::Review };
+    compare(session, &arguments.compare, purpose, write).await
 }
 
 /// Writes the plan to `--out`, or else to standard output.
@@ -187,7 +212,7 @@ fn write_plan(
 
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
     let report = async |compared: Compared<'_>| report_drift(session, &compared);
-    compare(session, side, (Waits::default(), &[]), report).await
+    compare(session, side, Purpose::Check, report).await
 }
 
 fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {

@@ -8,7 +8,7 @@ use doudou_schema::declared::Described;
 use super::arguments::{Inspect, SchemaFormat};
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{document, domain, output, text};
+use super::{document, domain, output, selection, text};
 
 pub(crate) async fn inspect(
     session: &Session<'_>,
@@ -47,8 +47,9 @@ async fn structs(
     connection: &mut Connection,
 ) -> Result<(String, Vec<Kept>), Failure> {
     let mapping = domain::mapping(&domain::target(session.common.domain.as_deref()));
-    let Described { tables, omitted, .. } =
-        connection.describe(&[], &session.prefix, mapping).await?;
+    let mut described = connection.describe(&[], &session.prefix, mapping).await?;
+    selection::leave_out(session, &[], &mut described);
+    let Described { tables, omitted, .. } = described;
     let files = emit_declared(&session.prefix, &tables);
     Ok((files.iter().map(|file| format!("// {}\n\n{}\n", file.name, file.text)).collect(), omitted))
 }

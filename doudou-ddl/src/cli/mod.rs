@@ -14,6 +14,7 @@ mod pending;
 mod progress;
 mod reverse;
 mod script;
+mod selection;
 mod session;
 mod settings;
 mod sync;

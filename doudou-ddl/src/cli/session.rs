@@ -31,6 +31,11 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
+    /// Returns the prefix that the service uses, if `--pre` is missing.
+    pub(crate) fn unused_prefix(&self) -> Option<String> {
+        self.variables.prefix().filter(|_| self.common.pre.is_none())
+    }
+
     /// Resolves the database without connecting.
     pub(crate) fn database(&self) -> Result<&Target, Failure> {
         if let Some(target) = self.target.get() {

@@ -49,6 +49,11 @@ impl Variables {
         })
     }
 
+    /// Returns the value of `DB_PREFIX`.
+    pub(crate) fn prefix(&self) -> Option<String> {
+        Some(self.get("DB_PREFIX").ok()??.value)
+    }
+
     fn in_environment(&self, name: &str) -> bool {
         self.process.get(OsStr::new(name)).is_some_and(|value| !value.is_empty())
     }

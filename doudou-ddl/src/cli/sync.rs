@@ -9,7 +9,7 @@ use doudou_schema::plan::{ApplyOptions, Error, Plan, RefusedChange, Report, Stat
 use doudou_schema::release::{Pass, Release, Verdict};
 
 use super::arguments::Sync;
-use super::compare::{Compared, compare, failure};
+use super::compare::{Compared, Purpose, compare, failure};
 use super::outcome::{Failure, Outcome};
 use super::output::{self, RED, tell};
 use super::progress::{Interrupt, Watch};
@@ -34,7 +34,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         };
         apply(compared, &options, !arguments.no_advisory_lock, session.common.quiet).await
     };
-    compare(session, &arguments.compare, (waits, &arguments.allowed()), work).await
+    compare(session, &arguments.compare, Purpose::Sync(waits, &arguments.allowed()), work).await
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
@@ -70,7 +70,8 @@ fn review(
         tell("nothing was changed");
         return Ok(Break(Outcome::Refused));
     }
-    Ok(Continue(asks.then(|| pass.plan.clone())))
+    // The flag allows the loss in the rows that this plan has counted.
+    Ok(Continue((asks || arguments.allow_data_loss).then(|| pass.plan.clone())))
 }
 
 fn refusals(pass: &Pass) -> Vec<String> {
@@ -128,12 +129,16 @@ async fn apply(
     match applied {
         Ok((report, rest)) => {
             let outcome = print_report(&report, quiet || has_work && report.done.is_empty());
-            Ok(if outcome == Outcome::Done { print_rest(&rest) } else { outcome })
+            match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
+                Outcome::Done => verify(connection, &mut release).await,
+                outcome => Ok(outcome),
+            }
         }
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
         Err(Error::Graver(changes)) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
-            Ok(refused(&lines(&changes)))
+            let again = |change| format!("{}; review the new plan", text::with_rows(change));
+            Ok(refused(&Vec::from_iter(changes.iter().map(again))))
         }
         Err(error @ Error::Conflicts(_)) if !has_work => {
             let failure = failure(&error, &declared.places);
@@ -141,6 +146,20 @@ async fn apply(
         }
         Err(error) => Err(failure(&error, &declared.places)),
     }
+}
+
+/// Fails if the server has accepted all statements, but `check` would still find drift.
+async fn verify(connection: &mut Connection, release: &mut Release) -> Result<Outcome, Failure> {
+    let rest = release.plan(connection, &[]).await?.plan;
+    if rest.is_empty() {
+        return Ok(Outcome::Done);
+    }
+    output::tell_error(
+        "all statements ran, but the tables still differ from the structs; `sync --reverse \
+         --dry-run` shows what the server has stored",
+    );
+    tell(text::plan(&rest, &[], &|_| None).trim_end());
+    Ok(Outcome::Failed)
 }
 
 fn lines(changes: &[RefusedChange]) -> Vec<String> {

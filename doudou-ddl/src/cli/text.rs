@@ -48,8 +48,13 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: C
     let size = size.map(|size| format!(" {DIM}({size}){DIM:#}")).unwrap_or_default();
     let _ = writeln!(text, "{style}{sign}{style:#} {BOLD}{table}{BOLD:#}{size}");
     for statement in group {
-        for change in &statement.changes {
-            push_change(text, change, allowed);
+        for changes in statement
+            .changes
+            .chunk_by(|one, next| one.sign == next.sign && title(one) == title(next))
+        {
+            let (sign, style) = self::sign(changes[0].sign);
+            let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&title(&changes[0])));
+            changes.iter().for_each(|change| push_risk(text, change, allowed));
         }
         if let Some(cost) = cost(statement) {
             let _ = writeln!(text, "      {DIM}-- {cost}{DIM:#}");
@@ -60,9 +65,7 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: C
     }
 }
 
-fn push_change(text: &mut String, change: &Change, allowed: &[Allow]) {
-    let (sign, style) = sign(change.sign);
-    let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&title(change)));
+fn push_risk(text: &mut String, change: &Change, allowed: &[Allow]) {
     let Some(risk) = risk(change) else { return };
     let (style, refusal) = match change.is_refused(allowed) {
         true => (RED, format!("; refused {}", remedy(change))),
@@ -94,7 +97,8 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
 
 fn rows(stake: &AtStake) -> String {
     let number = stake.rows.map_or_else(|| "not counted".to_owned(), grouped);
-    format!("{}: {number}", stake.what)
+    let (what, example) = stake.split_example();
+    format!("{what}: {number}{example}")
 }
 
 /// Describes a refusal and how to resolve it.
@@ -112,11 +116,14 @@ pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
 }
 
 /// Formats a refused change.
-pub(crate) fn refusal(RefusedChange { table, change }: &RefusedChange) -> String {
+pub(crate) fn refusal(refused: &RefusedChange) -> String {
+    format!("{}; refused {}", with_rows(refused), remedy(&refused.change))
+}
+
+/// Formats a change with its table and its rows.
+pub(crate) fn with_rows(RefusedChange { table, change }: &RefusedChange) -> String {
     let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
-    let stake = stake.unwrap_or_default();
-    let line = format!("{table}: {}{stake}; refused {}", title(change), remedy(change));
-    tame(&line)
+    tame(&format!("{table}: {}{}", title(change), stake.unwrap_or_default()))
 }
 
 /// Counts the tables to create, change and drop. `later` are changed after the plan's statements.

@@ -10,6 +10,7 @@ use crate::model::Mapping;
 use doudou_schema::Kind;
 
 const WIDE_COLUMNS: &str = "wide-columns";
+const IGNORE_TABLES: &str = "ignore-tables";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
@@ -50,6 +51,13 @@ pub fn has_wide_columns(domain: &Path) -> bool {
     settings.iter().any(|(key, value)| key == WIDE_COLUMNS && value == "true")
 }
 
+/// Returns the patterns of `ignore-tables` in the package of a domain. The domain need not exist.
+#[must_use]
+pub fn ignored_tables(domain: &Path) -> Vec<String> {
+    let settings = package_settings(&package_of(domain)).into_iter();
+    settings.filter(|(key, _)| key == IGNORE_TABLES).map(|(_, pattern)| pattern).collect()
+}
+
 /// Reports invalid settings, and records the manifest as an input of the build script.
 pub(super) fn check(domain: &Path, modules: &mut Modules) {
     let package = package_of(domain);
@@ -60,11 +68,15 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
         let start = text[table..].find(&key).map(|at| table + at);
         let span = modules.sources.begin(file).part(start.map_or(0..0, |at| at..at + key.len()));
         modules.diagnostics.push(match (&*key, &*value) {
-            (WIDE_COLUMNS, "true" | "false") => continue,
+            (IGNORE_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ',']) => {
+                Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
+                    .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
+            }
+            (WIDE_COLUMNS, "true" | "false") | (IGNORE_TABLES, _) => continue,
             (WIDE_COLUMNS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the only setting is `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

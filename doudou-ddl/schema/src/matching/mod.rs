@@ -6,10 +6,12 @@
 
 mod columns;
 mod names;
+mod scope;
 mod tables;
 #[cfg(test)]
 mod tests;
 
 pub use columns::Columns;
 pub use names::{Case, Name, Rename};
+pub use scope::{Fate, Scope};
 pub use tables::Tables;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{Case, Name, Pairing, Rename, cycles};
+use super::scope::{Fate, Scope};
 use crate::declared::names::is_ours;
 use crate::plan::{Conflict, Kept, Options, Plan};
 
@@ -13,6 +14,8 @@ pub struct Tables {
     pub sources: Vec<Option<usize>>,
     /// The pending renames, in execution order.
     pub renames: Vec<Rename>,
+    /// The present names of the declared tables.
+    declared: Vec<String>,
     undeclared: Vec<Undeclared>,
     /// The declared tables whose `rename_from` names form cycles.
     swapped: BTreeSet<String>,
@@ -44,7 +47,10 @@ impl Tables {
                 new_name: new_names.get(&position).map(|name| (*name).to_owned()),
             });
         let swapped = cycles(declared, case).into_iter().flatten();
+        let present = declared.iter().zip(&pairing.sources);
+        let present = present.map(|(table, source)| source.map_or(table.name, |at| existing[at]));
         Self {
+            declared: present.map(str::to_owned).collect(),
             renames: renames.collect(),
             undeclared: undeclared.collect(),
             swapped: swapped.map(|at| declared[at].name.to_owned()).collect(),
@@ -64,6 +70,8 @@ impl Tables {
         conflicts: &mut Vec<Conflict>,
     ) -> Vec<usize> {
         let mut dropped = Vec::new();
+        let names = self.undeclared.iter().map(|table| &*table.name);
+        let scope = Scope::new(options, self.declared.iter().map(String::as_str), names);
         for undeclared in
             self.undeclared.iter().filter(|it| is_managed(it.position) && !is_ours(&it.name))
         {
@@ -74,11 +82,13 @@ impl Tables {
                      tables, or remove the `rename_from`"
                 )
             });
-            match (options.prune, blocked) {
-                (true, None) => dropped.push(undeclared.position),
-                (true, Some(message)) => conflicts.push(Conflict { table, message }),
-                (false, Some(reason)) => kept.push(Kept { table, reason }),
-                (false, None) => {
+            match (scope.fate(&table), blocked) {
+                (Fate::Ignored, None) => {}
+                (Fate::Dropped, None) => dropped.push(undeclared.position),
+                (Fate::Dropped, Some(message)) => conflicts.push(Conflict { table, message }),
+                (_, Some(reason)) => kept.push(Kept { table, reason }),
+                (Fate::Foreign(prefix), None) => kept.push(Kept::foreign(table, prefix)),
+                (Fate::Kept, None) => {
                     let reason = "no struct declares it; `--prune` would drop it".to_owned();
                     kept.push(Kept { table, reason });
                 }

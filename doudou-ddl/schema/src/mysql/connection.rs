@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use sqlx::Connection as _;
 
+use super::database::zone::{self, SET_UTC};
 use super::database::{self, ConnectOptions, STRICT};
 use super::dialect::MySql;
 use super::model::{Mapping, Schema};
 use super::{lower, sql};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
+use crate::matching::{Fate, Scope};
 use crate::plan::{
     ApplyOptions, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Waits,
 };
@@ -56,6 +58,8 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let mut planned = database::plan(&mut self.0, &model(tables)?, options).await?;
+        let scope = Scope::new(options, [], []);
+        planned.inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
         planned.plan.kept.extend(self.managed(planned.inexpressible, &options.prefix));
         Ok(planned.plan)
     }
@@ -114,8 +118,12 @@ impl Connection {
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
-        let statements: String = plan.statements.iter().map(show).collect();
-        format!("SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n{statements}")
+        let mut script = format!("SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n{SET_UTC};\n");
+        for statement in &plan.statements {
+            script += &show(statement);
+            script.extend(zone::setting(statement).map(|_| format!("{SET_UTC};\n")));
+        }
+        script
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

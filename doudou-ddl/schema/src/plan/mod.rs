@@ -131,7 +131,8 @@ pub enum Allow {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct AtStake {
-    /// A query that counts the rows. It runs before the first statement of the plan.
+    /// A query that counts the rows. It runs before the first statement of the plan. With
+    /// [`Options::shows_values`], a second column may have one of their values.
     pub query: String,
     /// A description of the rows: `rows longer than 40 characters`.
     pub what: String,
@@ -150,6 +151,17 @@ pub struct Kept {
 }
 
 impl Kept {
+    /// Describes a table of an installation under another prefix.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn foreign(table: String, prefix: &str) -> Self {
+        let reason = format!(
+            "the structs seem to be installed as `{prefix}` too; add \"{prefix}*\" to \
+             `ignore-tables`, or drop the table with `--drop-table`"
+        );
+        Self { table, reason }
+    }
+
     pub(crate) fn undeclared(kind: &str, name: &str) -> String {
         format!("no struct declares the {kind} `{name}`; `doudou-ddl sync` would drop it")
     }

@@ -1,5 +1,9 @@
 //! The choices that shape a plan, and the problems that prevent one.
 
+use std::collections::BTreeMap;
+
+use crate::declared::Column;
+
 /// Options for comparing schemas.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
@@ -13,6 +17,48 @@ pub struct Options {
     /// Whether to leave indexes, checks and foreign keys that no struct declares. They are listed
     /// in [`Plan::kept`](super::Plan::kept).
     pub keep_undeclared: bool,
+    /// Patterns for the tables without a struct that are neither reported nor dropped. `*` stands
+    /// for any text, case is ignored, and the prefix may be left out.
+    pub ignored_tables: Vec<String>,
+    /// The full names of tables without a struct that are dropped even without `prune`.
+    pub dropped_tables: Vec<String>,
+    /// Whether [`AtStake::what`](super::AtStake::what) ends with one of the affected values. Leave
+    /// it off for plans that are logged.
+    pub shows_values: bool,
+    /// MySQL and MariaDB: the time zone of the sessions that use the tables, such as `+08:00`.
+    /// Default: UTC or the server's zone, as the rows show.
+    pub time_zone: Option<String>,
+    /// The fields that may read less than their columns hold, by table and column.
+    pub(crate) fields: BTreeMap<(String, String), Column>,
+}
+
+impl Options {
+    /// Adds the fields of the structs, for which MySQL's released model has no place.
+    #[cfg(feature = "connect")]
+    pub(crate) fn with_fields(&self, tables: &[crate::declared::Table]) -> Self {
+        use crate::declared::Type::{Address, Int, Json, List, Time, Uuid};
+        let mut options = self.clone();
+        for table in tables {
+            for column in &table.columns {
+                if column.sql_type.is_some()
+                    || matches!(
+                        column.ty,
+                        Address | Int { bits: 8, unsigned: false } | Json | List(_) | Time | Uuid
+                    )
+                {
+                    options
+                        .fields
+                        .insert((table.name.clone(), column.name.clone()), column.clone());
+                }
+            }
+        }
+        options
+    }
+
+    /// Returns the field of a column, if it may read less than the column holds.
+    pub(crate) fn field(&self, table: &str, column: &str) -> Option<&Column> {
+        self.fields.get(&(table.to_owned(), column.to_owned()))
+    }
 }
 
 /// A problem that prevents planning.

@@ -36,6 +36,12 @@ impl Change {
             Some((_, Cause { is_unalterable: true, .. })) => {
                 "declare it under a new name, copy the values, then remove the old one"
             }
+            Some((_, Cause { is_inconvertible: true, .. })) => {
+                "fix the rows first, or add a field with another name and a `fill` that converts them"
+            }
+            Some((_, Cause { lacks_value: true, .. })) => {
+                "say what they get with `#[dd(fill = \"…\")]`, or make the field an `Option`"
+            }
             _ => "fix the rows first",
         }
     }
@@ -73,7 +79,8 @@ fn changes(plan: &Plan, is: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange
         .collect()
 }
 
-/// Whether a change carries a risk that the confirmed plan did not have.
+/// Whether a change carries a risk that the confirmed plan did not have. A drop is
+/// confirmed with all its rows, and any other loss only with those that were counted.
 fn is_riskier(table: &str, change: &Change, confirmed: &Plan) -> bool {
     let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0);
     let known = |statement: &Statement| {
@@ -83,7 +90,8 @@ fn is_riskier(table: &str, change: &Change, confirmed: &Plan) -> bool {
                     && known.object == change.object
                     && known.reason == change.reason
                     && known.risk >= change.risk
-                    && (rows(known) > 0 || rows(change) == 0)
+                    && (rows(change) <= rows(known)
+                        || rows(known) > 0 && change.allow != Some(Allow::DataLoss))
             })
     };
     change.risk > Risk::Rebuild && !confirmed.statements.iter().any(known)

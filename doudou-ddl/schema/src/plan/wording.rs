@@ -122,6 +122,52 @@ impl Effect {
 /// Starts [`AtStake::what`] when the database computes the column's values.
 pub(crate) const COMPUTED: &str = "rows whose computed value doesn't fit";
 
+/// Starts [`AtStake::what`] for the rows that a conversion changes in no more specific way.
+pub(crate) const CHANGED: &str = "rows whose value changes";
+
+/// Like [`CHANGED`], if only one of the two types follows the time zone of its reader.
+pub(crate) const CHANGED_IN_ZONE: &str =
+    "rows whose value changes in UTC or in the server's time zone";
+
+/// Starts [`AtStake::what`] for the rows that block a conversion.
+pub(crate) const INCONVERTIBLE: &str = "rows that can't be converted";
+
+/// [`AtStake::what`] for the rows that would get a zero that their field can't read.
+pub(crate) const NO_VALUE: &str = "rows that would get a value that the field may not read";
+
+/// [`Change::reason`] of a foreign key that is restored after its columns have changed.
+pub(crate) const ADDED_AGAIN: &str = "added again";
+
+/// Separates a value before and after its change, in the second column of [`AtStake::query`].
+pub(crate) const ARROW: &str = "\u{1f}";
+
+const SUCH_AS: &str = ", such as ";
+
+impl AtStake {
+    /// Splits [`what`](Self::what) before its example, if it has one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn split_example(&self) -> (&str, &str) {
+        self.what.split_at(self.what.find(SUCH_AS).unwrap_or(self.what.len()))
+    }
+}
+
+/// Returns the end of [`AtStake::what`] for the second column of its query. Of a long value, it
+/// shows the start and the end.
+#[cfg(feature = "connect")]
+pub(crate) fn example(values: &str) -> String {
+    const PART: usize = 20;
+    let show = |value: &str| {
+        let letters = Vec::from_iter(value.chars());
+        if letters.len() <= 3 * PART {
+            return format!("{value:?}");
+        }
+        let ends = [&letters[..PART], &letters[letters.len() - PART..]].map(String::from_iter);
+        format!("{:?} ({} characters)", ends.join("…"), letters.len())
+    };
+    format!("{SUCH_AS}{}", Vec::from_iter(values.splitn(2, ARROW).map(show)).join(" → "))
+}
+
 const AFTER_ADDING: &str = " after adding column ";
 
 /// Returns [`AtStake::what`] for `rows` that are at stake because of a column that doesn't exist yet.
@@ -151,6 +197,10 @@ pub(crate) struct Cause {
     pub(crate) is_needed: bool,
     /// Whether the database has no statement for the change.
     pub(crate) is_unalterable: bool,
+    /// Whether the values have no counterpart in the new type.
+    pub(crate) is_inconvertible: bool,
+    /// Whether the field can't read the zero of its column.
+    pub(crate) lacks_value: bool,
 }
 
 impl Cause {
@@ -160,6 +210,8 @@ impl Cause {
             is_new_column: stake.what.contains(AFTER_ADDING),
             is_needed: stake.what.starts_with(DEPENDENTS),
             is_unalterable: stake.what == UNALTERABLE,
+            is_inconvertible: stake.what.starts_with(INCONVERTIBLE),
+            lacks_value: stake.what == NO_VALUE,
         }
     }
 }

@@ -71,10 +71,16 @@ impl Run<'_> {
             report.not_tried.extend(steps[first..].iter().map(|step| step.statement.clone()));
             let (at, mut message) = match stop {
                 Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
-                Stop::Outdated(refused) if first == 0 => {
-                    return Err(Error::Refused(vec![*refused]));
+                Stop::Outdated(change) => {
+                    let error = match self.allowed.contains(&Allow::DataLoss) {
+                        true => Error::Graver(vec![*change]),
+                        false => Error::Refused(vec![*change]),
+                    };
+                    if first == 0 {
+                        return Err(error);
+                    }
+                    (0, error.to_string())
                 }
-                Stop::Outdated(refused) => (0, Error::Refused(vec![*refused]).to_string()),
                 Stop::Failed(at, fault) if first == 0 && fault.is_refusal() => {
                     return Err(Error::Refused(vec![refused(&group[at], &fault)]));
                 }
@@ -223,17 +229,17 @@ impl Run<'_> {
         self.session.query(&sql).await.map(drop).map_err(named)
     }
 
-    /// Repeats, under the locks, each count that admitted a lossy change because it found no rows.
+    /// Repeats, under the locks, each count that admitted a lossy change.
     async fn count_again(&mut self, group: &[Step]) -> Result<(), Stop> {
         for (at, Step { statement, .. }) in group.iter().enumerate() {
             for change in &statement.changes {
-                let is_forbidden = change.allow.is_some_and(|it| !self.allowed.contains(&it));
-                let Some(stake) = change.at_stake.as_ref().filter(|_| is_forbidden) else {
+                let is_lossy = change.allow == Some(Allow::DataLoss);
+                let Some(stake) = change.at_stake.as_ref().filter(|_| is_lossy) else {
                     continue;
                 };
                 let count = self.session.value(&stake.query).await;
                 let rows = count.map_err(|fault| Stop::Failed(at, fault))?.parse().ok();
-                if rows != Some(0) {
+                if rows > stake.rows {
                     let change = Change {
                         at_stake: Some(AtStake { rows, ..stake.clone() }),
                         ..change.clone()

@@ -8,9 +8,12 @@ use super::rule::Rule;
 use super::survey::Survey;
 use super::{Release, store};
 use crate::Connection;
+use crate::declared::names::same_name;
+use crate::fills::{Fill, fills, reads_zero};
+use crate::plan::wording::NO_VALUE;
 use crate::plan::{
-    Allow, ApplyOptions, Change, Error, Object, Options, Plan, Progress, RefusedChange, Report,
-    Sign, refused,
+    Allow, ApplyOptions, AtStake, Change, Error, Object, Options, Plan, Progress, RefusedChange,
+    Report, Risk, Sign, refused,
 };
 
 /// More passes than any sync needs: a rename of a table and a column that ends at once takes eight.
@@ -48,7 +51,10 @@ impl Release {
         options.keep_undeclared |= survey.bridge.keeps_undeclared;
         // Services add columns at the end, and moving one would rebuild a table that is in use.
         options.ignore_order |= survey.records.has_versions;
-        options.prune &= !survey.bridge.keeps_tables;
+        if survey.bridge.keeps_tables {
+            options.prune = false;
+            options.dropped_tables.clear();
+        }
         options
     }
 
@@ -82,6 +88,10 @@ impl Release {
             }
             pass.plan =
                 connection.plan(&pass.survey.bridge.tables, &self.options(&pass.survey)).await?;
+            // A program asks its compiled fields instead.
+            if self.role == Role::Command {
+                refuse_zeros(connection, &mut pass).await?;
+            }
             let planned: BTreeSet<_> =
                 pass.survey.bridge.tables.iter().map(|it| &it.name).collect();
             // A table that is left to a later version isn't one without a struct.
@@ -247,6 +257,34 @@ impl Release {
         }
         Ok(true)
     }
+}
+
+/// Blocks each new column that would give existing rows a zero that its field may not read.
+async fn refuse_zeros(connection: &mut Connection, pass: &mut Pass) -> Result<(), Error> {
+    for Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
+        if reads_zero(column, connection.kind()) {
+            continue;
+        }
+        let mut name = table.full_name();
+        if let Some(former) = &table.renamed_from
+            && !connection.exists(&name).await?
+        {
+            name.name.clone_from(former);
+        }
+        let query = format!("SELECT count(*) FROM {}", connection.dialect().table(&name));
+        let count = connection.query("counting rows", &query).await?.into_iter().flatten().next();
+        let rows = count.flatten().and_then(|count| count.parse().ok());
+        let statements = pass.plan.statements.iter_mut();
+        let own = statements.filter(|statement| same_name(&statement.table, &table.name));
+        let added = own.flat_map(|statement| &mut statement.changes).find(|change| {
+            change.sign == Sign::Add && Object::of(change) == Object::Column(&column.name)
+        });
+        if let Some(change) = added.filter(|change| rows != Some(0) && change.at_stake.is_none()) {
+            change.risk = Risk::MayFail;
+            change.at_stake = Some(AtStake { query, what: NO_VALUE.to_owned(), rows });
+        }
+    }
+    Ok(())
 }
 
 /// Says why a plan's change was refused, and what a person can do.

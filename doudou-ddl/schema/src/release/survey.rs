@@ -1,5 +1,6 @@
 //! Reads the tables and the records, and decides what a sync does next.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Release;
@@ -11,6 +12,7 @@ use super::version::Version;
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::Table;
+use crate::matching::{Fate, Scope};
 use crate::plan::Error;
 
 /// The name of the version that used a table before any was recorded.
@@ -157,7 +159,7 @@ impl Release {
             role: self.role,
             wanted: &wanted,
             actual: &actual,
-            prunes: self.options.prune,
+            prunes: self.drops_tables(),
             links: &records.links,
             running: others().filter(|it| it.needed_for.is_some()).collect(),
             readers: others().filter(is_reader).collect(),
@@ -177,7 +179,12 @@ impl Release {
         Ok(Survey { records, actual, bridge, predecessor, previous, has_started })
     }
 
-    /// Returns the existing tables that the structs name, in the structs' spelling where they agree.
+    fn drops_tables(&self) -> bool {
+        self.options.prune || !self.options.dropped_tables.is_empty()
+    }
+
+    /// Returns the existing tables that the structs name or that are to be dropped,
+    /// in the structs' spelling where they agree.
     async fn describe(
         &self,
         connection: &mut Connection,
@@ -191,8 +198,18 @@ impl Release {
                 }
             }
         }
-        let prefix = if self.options.prune { &self.options.prefix } else { NO_TABLES };
-        let tables = connection.describe_like(&named, prefix).await?.tables;
+        let prefix = if self.drops_tables() { &self.options.prefix } else { NO_TABLES };
+        let mut tables = connection.describe_like(&named, prefix).await?.tables;
+        if self.drops_tables() {
+            let key = |table: &Table| table.full_name().to_string().to_lowercase();
+            let names: BTreeSet<_> = named.iter().map(key).collect();
+            let others = tables.iter().filter(|table| !names.contains(&key(table)));
+            let own = wanted.iter().map(|table| &*table.name);
+            let scope = Scope::new(&self.options, own, others.map(|table| &*table.name));
+            let is_dropped =
+                |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;
+            tables.retain(|table| names.contains(&key(table)) || is_dropped(table));
+        }
         // These are about structs that would be written from the tables.
         connection.take_warnings();
         Ok(tables)

@@ -1,7 +1,7 @@
 //! Plans the changes of one existing table.
 
 use super::catalog::Actual;
-use super::changes::{change, guard, removal, rows_where, statement};
+use super::changes::{ask_for_example, change, guard, removal, rows_where, statement};
 use super::convert::{Conversion, convert, zero};
 use super::definition::{Definition, Kind};
 use super::dependents::{Dependents, ROWID};
@@ -11,6 +11,7 @@ use super::tokens::{identifier, string};
 use super::undeclared::Comparison;
 use super::violations::{Outlook, Parents};
 use super::{indexes, write};
+use crate::fills::reads_zero;
 use crate::mysql::model::{Column, Table};
 use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
 
@@ -37,7 +38,8 @@ pub(super) fn alter(
     let mut clauses = write::clauses(table)?;
     let declared = write::create_table(SCRATCH, &clauses, true);
     let (old, new) = (Definition::of(actual), Definition::parse(&declared, table.columns.len()));
-    let Columns { mut changes, mut copied, converted } = compare_columns(table, actual, &old, &new);
+    let Columns { mut changes, mut copied, converted } =
+        compare_columns(table, actual, &old, &new, options);
     let positions = table.columns.iter().filter_map(|column| actual.position(&column.name));
     if !options.ignore_order && !positions.is_sorted() {
         changes.push(change(Sign::Change, "columns", "new order", Risk::Rebuild));
@@ -80,10 +82,11 @@ fn compare_columns<'a>(
     actual: &'a Actual,
     old: &'a Definition<'a>,
     new: &Definition<'_>,
+    options: &Options,
 ) -> Columns<'a> {
     let mut columns = Columns::default();
     for column in &table.columns {
-        let value = columns.compare(table, actual, old, new, column);
+        let value = columns.compare(table, actual, old, new, column, options);
         columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
@@ -115,6 +118,7 @@ impl<'a> Columns<'a> {
         old: &'a Definition<'a>,
         new: &Definition<'_>,
         column: &'a Column,
+        options: &Options,
     ) -> Option<String> {
         let (name, ty) = (identifier(&column.name), &column.ty);
         let object = Object::Column(&column.name).to_string();
@@ -129,11 +133,16 @@ impl<'a> Columns<'a> {
         {
             return is_stored.then_some(name);
         }
-        let conversion = convert(&name, stored.recorded.as_ref(), ty);
+        let field = options.field(&table.name, &column.name);
+        let mut conversion = convert(&name, stored.recorded.as_ref(), ty);
+        if let Some(field) = field.filter(|_| stored.recorded.as_ref() != Some(ty)) {
+            conversion.limit_to(field);
+        }
         // Replacing NULL in a foreign key would create orphans, and in an `auto` key a false id.
         let mut referring = table.foreign_keys.iter().flat_map(|key| &key.columns);
         let replaces_null = !column.nullable
             && !column.auto_increment
+            && field.is_none_or(|field| reads_zero(field, crate::Kind::Sqlite))
             && old.rule(&stored.key, Kind::NotNull).is_none()
             && old.rowid_column() != Some(&stored.key)
             && !referring.any(|it| it.eq_ignore_ascii_case(&column.name));
@@ -144,20 +153,29 @@ impl<'a> Columns<'a> {
             let Conversion { invalid, lossy, .. } = &conversion;
             // A value that doesn't fit is not also reported as cut.
             let cut = format!("({lossy}) AND ({invalid}) IS NOT TRUE");
-            let conditions = [
-                (invalid.clone(), "rows that do not fit the type", None),
-                (cut, "rows whose value would be cut", Some(Allow::DataLoss)),
-            ];
-            let null = (
-                format!("{name} IS NULL"),
-                "rows with NULL",
-                replaces_null.then_some(Allow::DataLoss),
-            );
-            for (condition, what, allow) in
-                conditions.into_iter().chain((!column.nullable).then_some(null))
-            {
-                let at_stake = rows_where(&actual.name, &condition, what);
+            let mut count = |condition: &str, what, allow, values: &[&str]| {
+                let mut at_stake = rows_where(&actual.name, condition, what);
+                if let Some(stake) =
+                    at_stake.as_mut().filter(|_| options.shows_values && !values.is_empty())
+                {
+                    ask_for_example(stake, values);
+                }
                 self.changes.push(Change { allow, ..guard(&object, &reason, at_stake) });
+            };
+            count(invalid, "rows that do not fit the type", None, &[&name]);
+            count(
+                &cut,
+                "rows whose value would be cut",
+                Some(Allow::DataLoss),
+                &[&name, &conversion.value],
+            );
+            if !column.nullable {
+                count(
+                    &format!("{name} IS NULL"),
+                    "rows with NULL",
+                    replaces_null.then_some(Allow::DataLoss),
+                    &[],
+                );
             }
         } else {
             let changed =

@@ -1,6 +1,7 @@
 //! Builds the entries of a plan.
 
 use super::tokens::identifier;
+use crate::plan::wording::ARROW;
 use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
 
 pub(super) fn change(
@@ -25,6 +26,18 @@ pub(super) fn guard(object: &str, reason: &str, at_stake: Option<AtStake>) -> Ch
 pub(super) fn rows_where(table: &str, condition: &str, what: &str) -> Option<AtStake> {
     let query = format!("SELECT count(*) FROM {} WHERE {condition}", identifier(table));
     Some(AtStake { query, what: what.to_owned(), rows: None })
+}
+
+/// Makes a count also return one of its values, before the change and optionally after it.
+pub(super) fn ask_for_example(stake: &mut AtStake, values: &[&str]) {
+    let texts = values
+        .iter()
+        .map(|value| format!("iif(typeof({value}) IN ('blob', 'real'), quote({value}), {value})"));
+    let both = format!(
+        "count(*), min('' || {})",
+        Vec::from_iter(texts).join(&format!(" || '{ARROW}' || "))
+    );
+    stake.query = stake.query.replacen("count(*)", &both, 1);
 }
 
 pub(super) fn statement(table: &str, steps: &[String], changes: Vec<Change>) -> Statement {

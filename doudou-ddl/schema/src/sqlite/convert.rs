@@ -1,6 +1,8 @@
 //! Converts stored values when a column changes its type.
 
 use super::write::{fits, literal, storage, zone};
+use crate::declared::{Column, Type};
+use crate::fills::is_parsed_text;
 use crate::mysql::model::ColumnType;
 
 /// SQL expressions over a row of the old table.
@@ -13,6 +15,26 @@ pub(super) struct Conversion {
     pub(super) invalid: String,
 }
 
+impl Conversion {
+    /// Also rejects the values that the column holds, but that its field can't read.
+    pub(super) fn limit_to(&mut self, field: &Column) {
+        let value = &self.value;
+        let unreadable = match field.ty {
+            Type::Uuid if is_parsed_text(field) => format!("NOT {}", is_uuid(value)),
+            Type::Uuid => format!("length({value}) <> 16"),
+            Type::List(_) => {
+                format!("iif(json_valid({value}), json_type({value}) <> 'array', {value} NOT NULL)")
+            }
+            Type::Time if !is_parsed_text(field) => {
+                format!("{value} NOT BETWEEN 0 AND 86399999999")
+            }
+            _ if is_parsed_text(field) => self.lossy.clone(),
+            _ => return,
+        };
+        self.invalid += &format!(" OR {unreadable}");
+    }
+}
+
 /// Converts the quoted column `old`, which may hold values of any storage class.
 ///
 /// `from` is its declared type, if the table records one.
@@ -20,12 +42,33 @@ pub(super) fn convert(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> 
     let (value, lossy, malformed) = match from == Some(ty) {
         true => (old.to_owned(), "0".to_owned(), "0".to_owned()),
         false => {
-            let (value, lossy, malformed) = cast(old, ty);
+            let is_single = |ty: &ColumnType| matches!(ty, ColumnType::Float { double: false, .. });
+            let read =
+                if from.is_some_and(is_single) && !is_single(ty) { &shortest(old) } else { old };
+            let (value, lossy, malformed) = cast(read, ty);
             (value, lossy, format!("{malformed} OR {}", garbled(old, from, ty)))
         }
     };
     let fits = fits(ty, &value).unwrap_or_else(|| "1".to_owned());
     Conversion { value, lossy, invalid: format!("{malformed} OR NOT ({fits})") }
+}
+
+/// Rounds a float to the 24 bits of an `f32`, by Veltkamp's splitting.
+fn single(float: &str) -> String {
+    let scaled = format!("{float} * 536870913.0");
+    format!("({scaled} - ({scaled} - {float}))")
+}
+
+/// Returns the number that an `f32` shows: 19.99, not 19.989999771118164.
+fn shortest(old: &str) -> String {
+    let short = format!(
+        "SELECT CAST(printf('%.*e', doudou_digits, {old}) AS REAL) AS doudou_short \
+         FROM (SELECT column1 AS doudou_digits FROM (VALUES (5), (6), (7), (8)))"
+    );
+    format!(
+        "coalesce((SELECT doudou_short FROM ({short}) WHERE {} = {old}), {old})",
+        single("doudou_short")
+    )
 }
 
 /// Returns the new value, and the conditions under which the old one is cut or malformed.
@@ -102,9 +145,7 @@ fn cast(old: &str, ty: &ColumnType) -> (String, String, String) {
             }
         }
         ColumnType::Float { double: false, .. } => {
-            // Veltkamp's splitting rounds to the 24 bits of an `f32`.
-            let scaled = format!("{cast} * 536870913.0");
-            let value = format!("({scaled} - ({scaled} - {cast}))");
+            let value = single(&cast);
             let lossy = differs(&value);
             let range =
                 format!("BETWEEN {:e} AND {:e}", f64::from(f32::MIN_POSITIVE), f64::from(f32::MAX));

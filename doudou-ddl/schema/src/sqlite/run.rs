@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqliteConnection};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnection};
 
 use super::definition::Definition;
 use super::error::{Error, conflict, first};
 use super::verify::Baseline;
 use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
+use crate::plan::wording::example;
 use crate::plan::{Allow, Done, Options, Plan, Progress, Report, Risk, Sign, Statement, refused};
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
@@ -140,9 +141,11 @@ async fn rename_and_plan(
     for mut statement in plan.statements {
         for change in &mut statement.changes {
             let Some(stake) = &mut change.at_stake else { continue };
-            let count = sqlx::query_scalar(AssertSqlSafe(stake.query.clone())).persistent(false);
-            let rows = count.fetch_one(&mut *connection).await;
-            stake.rows = Some(rows.map_err(|error| rejected(&statement.table, error))?);
+            let count = sqlx::query(AssertSqlSafe(stake.query.clone())).persistent(false);
+            let row = count.fetch_one(&mut *connection).await;
+            let row = row.map_err(|error| rejected(&statement.table, error))?;
+            stake.rows = Some(row.try_get(0)?);
+            stake.what.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
         }
         // A redefined column is listed once, plus once for each check that found rows.
         statement.changes.retain(|change| {

@@ -41,6 +41,7 @@ macro_rules! fails {
     }};
 }
 
+mod conversions;
 mod differential;
 mod faults;
 mod foreign;

@@ -1,12 +1,15 @@
 //! Executes a plan.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use super::monitor::Monitor;
-use super::{Connection, Planned, STRICT, error, lock, plan, scratch};
+use super::{Connection, Planned, lock, plan, rights, scratch, statement};
 use crate::mysql::model::Schema;
+use crate::plan::wording::ADDED_AGAIN;
 use crate::plan::{
-    Allow, ApplyOptions, Change, Done, Error, Failed, Options, Progress, Report, Statement, admit,
+    ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
+    Statement, admit,
 };
 
 /// Makes the database match `desired`: takes the advisory lock, computes a fresh plan and runs its
@@ -46,27 +49,63 @@ pub async fn apply_without_lock(
 ) -> Result<Report, Error> {
     let Planned { plan, .. } = plan(connection, desired, options).await?;
     admit(&plan, apply)?;
+    rights::check(connection, &plan).await?;
     scratch::validate(connection, &plan, desired).await?;
+    let adds_keys = plan.changes().any(|change| {
+        change.sign != Sign::Remove
+            && matches!(
+                Object::of(change),
+                Object::ForeignKey(_) | Object::Index(_) | Object::Other(_)
+            )
+    });
+    let mut report = run(connection, plan, desired, apply, progress).await;
+    if report.failed.is_some() {
+        restore_keys(connection, &mut report).await;
+    } else if adds_keys
+        && !report.interrupted
+        && let Some(repairs) = index_repairs(connection, desired, options).await
+    {
+        let mut rest = run(connection, repairs, desired, apply, progress).await;
+        report.done.append(&mut rest.done);
+        report = Report { done: report.done, ..rest };
+    }
+    Ok(report)
+}
+
+/// Runs the statements until one fails. An interruption waits until no foreign key is missing.
+async fn run(
+    connection: &mut Connection,
+    plan: Plan,
+    desired: &Schema,
+    apply: &ApplyOptions,
+    progress: &mut dyn Progress,
+) -> Report {
     progress.planned(&plan);
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
+    let mut unconverted: BTreeMap<_, _> = desired
+        .tables
+        .iter()
+        .map(|table| (connection.server().table_key(&table.name), table))
+        .collect();
     let mut statements = plan.statements.into_iter().enumerate();
     for (number, statement) in statements.by_ref() {
-        if progress.interrupted() {
+        if progress.interrupted() && missing_keys(&report).is_empty() {
             report.interrupted = true;
             report.not_tried.push(statement);
             break;
         }
         progress.started(number, &statement);
         let start = Instant::now();
+        let table = statement::is_lossy(&statement).then(|| unconverted.remove(&statement.table));
         let interval = progress.poll_interval();
         let watch = monitor.watch(interval, |stage| progress.advanced(number, &statement, stage));
         let result = tokio::select! {
-            result = run(connection, &statement, apply) => result,
+            result = statement::run(connection, &statement, table.flatten(), apply) => result,
             never = watch => match never {},
         };
-        if let Err(error) = result {
-            report.failed = Some(Failed { statement, message: error::of_statement(&error) });
+        if let Err(message) = result {
+            report.failed = Some(Failed { statement, message });
             break;
         }
         let took = start.elapsed();
@@ -74,65 +113,63 @@ pub async fn apply_without_lock(
         report.done.push(Done { statement, took });
     }
     report.not_tried.extend(statements.map(|(_, statement)| statement));
-    Ok(report)
+    report
 }
 
-async fn run(
-    connection: &mut Connection,
-    statement: &Statement,
-    apply: &ApplyOptions,
-) -> Result<(), sqlx::Error> {
-    if !is_lossy(statement, &apply.allow) {
-        return run_with_options(connection, statement, apply).await;
-    }
-    // The user allowed truncation, which strict mode would reject.
-    let loose = STRICT.replace("STRICT_ALL_TABLES,", "");
-    execute(connection, format!("SET sql_mode = '{loose}'")).await?;
-    let result = run_with_options(connection, statement, apply).await;
-    let strict = execute(connection, format!("SET sql_mode = '{STRICT}'")).await;
-    result.and(strict)
-}
-
-/// Whether the statement loses values and the user has allowed that.
-fn is_lossy(statement: &Statement, allowed: &[Allow]) -> bool {
-    let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows);
-    allowed.contains(&Allow::DataLoss)
-        && statement
-            .changes
-            .iter()
-            .any(|change| change.allow == Some(Allow::DataLoss) && rows(change) != Some(0))
-}
-
-async fn run_with_options(
-    connection: &mut Connection,
-    statement: &Statement,
-    apply: &ApplyOptions,
-) -> Result<(), sqlx::Error> {
-    let mut sql = statement.sql.clone();
-    if !statement.alter {
-        return execute(connection, sql).await;
-    }
-    if statement.instant && apply.algorithm.is_none() && apply.lock.is_none() {
-        match execute(connection, format!("{sql}, ALGORITHM=INSTANT")).await {
-            Err(error) if should_retry(&error) => {}
-            result => return result,
+/// Returns the table and the name of each foreign key that has been dropped to be added again.
+fn missing_keys(report: &Report) -> BTreeSet<(String, String)> {
+    let mut missing = BTreeSet::new();
+    for Done { statement, .. } in &report.done {
+        // Such a key has two changes: its drop, and its addition.
+        for change in statement.changes.iter().filter(|change| change.sign == Sign::Change) {
+            let Object::ForeignKey(name) = Object::of(change) else { continue };
+            let key = (statement.table.clone(), name.to_lowercase());
+            if !missing.remove(&key) {
+                missing.insert(key);
+            }
         }
     }
-    if let Some(algorithm) = apply.algorithm {
-        sql = format!("{sql}, ALGORITHM={}", algorithm.as_sql());
-    }
-    if let Some(lock) = apply.lock {
-        sql = format!("{sql}, LOCK={}", lock.as_sql());
-    }
-    execute(connection, sql).await
+    missing
 }
 
-/// Whether a failed `ALGORITHM=INSTANT` attempt should be repeated without that clause.
-fn should_retry(error: &sqlx::Error) -> bool {
-    const LOCK_WAIT_TIMEOUT: u16 = 1205;
-    !error::is_lost(error) && error::code(error).is_some_and(|code| code != LOCK_WAIT_TIMEOUT)
+/// After a failure, adds the foreign keys again whose columns still match, and names the others.
+async fn restore_keys(connection: &mut Connection, report: &mut Report) {
+    let missing = missing_keys(report);
+    let restores = |statement: &Statement| {
+        missing.iter().any(|(table, _)| *table == statement.table)
+            && statement.changes.iter().any(|change| change.reason == ADDED_AGAIN)
+    };
+    let mut restored = BTreeSet::new();
+    let pending = report.failed.iter().map(|failed| &failed.statement).chain(&report.not_tried);
+    for statement in pending.filter(|statement| restores(statement)) {
+        // The chosen algorithm may be what has failed.
+        if statement::run(connection, statement, None, &ApplyOptions::default()).await.is_ok() {
+            let keys = statement.changes.iter().map(|change| change.object.to_lowercase());
+            restored.extend(keys.map(|key| (statement.table.clone(), key)));
+        }
+    }
+    let Some(failed) = &mut report.failed else { return };
+    for (table, name) in missing {
+        let key = Object::ForeignKey(&name).to_string();
+        let state = match restored.contains(&(table.clone(), key.clone())) {
+            true => "was added again",
+            false => "is missing until a sync succeeds",
+        };
+        failed.message += &format!("; the {key} of `{table}` {state}");
+    }
 }
 
-async fn execute(connection: &mut Connection, statement: String) -> Result<(), sqlx::Error> {
-    connection.query(statement).await.error.map_or(Ok(()), Err)
+/// Returns the statements that restore the indexes which the server has renamed or dropped. It
+/// does so without a word to one that it once made for a foreign key, when another key can serve.
+async fn index_repairs(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+) -> Option<Plan> {
+    let mut rest = plan(connection, desired, options).await.ok()?.plan;
+    let is_repair = |change: &Change| {
+        matches!(Object::of(change), Object::Index(_)) && change.at_stake.is_none()
+    };
+    rest.statements.retain(|statement| statement.changes.iter().all(is_repair));
+    (!rest.is_empty()).then_some(rest)
 }

@@ -1,6 +1,6 @@
 //! Reads the schema of a database.
 
-use super::{Connection, Error, error, link::Row, scratch::SCRATCH, unicode};
+use super::{Connection, Error, error, link::Row, literals, scratch::SCRATCH, unicode};
 use crate::mysql::model::{Schema, Table};
 use crate::mysql::sql;
 use crate::plan::Kept;
@@ -101,84 +101,13 @@ fn add_triggers(schema: &mut Schema, triggers: &[Row]) {
 /// Parses the result of `SHOW CREATE TABLE`.
 pub(super) fn read_table(rows: &[Row]) -> Result<Table, String> {
     let create = rows.first().and_then(|row| row.bytes(1)).unwrap_or_default();
-    let create = match std::str::from_utf8(create) {
-        Ok(create) => create.to_owned(),
-        Err(_) => without_raw_bytes(create),
-    };
+    if let Some(charset) = literals::foreign_charset(create) {
+        return Err(format!("an expression has bytes that are no text in {charset}"));
+    }
+    let create = literals::to_text(create);
     let create = match create.strip_prefix("CREATE TEMPORARY TABLE") {
         Some(rest) => format!("CREATE TABLE{rest}"),
         None => create,
     };
     sql::read_table(&create).map_err(|error| format!("its definition can't be read: {error}"))
-}
-
-/// Rewrites string literals that are not UTF-8 as `x'…'`. MariaDB before 11 prints the default of a
-/// binary column as raw bytes.
-fn without_raw_bytes(create: &[u8]) -> String {
-    let mut text = String::with_capacity(create.len() + 64);
-    let mut rest = create;
-    while let Some(start) = rest.iter().position(|byte| matches!(byte, b'\'' | b'`')) {
-        let (before, quoted) = rest.split_at(start);
-        text.push_str(&String::from_utf8_lossy(before));
-        let (bytes, length) = read_quoted(quoted);
-        let (quoted, after) = quoted.split_at(length);
-        match std::str::from_utf8(quoted) {
-            Ok(quoted) => text.push_str(quoted),
-            Err(_) => {
-                text.push_str("x'");
-                text.extend(bytes.iter().map(|byte| format!("{byte:02x}")));
-                text.push('\'');
-            }
-        }
-        rest = after;
-    }
-    text.push_str(&String::from_utf8_lossy(rest));
-    text
-}
-
-/// Unescapes the quoted token at the start of `text`. Returns its content and its source length.
-fn read_quoted(text: &[u8]) -> (Vec<u8>, usize) {
-    let mut bytes = Vec::new();
-    let Some((&quote, _)) = text.split_first() else { return (bytes, 0) };
-    let mut at = 1;
-    while let Some(&byte) = text.get(at) {
-        let next = text.get(at + 1).copied();
-        match (byte, next) {
-            (b'\\', Some(next)) if quote == b'\'' => {
-                bytes.push(match next {
-                    b'0' => 0,
-                    b'n' => b'\n',
-                    b'r' => b'\r',
-                    b't' => b'\t',
-                    b'Z' => 26,
-                    other => other,
-                });
-                at += 2;
-            }
-            (byte, Some(next)) if byte == quote && next == quote => {
-                bytes.push(byte);
-                at += 2;
-            }
-            (byte, _) if byte == quote => return (bytes, at + 1),
-            (byte, _) => {
-                bytes.push(byte);
-                at += 1;
-            }
-        }
-    }
-    (bytes, text.len())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn raw_bytes_become_hexadecimal_digits() {
-        let create = b"`\xc3\xa9'` binary(4) DEFAULT '\xff''\\0\\\\' COMMENT 'it''s \xc3\xa9'";
-        assert_eq!(
-            without_raw_bytes(create),
-            "`é'` binary(4) DEFAULT x'ff27005c' COMMENT 'it''s é'"
-        );
-    }
 }

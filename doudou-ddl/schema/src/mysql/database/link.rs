@@ -104,6 +104,13 @@ impl Row {
         self.0.get(n)?.as_deref()
     }
 
+    /// Replaces the bytes of column `n`.
+    pub(super) fn replace(&mut self, n: usize, bytes: Vec<u8>) {
+        if let Some(column) = self.0.get_mut(n) {
+            *column = Some(bytes);
+        }
+    }
+
     /// Returns column `n` as text, or an empty string for `NULL`.
     pub(super) fn text(&self, n: usize) -> String {
         String::from_utf8_lossy(self.bytes(n).unwrap_or_default()).into_owned()

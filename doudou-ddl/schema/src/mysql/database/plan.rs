@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Connection, Error, error, inspect, link::Row, preflight, trial};
+use super::{Connection, Error, error, inspect, link::Row, preflight, trial, zone};
 use crate::mysql::diff::{complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::sql;
-use crate::plan::wording::Cause;
-use crate::plan::{AtStake, Effect, Estimate, Kept, Options, Plan};
+use crate::plan::wording::{Cause, example};
+use crate::plan::{Allow, AtStake, Effect, Estimate, Kept, Options, Plan, Risk};
 
 /// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -74,6 +74,12 @@ pub async fn plan(
         return Err(Error::Definitions(refusals));
     }
     count_rows(connection, &mut plan).await?;
+    let existing = inspected.schema.matcher(&server);
+    for table in &tables {
+        if let Some(old) = existing(table) {
+            zone::choose(connection, &mut plan, [old, table], options).await?;
+        }
+    }
     Ok(Planned { plan, inexpressible: inspected.inexpressible })
 }
 
@@ -159,12 +165,22 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
     let mut counts = answers.iter();
     for statement in &mut plan.statements {
         statement.estimate = sizes.get(&statement.table).copied();
-        for stake in statement.changes.iter_mut().filter_map(|change| change.at_stake.as_mut()) {
+        for change in &mut statement.changes {
+            let Some(stake) = &mut change.at_stake else { continue };
             let has_warnings = heeds_warnings(stake);
-            match counts.next() {
-                Some(Ok(rows)) => stake.rows = rows.first().and_then(|row| row.number(0)),
+            match counts.next().map(Result::as_deref) {
+                Some(Ok([row, ..])) => {
+                    stake.rows = row.number(0);
+                    stake.what.extend(row.bytes(1).map(|_| example(&row.text(1))));
+                }
                 Some(Err(error)) => stake.what += &format!(" ({})", error::describe(error)),
-                None => {}
+                _ => {}
+            }
+            match (change.allow, stake.rows) {
+                // No permission covers rows that nobody has counted.
+                (Some(Allow::DataLoss), None) => change.allow = None,
+                (Some(Allow::DataLoss), Some(1..)) => change.risk = Risk::LosesData,
+                _ => {}
             }
             if has_warnings
                 && let Some(Ok(warnings)) = counts.next()

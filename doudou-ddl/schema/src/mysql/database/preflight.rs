@@ -8,9 +8,11 @@ use super::foreign_keys::{
     storage_problem, uniqueness_problem, uses,
 };
 use super::inspect::Inspected;
+use super::literals;
 use super::session::Policy;
 use crate::mysql::model::{Column, DefaultValue, IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::{canonical, partitioning_problems};
+use crate::mysql::sql::create_table;
 use crate::plan::{Conflict, Effect, Object, Plan, Sign};
 
 /// Returns the reasons why the server would reject a statement of the plan.
@@ -45,7 +47,11 @@ pub(super) fn check(
     });
     let existing = inspected.schema.matcher(server);
 
-    let mut conflicts = Vec::new();
+    let is_altered = |table: &&Table| {
+        changed.contains_key(&server.table_key(&table.name)) && existing(table).is_some()
+    };
+    let altered = declared.tables.iter().filter(is_altered);
+    let mut conflicts = Vec::from_iter(altered.filter_map(|table| garbled_text(table, server)));
     for (name, table) in &tables {
         let mut report = |message| conflicts.push(Conflict { table: name.clone(), message });
         let is_new = changes(name, Object::Table);
@@ -118,6 +124,17 @@ pub(super) fn check(
         }
     }
     conflicts
+}
+
+/// Finds a text such as `_gbk'??'`. A struct is UTF-8, so the server would store another text.
+fn garbled_text(table: &Table, server: &Server) -> Option<Conflict> {
+    let create = create_table(table, false, server);
+    let charset = literals::foreign_charset(create.as_bytes())?;
+    let message = format!(
+        "the text after `_{charset}` in an expression would be garbled: write the right text \
+         without `_{charset}`, or read it from the table with `sync --reverse`"
+    );
+    Some(Conflict { table: table.name.clone(), message })
 }
 
 /// Returns the canonical tables of the database after the plan has run, by name.

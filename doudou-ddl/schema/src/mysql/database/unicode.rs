@@ -4,7 +4,7 @@
 //! in utf8mb3.
 
 use super::link::{Each, Row};
-use super::{Connection, Error};
+use super::{Connection, Error, literals};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Server, Table};
 use crate::mysql::normalise::as_utf8mb3;
 use crate::mysql::sql::identifier;
@@ -71,17 +71,18 @@ pub(super) fn restore(shown: &mut Column, declared: &Column) {
 /// Whether MySQL may have replaced bytes with `?` while converting a result of `SHOW CREATE TABLE`:
 /// in expressions and, in older versions, in the defaults of binary columns.
 fn is_masked(rows: &[Row], server: &Server) -> bool {
-    let masked =
-        |line: &str| line.contains("????") || line.contains('?') && has_binary_default(line);
-    !server.is_mariadb() && rows.iter().any(|row| row.text(1).lines().any(masked))
-}
-
-fn has_binary_default(line: &str) -> bool {
-    line.contains("binary(") && line.contains(" DEFAULT '")
+    let has_bytes = |line: &str| {
+        line.contains("_binary'") || line.contains("binary(") && line.contains(" DEFAULT '")
+    };
+    let masked = |line: &str| line.contains("????") || line.contains('?') && has_bytes(line);
+    !server.is_mariadb()
+        && rows.iter().map(|row| row.text(1)).any(|create| {
+            create.lines().any(masked) || literals::foreign_charset(create.as_bytes()).is_some()
+        })
 }
 
 /// Runs a repeatable batch with `SHOW CREATE TABLE` statements. If a result is masked, runs the
-/// batch again without charset conversion and uses that result, unless its text is not UTF-8.
+/// batch again without charset conversion and uses that result.
 pub(super) async fn show_each(
     connection: &mut Connection,
     doing: &str,
@@ -94,15 +95,18 @@ pub(super) async fn show_each(
     statements.insert(0, "SET character_set_results = binary".to_owned());
     statements.push("SET character_set_results = utf8mb4".to_owned());
     let unconverted = connection.query_each(doing, &statements).await?;
-    let is_readable =
-        |line: &str| !line.contains(char::REPLACEMENT_CHARACTER) || has_binary_default(line);
-    for pair in answers.iter_mut().zip(unconverted.into_iter().skip(1)) {
-        if let (Ok(rows), Ok(raw)) = pair
-            && is_masked(rows, connection.server())
-            && raw.iter().all(|row| row.text(1).lines().all(is_readable))
-        {
-            *rows = raw;
+    if unconverted.first().is_some_and(Result::is_err) {
+        return Ok(answers);
+    }
+    for (answer, mut raw) in answers.iter_mut().zip(unconverted.into_iter().skip(1)) {
+        if !answer.as_ref().is_ok_and(|rows| is_masked(rows, connection.server())) {
+            continue;
         }
+        for row in raw.iter_mut().flatten() {
+            let decoded = literals::decode(connection, row.bytes(1).unwrap_or_default()).await?;
+            row.replace(1, decoded);
+        }
+        *answer = raw;
     }
     Ok(answers)
 }

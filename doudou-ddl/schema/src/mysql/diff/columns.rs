@@ -1,12 +1,14 @@
 //! Compares the columns of one table.
 
-use super::counts;
-use super::loss::{self, Effect, Rows};
+use super::conversion::{self, Effect, shown};
+use super::counts::{self, Rows};
 use super::table::Pair;
+use crate::fills::is_parsed_text;
 use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
 };
 use crate::mysql::sql::{identifier, string};
+use crate::plan::wording::NO_VALUE;
 use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
 
 /// The differences of a column that exists on both sides.
@@ -70,38 +72,18 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
     let mut collected =
         Changes { pair, object: Object::Column(&desired.name).to_string(), changes: Vec::new() };
     let c = identifier(pair.old_name(&actual.name));
-    let (stored, was_stored) = (kind(desired), kind(actual));
-    let computed = was_stored.is_some() && stored.is_some();
-
-    let (mut restored, mut replaced) = (false, false);
-    if desired.ty != actual.ty {
-        let effect = match computed {
-            true => Effect::Fits,
-            false => loss::of_type(actual, desired, &c, pair.server),
-        };
-        // MariaDB can't lengthen a VARCHAR that a foreign key uses.
-        let held = pair.server.is_mariadb() && matches!(desired.ty, ColumnType::Varchar(_));
-        restored = effect != Effect::Unchanged || held;
-        replaced = matches!(effect, Effect::Inconvertible(_));
-        collected.effect(format!("{} → {}", actual.ty, desired.ty), effect);
-    }
     let recoded = desired.charset != actual.charset;
-    // MariaDB stores JSON as utf8mb4 text.
-    let was_json = actual.ty == ColumnType::Json && desired.charset.is_some();
-    if was_json && desired.charset.as_deref() != Some("utf8mb4") {
-        let text = Column { charset: Some("utf8mb4".to_owned()), ..actual.clone() };
-        let reason = format!("charset utf8mb4 → {}", or_none(&desired.charset));
-        collected.effect(reason, loss::of_charset(&text, desired, &c, pair.server));
-    }
-    if recoded && actual.charset.is_some() && desired.charset.is_some() {
-        let reason =
-            format!("charset {} → {}", or_none(&actual.charset), or_none(&desired.charset));
-        let effect = match computed {
-            true => Effect::Fits,
-            false => loss::of_charset(actual, desired, &c, pair.server),
-        };
-        collected.effect(reason, effect);
-    }
+    let effect = match conversion::effect(actual, desired, pair.server) {
+        Effect::Unchanged if desired.ty == actual.ty => Effect::Unchanged,
+        // Its values are computed, not converted.
+        _ if desired.generated.is_some() => Effect::Fits,
+        Effect::Fits if pair.field(desired).is_some_and(is_parsed_text) => Effect::Inexact,
+        effect => effect,
+    };
+    collected.conversion(desired, actual, effect);
+    // MariaDB can't lengthen a VARCHAR that a foreign key uses.
+    let is_held = pair.server.is_mariadb() && matches!(desired.ty, ColumnType::Varchar(_));
+    let restored = effect != Effect::Unchanged || is_held && desired.ty != actual.ty;
     let recollated = !recoded && desired.collation != actual.collation;
     if recollated {
         let (before, after) = (or_none(&actual.collation), or_none(&desired.collation));
@@ -120,7 +102,7 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
     if desired.auto_increment != actual.auto_increment {
         collected.switch("AUTO_INCREMENT", desired.auto_increment);
     }
-    let recreated = collected.generated(desired, actual, &c) || replaced;
+    let recreated = collected.generated(desired, actual, &c) || effect == Effect::Replaces;
     if desired.srid != actual.srid {
         collected.srid(desired.srid, &c);
     }
@@ -135,10 +117,6 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
     let counts = desired.auto_increment != actual.auto_increment;
     let touches_keys = restored || recoded || recollated || recreated || tightened || counts;
     Difference { changes: collected.changes, recreated, touches_keys }
-}
-
-fn kind(column: &Column) -> Option<bool> {
-    column.generated.as_ref().map(|generated| generated.stored)
 }
 
 fn or_none(name: &Option<String>) -> &str {
@@ -183,14 +161,44 @@ impl Changes<'_> {
         self.note(if on { what.to_owned() } else { format!("no {what}") }, Risk::Safe);
     }
 
-    fn effect(&mut self, reason: String, effect: Effect) {
-        match effect {
-            Effect::Unchanged => self.note(reason, Risk::Safe),
-            Effect::Fits => self.note(reason, Risk::Rebuild),
-            Effect::Fails(rows) => self.push(reason, Risk::MayFail, None, Some(rows)),
-            Effect::Loses(rows) | Effect::Inconvertible(rows) => {
-                self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
-            }
+    /// Reports a new type or charset, with the rows that block it and those that it changes.
+    fn conversion(&mut self, desired: &Column, actual: &Column, effect: Effect) {
+        let mut parts = Vec::new();
+        if desired.ty != actual.ty {
+            parts.push(format!("{} → {}", actual.ty, desired.ty));
+        }
+        if let (Some(old), Some(new)) = (&actual.charset, &desired.charset)
+            && old != new
+        {
+            parts.push(format!("charset {old} → {new}"));
+        }
+        let reason = parts.join(", ");
+        let risk = match effect {
+            _ if parts.is_empty() => return,
+            Effect::Unchanged => return self.note(reason, Risk::Safe),
+            Effect::Fits => return self.note(reason, Risk::Rebuild),
+            Effect::Inexact => Risk::MayFail,
+            Effect::Narrows | Effect::Replaces => Risk::LosesData,
+        };
+        let pair = self.pair;
+        let name = identifier(pair.old_name(&actual.name));
+        let conversion = conversion::convert(pair, actual, desired);
+        let values = [shown(pair, &name, &actual.ty), shown(pair, &conversion.value, &desired.ty)];
+        let change = Change::safe(Sign::Change, self.object.clone(), reason);
+        if conversion.may_reject() {
+            let condition = conversion.choose(&name, "FALSE", "TRUE");
+            let rows = Rows { condition, what: conversion.why.clone() };
+            let at_stake = Some(pair.count_with(&rows, &values[..1]));
+            self.changes.push(Change { risk: Risk::MayFail, at_stake, ..change.clone() });
+        }
+        if conversion.changed.is_some() || risk == Risk::LosesData || !conversion.may_reject() {
+            let changed = conversion.changed.as_deref().unwrap_or("FALSE");
+            let rows = Rows {
+                condition: conversion.choose(&name, changed, "FALSE"),
+                what: conversion.what,
+            };
+            let at_stake = Some(pair.count_with(&rows, &values));
+            self.changes.push(Change { risk, allow: Some(Allow::DataLoss), at_stake, ..change });
         }
     }
 
@@ -205,6 +213,14 @@ impl Changes<'_> {
         let refers = refers.into_iter().any(|name| same_name(name, &desired.name));
         match desired.generated.is_some() || refers {
             true => self.push(reason, Risk::MayFail, None, Some(rows)),
+            false if !conversion::reads_zero(self.pair, desired) => {
+                self.push(
+                    reason,
+                    Risk::MayFail,
+                    None,
+                    Some(Rows { what: NO_VALUE.into(), ..rows }),
+                );
+            }
             false => self.push(reason, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
         }
     }
@@ -214,7 +230,7 @@ impl Changes<'_> {
             return self.note("no SRID".to_owned(), Risk::Rebuild);
         };
         let (condition, what) = (format!("ST_SRID({c}) <> {srid}"), "rows of another SRID".into());
-        self.effect(format!("SRID {srid}"), Effect::Fails(Rows { condition, what }));
+        self.push(format!("SRID {srid}"), Risk::MayFail, None, Some(Rows { condition, what }));
     }
 
     /// Compares the generation expressions. Returns whether the column must be recreated.

@@ -1,11 +1,12 @@
-//! Counts the rows for which the server can't compute and store a column's value.
+//! Counts the rows in which a computed value changes or doesn't fit.
 
-use super::counts::{self, rounded};
+use super::conversion::{differ, rounded, shown};
+use super::counts::{self, Rows};
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
 use crate::mysql::sql::identifier;
-use crate::plan::wording::COMPUTED;
-use crate::plan::{AtStake, Change, Object, Risk, Sign};
+use crate::plan::wording::{CHANGED, COMPUTED};
+use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
 
 /// Returns the change that fills a column from its expression or counter, if rows can block it.
 /// `actual` is `None` for a new column.
@@ -26,6 +27,38 @@ pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>)
     Some(Change { risk: Risk::MayFail, at_stake: Some(rows), ..change })
 }
 
+/// Returns the change that counts the new values of a generated column whose expression stays.
+/// `is_redefined` says whether the statement has that expression.
+pub(super) fn recomputed(
+    pair: &Pair<'_>,
+    desired: &Column,
+    actual: &Column,
+    is_redefined: bool,
+) -> Option<Change> {
+    let expression = &actual.generated.as_ref()?.expression;
+    let (value, has_new_input) = counts::future(pair, &desired.name)?;
+    // The canonical form omits the charsets of texts, which can matter beyond ASCII.
+    let is_doubtful = is_redefined && (!expression.is_ascii() || expression.contains('?'));
+    if desired.generated.as_ref()?.expression != *expression || !(has_new_input || is_doubtful) {
+        return None;
+    }
+    let mut present = identifier(pair.old_name(&actual.name));
+    // A stored value may be from another time zone. `database::zone` counts those.
+    if super::zone::follows_zone(&pair.actual, expression) {
+        let original = pair.original.column(pair.old_name(&actual.name))?.generated.as_ref()?;
+        present = rounded(&format!("({})", original.expression), &actual.ty);
+    }
+    let rows = Rows { condition: differ(&present, &value, &desired.ty), what: CHANGED.to_owned() };
+    let values = [shown(pair, &present, &actual.ty), shown(pair, &value, &desired.ty)];
+    let object = Object::Column(&desired.name).to_string();
+    Some(Change {
+        risk: Risk::MayFail,
+        allow: Some(Allow::DataLoss),
+        at_stake: Some(pair.count_with(&rows, &values)),
+        ..Change::safe(Sign::Change, object, "computed again".to_owned())
+    })
+}
+
 /// Returns the expression that `ALTER TABLE` evaluates for each row.
 fn evaluated_expression<'a>(
     pair: &Pair<'_>,
@@ -39,6 +72,7 @@ fn evaluated_expression<'a>(
             let is_stored = generated.stored || indexed.any(|it| same_name(it, &desired.name));
             let is_new = actual.is_none_or(|it| it.generated != desired.generated);
             let is_retyped = actual.is_some_and(|it| it.ty != desired.ty);
+            let is_new = is_new || counts::affects_check(pair, &generated.expression);
             (is_retyped || is_new && (is_stored || !desired.nullable))
                 .then_some(&*generated.expression)
         }
@@ -63,7 +97,7 @@ fn exceeds(value: &str, ty: &ColumnType) -> String {
         }
         ColumnType::Binary(n) | ColumnType::Varbinary(n) => format!("LENGTH({value}) > {n}"),
         // Never true, but the count fails if the value can't be evaluated.
-        _ => format!("LENGTH({}) < 0", rounded(value.to_owned(), ty)),
+        _ => format!("LENGTH({}) < 0", rounded(value, ty)),
     }
 }
 

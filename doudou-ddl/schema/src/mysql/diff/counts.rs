@@ -3,7 +3,7 @@
 //! The queries run before the plan does, so each column is replaced by an expression for the value
 //! that it will have: its converted current value, or the initial value of a new column.
 
-use super::loss::{self, Rows};
+use super::conversion::{self, Effect, collated, rounded};
 use super::table::Pair;
 use crate::mysql::model::{
     Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
@@ -12,6 +12,15 @@ use crate::mysql::sql::{self, identifier, string};
 use crate::plan::AtStake;
 use crate::plan::wording::after_adding;
 
+/// A subset of a table's rows, selected by a condition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Rows {
+    /// The SQL condition that selects the rows.
+    pub(super) condition: String,
+    /// A description of the rows.
+    pub(super) what: String,
+}
+
 /// Predicts the values of a table's columns after the plan has run.
 struct Projection<'a> {
     pair: &'a Pair<'a>,
@@ -19,6 +28,8 @@ struct Projection<'a> {
     new_column: Option<&'a str>,
     /// Whether any used value may differ from the stored one, or compare differently.
     converted: bool,
+    /// Whether any used column gets another type, even one that keeps its values.
+    retyped: bool,
     /// Whether any used value is random, and therefore assumed to be unique.
     random: bool,
     /// The columns being expanded, to stop at circular definitions.
@@ -27,7 +38,14 @@ struct Projection<'a> {
 
 impl<'a> Projection<'a> {
     fn new(pair: &'a Pair<'a>) -> Self {
-        Self { pair, new_column: None, converted: false, random: false, expanding: Vec::new() }
+        Self {
+            pair,
+            new_column: None,
+            converted: false,
+            retyped: false,
+            random: false,
+            expanding: Vec::new(),
+        }
     }
 
     /// Returns the future value of a column as SQL, or `None` if it is unpredictable.
@@ -43,33 +61,32 @@ impl<'a> Projection<'a> {
     }
 
     fn value(&mut self, desired: &'a Column) -> Option<String> {
-        let actual = self.pair.actual.column(&desired.name).filter(|actual| {
-            actual.ty == desired.ty || !loss::are_inconvertible(&actual.ty, &desired.ty)
-        });
+        let effect = |actual| conversion::effect(actual, desired, self.pair.server);
+        let actual = self.pair.actual.column(&desired.name);
+        let effect = actual.map_or(Effect::Replaces, effect);
+        let actual = actual.filter(|_| effect != Effect::Replaces);
+        self.retyped |= effect != Effect::Unchanged;
         if let Some(generated) = &desired.generated {
             let value = self.expression(&generated.expression)?;
             self.converted |= actual.is_none_or(|actual| actual.generated != desired.generated);
-            return Some(collated(rounded(format!("({value})"), &desired.ty), desired));
+            return Some(collated(&rounded(&format!("({value})"), &desired.ty), desired));
         }
         let Some(actual) = actual else {
             self.converted = true;
             return self.initial(desired);
         };
         let stored = identifier(self.pair.old_name(&actual.name));
-        let mut value = stored.clone();
-        if matches!(
-            loss::of_type(actual, desired, &stored, self.pair.server),
-            loss::Effect::Loses(_)
-        ) {
-            value = match (&actual.ty, &desired.ty) {
-                // A value that is not a member becomes the empty string.
-                (
-                    ColumnType::Enum(_) | ColumnType::Char(_) | ColumnType::Varchar(_),
-                    ColumnType::Enum(members),
-                ) => format!("IF({value} NOT IN ({}), '', {value})", loss::list(members)),
-                _ => narrowed(value, &desired.ty),
-            };
-        }
+        let mut value = match (effect, &desired.ty) {
+            (Effect::Inexact | Effect::Narrows, _) => {
+                let conversion = conversion::convert(self.pair, actual, desired);
+                collated(&conversion.choose(&stored, &conversion.value, "NULL"), desired)
+            }
+            (Effect::Unchanged, _) | (_, ColumnType::Integer { .. }) => stored.clone(),
+            // The same value may have another text: 1.5 and 1.50.
+            (_, ty) => rounded(&stored, ty),
+        };
+        self.converted |= matches!(effect, Effect::Inexact | Effect::Narrows);
+        let unfilled = value.clone();
         // NULLs in an AUTO_INCREMENT column get distinct numbers.
         if actual.nullable
             && !desired.nullable
@@ -79,9 +96,9 @@ impl<'a> Projection<'a> {
             value = format!("COALESCE({value}, {zero})");
         }
         if actual.collation != desired.collation {
-            value = collated(value, desired);
+            value = collated(&value, desired);
         }
-        self.converted |= value != stored;
+        self.converted |= value != unfilled;
         Some(value)
     }
 
@@ -96,7 +113,7 @@ impl<'a> Projection<'a> {
             Some(literal) => sql::default_sql(literal, &column.ty, self.pair.server),
         };
         self.new_column.get_or_insert(&column.name);
-        Some(collated(format!("({value})"), column))
+        Some(collated(&format!("({value})"), column))
     }
 
     fn expression(&mut self, canonical: &str) -> Option<String> {
@@ -185,46 +202,6 @@ fn zero_value(ty: &ColumnType) -> Option<String> {
     })
 }
 
-/// Rounds a value to the precision of `ty`.
-pub(super) fn rounded(value: String, ty: &ColumnType) -> String {
-    match ty {
-        ColumnType::Integer { .. } => format!("CAST({value} AS DECIMAL(65,0))"),
-        ColumnType::Decimal { precision, scale, .. } => {
-            format!("CAST({value} AS DECIMAL({precision},{scale}))")
-        }
-        ColumnType::Date => format!("CAST({value} AS DATE)"),
-        ColumnType::Time(digits) => format!("CAST({value} AS TIME({digits}))"),
-        ColumnType::DateTime(digits) | ColumnType::Timestamp(digits) => {
-            format!("CAST({value} AS DATETIME({digits}))")
-        }
-        _ => value,
-    }
-}
-
-/// Truncates, rounds or clamps a value as a lossy `ALTER TABLE` does.
-fn narrowed(value: String, ty: &ColumnType) -> String {
-    match ty {
-        ColumnType::Char(length) | ColumnType::Varchar(length) => {
-            format!("LEFT({value}, {length})")
-        }
-        ColumnType::Binary(length) => format!("CAST({value} AS BINARY({length}))"),
-        ColumnType::Varbinary(length) => format!("LEFT(CAST({value} AS BINARY), {length})"),
-        ColumnType::Integer { kind, unsigned, .. } => {
-            let (min, max) = kind.range(*unsigned);
-            format!("LEAST(GREATEST({}, {min}), {max})", rounded(value, ty))
-        }
-        _ => rounded(value, ty),
-    }
-}
-
-/// Gives a value the charset and collation of a text column.
-fn collated(value: String, column: &Column) -> String {
-    let (Some(charset), Some(collation)) = (&column.charset, &column.collation) else {
-        return value;
-    };
-    format!("(CONVERT({value} USING {charset}) COLLATE {})", identifier(collation))
-}
-
 /// Returns `value AS k0, value AS k1, …`.
 fn aliased(values: &[String]) -> String {
     let values = values.iter().enumerate().map(|(n, value)| format!("{value} AS k{n}"));
@@ -247,6 +224,13 @@ pub(super) fn affects_index(pair: &Pair<'_>, index: &Index) -> bool {
 pub(super) fn affects_check(pair: &Pair<'_>, expression: &str) -> bool {
     let mut projection = Projection::new(pair);
     projection.expression(expression).is_some() && projection.converted
+}
+
+/// Returns the future value of a column, and whether the plan changes what it is made from.
+pub(super) fn future(pair: &Pair<'_>, column: &str) -> Option<(String, bool)> {
+    let mut projection = Projection::new(pair);
+    let value = projection.column(column)?;
+    Some((value, projection.converted || projection.retyped))
 }
 
 /// Counts the surplus rows of a unique index. `None` if the server generates the key values.
@@ -301,7 +285,8 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
             let mut projection = Projection::new(parent);
             let values = aliased(&projection.columns(&key.references)?);
             // Converted values have no index. DISTINCT makes the server build a temporary one.
-            let distinct = if projection.converted { "DISTINCT " } else { "" };
+            let distinct =
+                if projection.converted || projection.retyped { "DISTINCT " } else { "" };
             Some(format!("{distinct}{values} FROM {}", identifier(&parent.original.name)))
         }
         Parent::External => {

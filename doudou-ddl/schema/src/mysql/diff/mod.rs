@@ -6,10 +6,10 @@
 mod columns;
 mod complete;
 mod computed;
+mod conversion;
 mod counts;
 mod drops;
 mod keys;
-mod loss;
 mod options;
 mod order;
 mod partitions;
@@ -19,11 +19,18 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod undeclared;
+mod zone;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use complete::{complete, replaces_default_collation};
+#[cfg(feature = "mysql")]
+pub(crate) use {
+    conversion::{differ, rounded},
+    table::sessions_zone,
+    zone::follows_zone,
+};
 
 use crate::mysql::model::{Schema, Server, Table, by_name};
 use crate::mysql::normalise::{canonical, unsupported};

@@ -1,6 +1,6 @@
 //! Compares the options of a table.
 
-use super::loss::Rows;
+use super::counts::Rows;
 use super::table::{Clause, Group, Pair};
 use crate::mysql::model::TableOptions;
 use crate::mysql::sql::{self, string};

@@ -13,6 +13,7 @@ use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::parallel;
+use crate::plan::wording::ADDED_AGAIN;
 use crate::plan::{Change, Kept, Plan, Risk, Sign};
 
 /// The planned work for one declared table.
@@ -94,7 +95,8 @@ pub(super) fn plan(
                     true => current,
                     false => Cow::Owned(renames::renamed(current.into_owned(), &renames)),
                 };
-                let mut pair = Pair { declared, desired, actual, original, renames, server };
+                let mut pair =
+                    Pair { declared, desired, actual, original, renames, server, options };
                 if options.keep_undeclared {
                     undeclared::keep_checks(&mut pair, &mut plan.kept);
                 }
@@ -103,7 +105,7 @@ pub(super) fn plan(
         }
     }
     let deltas = parallel::map(&tables, |entry| match entry {
-        TablePlan::Existing(pair, _) => table::delta(pair, options),
+        TablePlan::Existing(pair, _) => table::delta(pair),
         TablePlan::New(..) => Delta::default(),
     });
     for (entry, found) in tables.iter_mut().zip(deltas) {
@@ -358,7 +360,7 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
                         let reason = "dropped temporarily while its columns change".to_owned();
                         let change = Change::safe(Sign::Change, object(old), reason);
                         moves.early.push(drop.with(change));
-                        let reason = "added again".to_owned();
+                        let reason = ADDED_AGAIN.to_owned();
                         let restored = Change { sign: Sign::Change, reason, ..counted(new) };
                         moves.late.push(add_key(&as_declared(new), Some(restored)));
                     }

@@ -1,7 +1,7 @@
 //! Compares the partitions of a table.
 
 use super::counts;
-use super::loss::Rows;
+use super::counts::Rows;
 use super::table::Pair;
 use crate::mysql::model::Table;
 use crate::mysql::normalise::partitioning_problems;

@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 
 use super::columns::{self, own_check, sequence};
-use super::loss::Rows;
+use super::counts::Rows;
 use super::{Options, computed, keys, options, partitions};
+use crate::declared;
 use crate::matching::Rename;
 use crate::mysql::model::{Column, ColumnType, IndexKind, Server, Table, same_name};
 use crate::mysql::sql::{self, identifier};
-use crate::plan::wording::after_adding;
+use crate::plan::wording::{ARROW, after_adding};
 use crate::plan::{AtStake, Change, Object, Risk, Sign, Statement};
 
 /// A table that is both declared and present in the database.
@@ -24,6 +25,7 @@ pub(super) struct Pair<'a> {
     /// The columns that are to be renamed.
     pub(super) renames: Vec<Rename>,
     pub(super) server: &'a Server,
+    pub(super) options: &'a Options,
 }
 
 /// The position of a clause in its statement. Drops come first, to free names.
@@ -82,6 +84,11 @@ impl Change {
     }
 }
 
+/// Returns the time zone of other programs' sessions, as SQL.
+pub(crate) fn sessions_zone(options: &Options) -> String {
+    options.time_zone.as_deref().map_or("@@global.time_zone".to_owned(), sql::string)
+}
+
 impl Pair<'_> {
     /// Returns the current database name of a column of `actual`.
     pub(super) fn old_name<'n>(&'n self, name: &'n str) -> &'n str {
@@ -94,6 +101,27 @@ impl Pair<'_> {
         let table = identifier(&self.original.name);
         let query = format!("SELECT COUNT(*) FROM {table} WHERE {}", rows.condition);
         AtStake { query, what: rows.what.clone(), rows: None }
+    }
+
+    /// Like [`count`](Self::count), and asks for an example. `values` are SQL texts: the value
+    /// before the change and, if there is one, after it.
+    pub(super) fn count_with(&self, rows: &Rows, values: &[String]) -> AtStake {
+        let mut stake = self.count(rows);
+        if self.options.shows_values {
+            let both = format!("COUNT(*), MIN(CONCAT_WS('{ARROW}', {}))", values.join(", "));
+            stake.query = stake.query.replacen("COUNT(*)", &both, 1);
+        }
+        stake
+    }
+
+    /// Returns the field of a desired column, if it may read less than the column holds.
+    pub(super) fn field(&self, column: &Column) -> Option<&declared::Column> {
+        self.options.field(&self.declared.name, &column.name)
+    }
+
+    /// Returns the time zone of other programs' sessions, as SQL.
+    pub(super) fn time_zone(&self) -> String {
+        sessions_zone(self.options)
     }
 
     /// Whether an expression of `actual` uses a column with a pending rename.
@@ -135,8 +163,8 @@ pub(super) struct Delta {
 }
 
 /// Compares the two versions of a table, excluding foreign keys.
-pub(super) fn delta(pair: &Pair<'_>, options: &Options) -> Delta {
-    let Options { ignore_order, keep_undeclared, .. } = *options;
+pub(super) fn delta(pair: &Pair<'_>) -> Delta {
+    let Options { ignore_order, keep_undeclared, .. } = *pair.options;
     let mut delta = Delta::default();
     // Fast path: most tables are unchanged.
     if pair.renames.is_empty() && pair.desired == *pair.actual {
@@ -237,7 +265,13 @@ fn existing(
     let old_name = pair.old_name(&actual.name);
     let renamed = old_name != desired.name;
     let mut changes = difference.changes;
-    changes.extend(computed::change(pair, desired, Some(actual)));
+    let is_redefined = !changes.is_empty() || renamed || place.is_some();
+    let computed = computed::change(pair, desired, Some(actual)).into_iter();
+    let computed = computed.chain(computed::recomputed(pair, desired, actual, is_redefined));
+    match changes.is_empty() {
+        true => delta.clauses.extend(computed.map(Clause::of)),
+        false => changes.extend(computed),
+    }
     if renamed {
         let reason = format!("renamed from `{old_name}`");
         changes.insert(0, Change::safe(Sign::Change, object(), reason));

@@ -4,8 +4,10 @@
 //! which needs no knowledge of the two types.
 
 use super::Diff;
-use crate::declared::Type as Rust;
+use crate::declared::{Column, Type as Rust};
+use crate::fills::{UUID, is_parsed_text};
 use crate::postgres::model::Type;
+use crate::postgres::names::string;
 use crate::postgres::types::{Spelling, rust_type};
 
 pub(super) struct Conversion {
@@ -15,6 +17,8 @@ pub(super) struct Conversion {
     wraps: bool,
     /// The casts to the new type and back: `::text::uuid`.
     casts: [String; 2],
+    /// The server's time zone as SQL, if it isn't UTC and only one of the types follows it.
+    pub(super) zone: Option<String>,
     /// Whether every value stays as it is.
     pub(super) is_exact: bool,
     pub(super) rewrites: bool,
@@ -33,6 +37,10 @@ enum Family {
 
 fn element(ty: &Type) -> &str {
     ty.base.trim_end_matches("[]")
+}
+
+fn is_instant(ty: &Type) -> bool {
+    rust_type(&ty.base) == Rust::Instant
 }
 
 fn family(ty: &Type) -> Family {
@@ -91,14 +99,30 @@ impl Diff<'_> {
         let stays = old.sql == new.sql
             && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
         let widens = if stays { Some(true) } else { widens(&old, new) };
+        let zone = (is_instant(&old) != is_instant(new)).then(|| self.server_zone()).flatten();
         Conversion {
             casts: [self.casts(&old, new), self.casts(new, &old)],
-            is_exact: widens.is_some(),
+            is_exact: widens.is_some() && zone.is_none(),
+            zone,
             rewrites: wraps || widens != Some(true),
             wraps,
             new: new.clone(),
             old,
         }
+    }
+
+    /// Returns the zone of sessions that choose none, unless it is UTC. Ours hides the server's
+    /// setting, so the zone of the log stands for that; `initdb` gives both the same.
+    fn server_zone(&mut self) -> Option<String> {
+        const QUERY: &str = "\
+            SELECT zone FROM coalesce(
+                (SELECT substr(setting, 10) FROM pg_db_role_setting, unnest(setconfig) AS setting
+                 WHERE setting ILIKE 'TimeZone=%' AND setrole = 0 AND setdatabase IN
+                     (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+                 ORDER BY setdatabase DESC LIMIT 1),
+                current_setting('log_timezone')) AS zone
+            WHERE zone !~* '^(Etc/)?(UTC|GMT)$'";
+        Some(string(self.facts.ask(QUERY)?.as_ref().ok()?.first()?.value()))
     }
 
     fn casts(&mut self, from: &Type, to: &Type) -> String {
@@ -147,12 +171,60 @@ impl Conversion {
         format!("ARRAY(SELECT label FROM unnest({all}) AS label WHERE label IS NOT NULL)")
     }
 
+    /// Returns the old and the new value of a column, as a session in the server's zone reads them.
+    pub(super) fn shown(&self, column: &str) -> [String; 2] {
+        [(column.to_owned(), &self.old), (self.value(column), &self.new)].map(|(value, ty)| {
+            match &self.zone {
+                Some(zone) if is_instant(ty) => format!("({value} AT TIME ZONE {zone})"),
+                _ => value,
+            }
+        })
+    }
+
+    /// Returns the condition under which a value becomes one that its field can't read.
+    pub(super) fn unreadable(&self, column: &str, field: Option<&Column>) -> Option<String> {
+        let value = self.value(column);
+        let new = rust_type(element(&self.new));
+        match field.map(|field| (&field.ty, is_parsed_text(field) && new == Rust::Text)) {
+            Some((Rust::Uuid, true)) => {
+                return Some(format!("concat({value}) !~ '^({UUID})$' AND {value} NOTNULL"));
+            }
+            Some((_, true)) => return Some(format!("length({column}::text) > length({value})")),
+            // The smallest integer has 16 bits.
+            Some((Rust::Int { bits: 8, unsigned: false }, _))
+                if family(&self.new) == Family::Number =>
+            {
+                return Some(format!("{value} NOT BETWEEN -128 AND 127"));
+            }
+            _ => {}
+        }
+        let pattern = match new {
+            Rust::Decimal | Rust::BigDecimal => "NaN|Infinity",
+            Rust::Date | Rust::DateTime | Rust::Instant => "infinity",
+            Rust::Time => "24:00:00",
+            _ => return None,
+        };
+        let mut condition = format!("{value}::text ~ '{pattern}'");
+        if rust_type(element(&self.old)) == new {
+            condition += &format!(" AND {column}::text !~ '{pattern}'");
+        }
+        Some(condition)
+    }
+
     /// Returns the condition under which the value of a column changes.
     pub(super) fn changes(&self, column: &str) -> String {
+        let changes = self.changes_in_utc(column);
+        let Some(zone) = &self.zone else { return changes };
+        let instant = if is_instant(&self.old) { column.to_owned() } else { self.value(column) };
+        format!("{changes} OR {instant} AT TIME ZONE {zone} <> {instant} AT TIME ZONE 'UTC'")
+    }
+
+    fn changes_in_utc(&self, column: &str) -> String {
         use Family::{Bool, Bytes, Json, Moment, Number, Text};
         let (source, value) = (self.source(column), self.value(column));
         let back = format!("{value}{}", self.casts[1]);
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
+        let array = if self.new.is_array() { "[]" } else { "" };
         let has_value = format!("num_nulls({column}) = 0");
         match (family(&self.old), family(&self.new)) {
             _ if self.old.is_array() != self.new.is_array() => has_value,
@@ -164,6 +236,13 @@ impl Conversion {
             | (_, Json | Bytes)
             | (Text, Bool | Moment)
             | (Bool | Moment, Text) => has_value,
+            // A rounded or cut number may have no way back.
+            (Number, Number) => {
+                let [old, new] = [&source, &value]
+                    .map(|number| format!("{number}::text{array}::numeric{array}"));
+                format!("{old} <> {new}")
+            }
+            (Number, Text) => differ(&format!("{value}::text{array}")),
             (Number, _) => format!("{source} <> {back}"),
             _ => differ(&back),
         }

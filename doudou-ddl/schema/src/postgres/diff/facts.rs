@@ -41,6 +41,11 @@ impl Facts {
         }
     }
 
+    /// Returns the second column of an answered count, if it has one.
+    pub(super) fn example(&self, query: &str) -> Option<String> {
+        self.answers.get(query)?.as_ref().ok()?.first()?.texts().into_iter().nth(1)?
+    }
+
     /// Asks the open questions. Returns whether there were any.
     pub(super) async fn learn(&mut self, session: &mut Session) -> Result<bool, Fault> {
         let (questions, counts) = (take(&mut self.questions), take(&mut self.counts));

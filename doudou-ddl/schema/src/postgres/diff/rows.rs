@@ -42,7 +42,10 @@ impl Diff<'_> {
     pub(super) fn stake(&mut self, table: &Name, query: String, what: &str) -> AtStake {
         let (mut what, table) = (what.to_owned(), self.label(table));
         let rows = match self.facts.count(&query) {
-            Ok(rows) => Some(rows),
+            Ok(rows) => {
+                what.extend(self.facts.example(&query).as_deref().map(wording::example));
+                Some(rows)
+            }
             Err(fault) if fault.is_about_rows() => {
                 what += &format!(" ({}), at least", fault.message);
                 Some(1)

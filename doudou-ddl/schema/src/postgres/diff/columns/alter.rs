@@ -1,6 +1,7 @@
 //! Changes the type, the default and the nullability of a column.
 
 use super::{Alter, alter_column};
+use crate::fills::is_parsed_text;
 use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, TableLock, Work, wording};
 use crate::postgres::diff::Diff;
 use crate::postgres::diff::conversion::Conversion;
@@ -15,7 +16,8 @@ use crate::postgres::names::{LEFTOVER, conventional, identifier};
 /// Marks a change as one that loses values if any row is at stake.
 fn lossy(change: Change, stake: AtStake) -> Change {
     let risk = if stake.rows == Some(0) { Risk::MayFail } else { Risk::LosesData };
-    Change { risk, allow: Some(Allow::DataLoss), at_stake: Some(stake), ..change }
+    // No permission covers rows that nobody has counted.
+    Change { risk, allow: stake.rows.and(Some(Allow::DataLoss)), at_stake: Some(stake), ..change }
 }
 
 impl Diff<'_> {
@@ -127,15 +129,33 @@ impl Diff<'_> {
             );
             return self.violated(at, changed, Some(query), "rows with a value that is no label");
         }
-        let query =
-            format!("SELECT 0 * count({}) FROM {}", conversion.value(&column), table.stored);
-        let refused =
-            self.violated(at, changed.clone(), Some(query), "rows that can't be converted");
+        let field = self.options.field(&self.pair(at).0.name.name, &new.name);
+        let unreadable = conversion.unreadable(&column, field);
+        // The query fails for a value that the cast rejects.
+        let query = format!(
+            "SELECT 0 * count({}) + count(*) FILTER (WHERE {}) FROM {}",
+            conversion.value(&column),
+            unreadable.as_deref().unwrap_or("false"),
+            table.stored
+        );
+        let refused = self.violated(at, changed.clone(), Some(query), wording::INCONVERTIBLE);
         if refused.is_refused(&[]) {
             return refused;
         }
-        let query = count_where(table, &conversion.changes(&column));
-        lossy(changed, self.stake(&table.name, query, "rows whose value changes"))
+        let [before, after] = conversion.shown(&column);
+        let example = format!(", min(concat({before}, '{}', {after}))", wording::ARROW);
+        let example = if self.options.shows_values { &example } else { "" };
+        let count = |condition: String| {
+            format!("SELECT count(*){example} FROM {} WHERE {condition}", table.stored)
+        };
+        let mut query = count(conversion.changes(&column));
+        // Without a way back, no value is known to survive.
+        if self.facts.count(&query).is_err_and(|fault| fault.is_about_rows()) {
+            query = count(format!("num_nulls({column}) = 0"));
+        }
+        let what =
+            if conversion.zone.is_some() { wording::CHANGED_IN_ZONE } else { wording::CHANGED };
+        lossy(changed, self.stake(&table.name, query, what))
     }
 
     /// Adds the rows with `NULL` to a change to `NOT NULL`. Returns the value that replaces it.
@@ -148,7 +168,10 @@ impl Diff<'_> {
         let query = count_where(table, &format!("num_nulls({}) = 1", identifier(&old.stored)));
         let stake = self.stake(&table.name, query, "rows with NULL");
         let default = new.default.as_ref().filter(|it| !is_same_default(None, Some(it)));
-        let fill = default.map(|it| it.text.clone()).or_else(|| self.zero(new));
+        let field = self.options.field(&table.name.name, &new.name);
+        let reads_zero = !field.is_some_and(is_parsed_text);
+        let fill =
+            default.map(|it| it.text.clone()).or_else(|| self.zero(new).filter(|_| reads_zero));
         let is_fillable = stake.rows? > 0 && new.generated.is_none() && new.counter.is_none();
         let fill = fill.filter(|_| is_fillable);
         *change = match &fill {

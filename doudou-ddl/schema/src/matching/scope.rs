@@ -1,0 +1,112 @@
+//! Decides which of the tables without a struct belong to somebody else.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::plan::Options;
+
+/// What a sync does with a table that has the prefix, but no struct.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fate<'a> {
+    /// A pattern of [`Options::ignored_tables`] leaves it out.
+    Ignored,
+    /// It seems to belong to an installation of the same structs under this longer prefix.
+    Foreign(&'a str),
+    /// It is dropped.
+    Dropped,
+    /// It is reported, and stays.
+    Kept,
+}
+
+/// The rules for the tables without a struct in one database.
+#[derive(Debug)]
+pub struct Scope<'a> {
+    options: &'a Options,
+    /// The prefixes of other installations, in lower case.
+    others: Vec<String>,
+}
+
+impl<'a> Scope<'a> {
+    /// Looks for other installations among the `undeclared` tables.
+    ///
+    /// One may be a release behind or ahead, so half of the `declared` tables are enough. A single
+    /// one is not, unless it is the only one: `order_item` is no copy of `item`.
+    pub fn new<'n>(
+        options: &'a Options,
+        declared: impl IntoIterator<Item = &'n str>,
+        undeclared: impl IntoIterator<Item = &'n str>,
+    ) -> Self {
+        let prefix = options.prefix.to_lowercase();
+        let bare = |name: &str| Some(local(name).to_lowercase().strip_prefix(&prefix)?.to_owned());
+        let declared: BTreeSet<String> = declared.into_iter().filter_map(bare).collect();
+        let is_separated = prefix.is_empty() || prefix.ends_with('_');
+        let mut copies = BTreeMap::<String, usize>::new();
+        for name in undeclared.into_iter().filter_map(bare) {
+            for (extra, rest) in name.char_indices().skip(1).map(|(at, _)| name.split_at(at)) {
+                if (extra.ends_with('_') || !is_separated) && declared.contains(rest) {
+                    *copies.entry(extra.to_owned()).or_default() += 1;
+                }
+            }
+        }
+        let enough = declared.len().div_ceil(2).max(declared.len().min(2));
+        copies.retain(|_, count| *count >= enough);
+        Self { options, others: copies.keys().map(|extra| format!("{prefix}{extra}")).collect() }
+    }
+
+    /// Returns the fate of a table. On PostgreSQL, `table` may begin with its schema and a dot.
+    #[must_use]
+    pub fn fate(&self, table: &str) -> Fate<'_> {
+        let name = local(table).to_lowercase();
+        let bare = name.strip_prefix(&self.options.prefix.to_lowercase());
+        let spellings = [&table.to_lowercase(), &name, bare.unwrap_or(&name)];
+        let mut patterns = self.options.ignored_tables.iter().map(|pattern| pattern.to_lowercase());
+        if patterns.any(|pattern| spellings.iter().any(|name| matches(&pattern, name))) {
+            return Fate::Ignored;
+        }
+        if self.options.dropped_tables.iter().any(|dropped| dropped == table) {
+            return Fate::Dropped;
+        }
+        match self.others.iter().find(|prefix| name.starts_with(*prefix)) {
+            Some(prefix) => Fate::Foreign(prefix),
+            None if self.options.prune => Fate::Dropped,
+            None => Fate::Kept,
+        }
+    }
+}
+
+/// Removes the schema from a name.
+fn local(table: &str) -> &str {
+    table.rsplit('.').next().unwrap_or(table)
+}
+
+/// Whether a name matches a pattern in which `*` stands for any text.
+fn matches(pattern: &str, name: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
+    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = name.strip_prefix(start).and_then(|name| name.strip_suffix(end));
+    let Some(inner) = inner else { return false };
+    middle.split('*').try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_star_stands_for_any_text() {
+        for pattern in ["aba", "*", "a*", "*a", "a*a", "*b*", "a*b*a", "**", "aba*"] {
+            assert!(matches(pattern, "aba"), "{pattern}");
+        }
+        for pattern in ["", "ab", "b*", "*b", "ab*ba", "*b*b*", "a_a", "a%"] {
+            assert!(!matches(pattern, "aba"), "{pattern}");
+        }
+    }
+
+    #[test]
+    fn half_of_the_tables_make_another_installation() {
+        let options = Options { prefix: "a_".to_owned(), prune: true, ..Options::default() };
+        let declared = ["a_item", "a_tag", "a_user", "a_new"];
+        let scope = Scope::new(&options, declared, ["a_eu_item", "a_eu_tag", "a_order_item"]);
+        assert_eq!(scope.fate("a_eu_old"), Fate::Foreign("a_eu_"));
+        assert_eq!(scope.fate("a_order_item"), Fate::Dropped);
+    }
+}

@@ -1,0 +1,142 @@
+//! Reads the string literals that `SHOW CREATE TABLE` doesn't print in UTF-8.
+//!
+//! MySQL converts a text in an expression to the charset of the column beside it, and prints those
+//! bytes as they are: `_gbk'…'`. MariaDB before 11 prints the default of a binary column as bytes.
+
+use std::ops::Range;
+
+use super::{Connection, Error};
+use crate::mysql::sql::string;
+
+/// A string literal in a definition.
+struct Literal<'a> {
+    /// Its place, including the introducer.
+    place: Range<usize>,
+    /// The charset of its introducer, if it has one.
+    charset: Option<&'a str>,
+    bytes: Vec<u8>,
+}
+
+impl Literal<'_> {
+    /// Whether its bytes would mean another text in UTF-8, or have been replaced for that reason.
+    fn is_foreign(&self) -> bool {
+        match self.charset {
+            None | Some("binary" | "utf8" | "utf8mb3" | "utf8mb4") => false,
+            Some("ucs2" | "utf16" | "utf16le" | "utf32") => true,
+            Some(_) => !self.bytes.is_ascii() || self.bytes.contains(&b'?'),
+        }
+    }
+
+    fn hexadecimal(&self) -> String {
+        format!("x'{}'", String::from_iter(self.bytes.iter().map(|byte| format!("{byte:02x}"))))
+    }
+}
+
+fn literals(sql: &[u8]) -> impl Iterator<Item = Literal<'_>> {
+    let mut end = 0;
+    std::iter::from_fn(move || {
+        loop {
+            let quote = end + sql[end..].iter().position(|byte| matches!(byte, b'\'' | b'`'))?;
+            let (bytes, length) = read_quoted(&sql[quote..]);
+            let word = sql[end..quote]
+                .rsplit(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
+                .next()?;
+            end = quote + length;
+            if sql[quote] == b'\'' {
+                let charset = str::from_utf8(word).ok().and_then(|word| word.strip_prefix('_'));
+                let start = quote - charset.map_or(0, |_| word.len());
+                return Some(Literal { place: start..end, charset, bytes });
+            }
+        }
+    })
+}
+
+/// Returns the charset of the first literal that can't be taken as UTF-8.
+pub(super) fn foreign_charset(sql: &[u8]) -> Option<&str> {
+    literals(sql).find(Literal::is_foreign)?.charset
+}
+
+/// Lets the server convert the foreign literals of an unconverted definition to UTF-8. One that
+/// doesn't convert back to the same bytes stays as it is.
+pub(super) async fn decode(connection: &mut Connection, sql: &[u8]) -> Result<Vec<u8>, Error> {
+    let foreign = Vec::from_iter(literals(sql).filter(Literal::is_foreign));
+    let query = |literal: &Literal<'_>| {
+        let charset = literal.charset.unwrap_or_default();
+        let bytes = literal.hexadecimal();
+        let text = format!("CONVERT(CONVERT({bytes} USING {charset}) USING utf8mb4)");
+        format!(
+            "SELECT {text} FROM DUAL WHERE CAST(CONVERT({text} USING {charset}) AS BINARY) = {bytes}"
+        )
+    };
+    let queries = Vec::from_iter(foreign.iter().map(query));
+    let answers = connection.query_each("reading the texts in expressions", &queries).await?;
+    let mut decoded = sql.to_vec();
+    for (literal, answer) in foreign.iter().zip(answers).rev() {
+        let Ok([row]) = answer.as_deref() else { continue };
+        let mut text = string(&row.text(0));
+        if sql[literal.place.end..].starts_with(b" collate ") {
+            text = format!("convert({text} using {})", literal.charset.unwrap_or_default());
+        }
+        decoded.splice(literal.place.clone(), text.bytes());
+    }
+    Ok(decoded)
+}
+
+/// Returns a definition as text, with `x'…'` for the literals that are not UTF-8.
+pub(super) fn to_text(sql: &[u8]) -> String {
+    if let Ok(text) = str::from_utf8(sql) {
+        return text.to_owned();
+    }
+    let mut text = String::new();
+    let mut copied = 0;
+    for literal in literals(sql).filter(|literal| str::from_utf8(&literal.bytes).is_err()) {
+        text += &String::from_utf8_lossy(&sql[copied..literal.place.start]);
+        text += &literal.hexadecimal();
+        copied = literal.place.end;
+    }
+    text + &String::from_utf8_lossy(&sql[copied..])
+}
+
+/// Unescapes the quoted token at the start of `text`. Returns its content and its source length.
+fn read_quoted(text: &[u8]) -> (Vec<u8>, usize) {
+    let mut bytes = Vec::new();
+    let Some((&quote, _)) = text.split_first() else { return (bytes, 0) };
+    let mut at = 1;
+    while let Some(&byte) = text.get(at) {
+        let next = text.get(at + 1).copied();
+        match (byte, next) {
+            (b'\\', Some(next)) if quote == b'\'' => {
+                bytes.push(match next {
+                    b'0' => 0,
+                    b'n' => b'\n',
+                    b'r' => b'\r',
+                    b't' => b'\t',
+                    b'Z' => 26,
+                    other => other,
+                });
+                at += 2;
+            }
+            (byte, Some(next)) if byte == quote && next == quote => {
+                bytes.push(byte);
+                at += 2;
+            }
+            (byte, _) if byte == quote => return (bytes, at + 1),
+            (byte, _) => {
+                bytes.push(byte);
+                at += 1;
+            }
+        }
+    }
+    (bytes, text.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn raw_bytes_become_hexadecimal_digits() {
+        let create = b"`\xc3\xa9'` binary(4) DEFAULT '\xff''\\0\\\\' COMMENT 'it''s \xc3\xa9'";
+        assert_eq!(to_text(create), "`é'` binary(4) DEFAULT x'ff27005c' COMMENT 'it''s é'");
+    }
+}

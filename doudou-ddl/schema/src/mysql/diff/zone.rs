@@ -1,0 +1,28 @@
+//! Finds the expressions whose result depends on the session's time zone.
+
+use crate::mysql::model::{ColumnType, Table};
+use crate::mysql::sql::identifier;
+
+/// Whether a canonical expression of `table` may have another result in another time zone.
+pub(crate) fn follows_zone(table: &Table, expression: &str) -> bool {
+    let mut pending = vec![expression];
+    let mut unseen = Vec::from_iter(&table.columns);
+    while let Some(expression) = pending.pop() {
+        let expression = expression.to_lowercase();
+        if expression.contains("from_unixtime(") || expression.contains("unix_timestamp(") {
+            return true;
+        }
+        let reads = |column: &str| {
+            let name = identifier(&column.to_lowercase());
+            let mut uses = expression.split(&name).skip(1);
+            uses.any(|rest| !rest.starts_with(" is null") && !rest.starts_with(" is not null"))
+        };
+        for column in unseen.extract_if(.., |column| reads(&column.name)) {
+            if matches!(column.ty, ColumnType::Timestamp(_)) {
+                return true;
+            }
+            pending.extend(column.generated.iter().map(|generated| &*generated.expression));
+        }
+    }
+    false
+}

@@ -1,0 +1,104 @@
+//! Selects the tables that a command may change, drop or write structs for.
+
+use std::collections::BTreeMap;
+
+use doudou_ddl::parse::ignored_tables;
+use doudou_schema::declared::{Described, Table};
+use doudou_schema::matching::{Fate, Scope};
+use doudou_schema::plan::{Effect, Kept, Options};
+use doudou_schema::release::Pass;
+
+use super::arguments::Compare;
+use super::domain;
+use super::outcome::Failure;
+use super::session::Session;
+
+/// Returns the options that hold in both directions.
+pub(crate) fn options(session: &Session<'_>) -> Options {
+    let mut options = Options::default();
+    options.prefix.clone_from(&session.prefix);
+    options.ignored_tables = ignored_tables(&domain::target(session.common.domain.as_deref()));
+    options
+}
+
+/// Fails if tables are to be dropped without the prefix that the service uses. Its own tables would
+/// have no struct then.
+pub(crate) fn require_prefix(session: &Session<'_>, compare: &Compare) -> Result<(), Failure> {
+    match session.unused_prefix() {
+        Some(prefix) if compare.prune || !compare.drop_table.is_empty() => {
+            Err(Failure::new(format!(
+                "DB_PREFIX is `{prefix}`, so no table is dropped without `--pre`: add `--pre` for the \
+             tables with that prefix, or `--pre=` for all tables of the database"
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Gives the argument of `--drop-table` the prefix, unless it has it.
+pub(crate) fn full_name(name: &str, prefix: &str) -> String {
+    let (schema, table) = name.split_at(name.rfind('.').map_or(0, |dot| dot + 1));
+    format!("{schema}{prefix}{}", table.strip_prefix(prefix).unwrap_or(table))
+}
+
+/// Fails unless each of the tables is dropped, now or when no version needs it.
+pub(crate) fn require_drops(
+    names: &[String],
+    pass: &Pass,
+    declared: &[Table],
+) -> Result<(), Failure> {
+    for name in names {
+        let mut drops =
+            pass.plan.statements.iter().filter(|statement| Effect::of(statement) == Effect::Drop);
+        let mut differences = pass.survey.differences().iter();
+        let problem = if declared.iter().any(|table| table.full_name().to_string() == *name) {
+            "a struct declares it; remove the struct first"
+        } else if drops.any(|drop| drop.table == *name)
+            || differences.any(|later| later.table == *name)
+        {
+            continue;
+        } else {
+            "there is no such table, or `ignore-tables` or a `rename_from` names it; `plan` lists \
+             the tables without a struct"
+        };
+        return Err(Failure::new(format!("`{name}` can't be dropped: {problem}")));
+    }
+    Ok(())
+}
+
+/// Removes the tables that get no struct: the ignored ones, and those of other installations.
+pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &mut Described) {
+    let options = options(session);
+    let names = declared.iter().flat_map(|table| {
+        table.renamed_from.iter().chain([&table.name]).map(move |name| (name.to_lowercase(), table))
+    });
+    let own = BTreeMap::from_iter(names);
+    // A missing struct is easy to overlook, so a copy must have the columns too, not only the name.
+    let is_copy = |table: &&Table| {
+        let ends = table.name.char_indices().map(|(at, _)| &table.name[at..]);
+        let mut originals =
+            ends.filter_map(|end| own.get(&format!("{}{end}", session.prefix).to_lowercase()));
+        !own.contains_key(&table.name.to_lowercase())
+            && originals.any(|original| {
+                let shared =
+                    table.columns.iter().filter(|column| original.column(&column.name).is_some());
+                2 * shared.count() > table.columns.len()
+            })
+    };
+    let copies = described.tables.iter().filter(is_copy).map(|table| &*table.name);
+    let scope = Scope::new(&options, declared.iter().map(|table| &*table.name), copies);
+    let fate = |name: &str, full_name: &str| match own.contains_key(&name.to_lowercase()) {
+        true => Fate::Kept,
+        false => scope.fate(full_name),
+    };
+    described.omitted.retain(|kept| fate(&kept.table, &kept.table) != Fate::Ignored);
+    described.approximate.retain(|name| fate(name, name) == Fate::Kept);
+    described.tables.retain(|table| {
+        let name = table.full_name().to_string();
+        let fate = fate(&table.name, &name);
+        if let Fate::Foreign(prefix) = fate {
+            described.omitted.push(Kept::foreign(name, prefix));
+        }
+        fate == Fate::Kept
+    });
+}

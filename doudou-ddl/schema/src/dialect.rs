@@ -1,10 +1,10 @@
-//! The SQL that keeps two versions of a table working, as each database writes it.
+//! The SQL of releases and of the search for unreadable rows, as each database writes it.
 #![cfg_attr(
-    not(all(feature = "sqlite", any(feature = "mysql", feature = "postgres"))),
-    allow(dead_code, reason = "each database reads only some parts of a trigger")
+    not(all(feature = "sqlite", feature = "mysql")),
+    allow(dead_code, reason = "each database uses only some parts of triggers and remedies")
 )]
 
-use crate::declared::{Column, TableName};
+use crate::declared::{Column, TableName, Type};
 
 /// The rows of a query, with all values as text.
 pub(crate) type Rows = Vec<Vec<Option<String>>>;
@@ -38,7 +38,50 @@ pub(crate) enum Source<'a> {
     },
 }
 
+/// A kind of values that a column can hold, but its field can't.
+pub(crate) struct Misfit {
+    /// The condition that finds them.
+    pub(crate) condition: String,
+    /// The values in words: "zero dates".
+    pub(crate) values: &'static str,
+    pub(crate) remedy: Remedy,
+}
+
+impl Misfit {
+    pub(crate) fn new(condition: String, values: &'static str, remedy: Remedy) -> Self {
+        Self { condition, values, remedy }
+    }
+}
+
+/// The change of a field that lets it read a [`Misfit`].
+pub(crate) enum Remedy {
+    /// The field gets this type, and states the column's SQL type.
+    Type(Type, Option<String>),
+    /// Like `Type` for a new field. An existing one may read the values, and gets a warning.
+    TypeIfNew(Type, Option<String>),
+    /// The field's enum gets a variant for each result of the expression, and states the SQL type.
+    Variants(String, Option<String>),
+    /// The field becomes an `Option`, although its column is required.
+    Optional,
+    /// No type reads the values.
+    None,
+}
+
+impl Remedy {
+    /// Returns the remedy that gives a field the type of a column that is described without it.
+    pub(crate) fn type_of(stored: &Column) -> Self {
+        Self::Type(stored.ty.clone(), stored.sql_type.clone())
+    }
+}
+
 pub(crate) trait Dialect: Sync {
+    /// Returns the values that only this database has, and that `field` can't read. `stored` is its
+    /// column, described without the field.
+    fn misfits(&self, field: &Column, stored: &Column) -> Vec<Misfit>;
+
+    /// Returns a text column in a form that is compared byte by byte.
+    fn exact_text(&self, column: &str) -> String;
+
     fn identifier(&self, name: &str) -> String;
 
     fn string(&self, text: &str) -> String;

@@ -25,6 +25,8 @@ pub mod postgres;
 mod relay;
 #[cfg(feature = "connect")]
 pub mod release;
+#[cfg(feature = "connect")]
+pub mod reverse;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 #[cfg(feature = "connect")]

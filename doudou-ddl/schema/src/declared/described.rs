@@ -1,6 +1,6 @@
 //! Existing tables as declarations, from which structs are written.
 
-use super::{Index, IndexKey, IndexPart, Table};
+use super::{DefaultValue, Index, IndexKey, IndexPart, Table};
 use crate::plan::Kept;
 
 /// The tables of a database as declarations.
@@ -18,6 +18,24 @@ pub struct Described {
 }
 
 impl Table {
+    /// Returns the SQL of defaults, generated columns, indexes, checks and exclusions.
+    pub fn expressions_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let of_columns = self.columns.iter_mut().filter_map(|column| match &mut column.default {
+            Some(DefaultValue::Sql(sql)) => Some(sql),
+            _ => column.generated.as_mut().map(|generated| &mut generated.expression),
+        });
+        let of_indexes = self.indexes.iter_mut().flat_map(|index| {
+            let parts = index.parts.iter_mut().filter_map(|part| match &mut part.key {
+                IndexKey::Expression(sql) => Some(sql),
+                IndexKey::Column(_) => None,
+            });
+            parts.chain(&mut index.condition)
+        });
+        (of_columns.chain(of_indexes))
+            .chain(self.checks.iter_mut().map(|check| &mut check.expression))
+            .chain(self.exclusions.iter_mut().map(|exclusion| &mut exclusion.definition))
+    }
+
     /// Returns the position from which on the indexes keep their order when they are declared on
     /// fields. The indexes of the struct come first, then those of the fields in order.
     #[must_use]

@@ -36,6 +36,28 @@ impl Columns {
         case: Case,
         differs: impl Fn(usize, usize) -> bool,
     ) -> Result<Self, Conflict> {
+        let (columns, doubt) = Self::with_doubt(table, declared, existing, case, differs);
+        doubt.map_or(Ok(columns), Err)
+    }
+
+    /// Like [`pair`](Self::pair), but a swap counts as done if nothing shows whether it is.
+    pub fn pair_in_doubt(
+        declared: &[Name<'_>],
+        existing: &[&str],
+        case: Case,
+        differs: impl Fn(usize, usize) -> bool,
+    ) -> Self {
+        Self::with_doubt("", declared, existing, case, differs).0
+    }
+
+    fn with_doubt(
+        table: &str,
+        declared: &[Name<'_>],
+        existing: &[&str],
+        case: Case,
+        differs: impl Fn(usize, usize) -> bool,
+    ) -> (Self, Option<Conflict>) {
+        let mut doubt = None;
         let mut pairing = Pairing::new(declared, existing, case);
         let renames = |pairing: &Pairing, all: &[usize]| -> Vec<Rename> {
             all.iter().filter_map(|at| pairing.rename(*at, declared, existing)).collect()
@@ -62,7 +84,7 @@ impl Columns {
                     "can't tell whether {names} are swapped already: put each field at its old \
                      column's position"
                 );
-                return Err(Conflict { table, message });
+                doubt.get_or_insert(Conflict { table, message });
             }
         }
         let respelled = declared.iter().enumerate().filter_map(|(at, Name { name, .. })| {
@@ -70,14 +92,15 @@ impl Columns {
                 existing[pairing.sources[at].filter(|it| pairing.namesakes[at] == Some(*it))?];
             (old != *name).then(|| Rename::new(old, name))
         });
-        Ok(Self {
+        let columns = Self {
             undeclared: pairing.undeclared(existing.len()),
             respelled: respelled.collect(),
             kept,
             chains: renames(&pairing, &pairing.pending),
             swaps,
             sources: pairing.sources,
-        })
+        };
+        (columns, doubt)
     }
 
     /// Returns the pending renames, for a database that makes them all at once.

@@ -3,13 +3,21 @@
 use super::model::ColumnType;
 use super::{lower, sql};
 use crate::declared::{Column, Table, TableName};
-use crate::dialect::{Dialect, Trigger, before_write};
+use crate::dialect::{Dialect, Misfit, Trigger, before_write};
 
 const EVENTS: [&str; 2] = ["insert", "update"];
 
 pub(crate) struct MySql;
 
 impl Dialect for MySql {
+    fn misfits(&self, field: &Column, stored: &Column) -> Vec<Misfit> {
+        super::describe::rows::misfits(field, stored)
+    }
+
+    fn exact_text(&self, column: &str) -> String {
+        format!("CAST(CONVERT({column} USING utf8mb4) AS binary)")
+    }
+
     fn identifier(&self, name: &str) -> String {
         sql::identifier(name)
     }

@@ -2,7 +2,7 @@
 
 use super::names;
 use crate::declared::{Column, TableName};
-use crate::dialect::{Dialect, Trigger, before_write};
+use crate::dialect::{Dialect, Misfit, Trigger, before_write};
 
 pub(crate) struct Postgres;
 
@@ -12,6 +12,14 @@ fn function(name: &str, table: &TableName) -> String {
 }
 
 impl Dialect for Postgres {
+    fn misfits(&self, field: &Column, stored: &Column) -> Vec<Misfit> {
+        super::describe::rows::misfits(field, stored)
+    }
+
+    fn exact_text(&self, column: &str) -> String {
+        format!("CAST({column} AS text)")
+    }
+
     fn identifier(&self, name: &str) -> String {
         names::identifier(name)
     }

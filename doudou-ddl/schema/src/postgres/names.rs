@@ -115,16 +115,22 @@ impl<'a> Key<'a> {
     /// Returns the names for a key that is unnamed or whose name is shared, best first.
     fn candidates(self, table: &'a str) -> impl Iterator<Item = String> {
         (0..).map(move |taken| match self.stated() {
-            Some(name) if taken == 0 && table.len() + name.len() < LONGEST => {
-                format!("{table}_{name}")
-            }
-            Some(name) => conventional(table, name, &taken.to_string()),
+            Some(name) => with_table(name, table, taken),
             None => self.conventional(table, taken),
         })
     }
 }
 
-/// Returns the name of every key: for each table, in the order of [`Key::all`].
+/// Returns a shared name with its table's name in front, if `taken` other names came first.
+fn with_table(name: &str, table: &str, taken: usize) -> String {
+    match taken == 0 && table.len() + name.len() < LONGEST {
+        true => format!("{table}_{name}"),
+        false => conventional(table, name, &taken.to_string()),
+    }
+}
+
+/// Returns the name of every key: for each table, in the order of [`Key::all`], followed by those of
+/// its exclusions.
 #[must_use]
 pub fn of_keys(tables: &[Table]) -> Vec<Vec<String>> {
     of_keys_beside(tables, None, [])
@@ -172,7 +178,12 @@ pub(super) fn of_keys_beside<'a>(
             own.insert(name.clone());
             name
         };
-        all.push(Key::all(table).map(&mut name).collect());
+        let mut names: Vec<_> = Key::all(table).map(&mut name).collect();
+        for stated in table.exclusions.iter().map(|exclusion| clip(&exclusion.name)) {
+            let is_shared = relations[&relation(stated)] > 1;
+            names.push(if is_shared { with_table(stated, &table.name, 0) } else { stated.into() });
+        }
+        all.push(names);
     }
     all
 }

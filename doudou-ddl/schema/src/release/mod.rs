@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use bridge::Role;
+pub(crate) use bridge::choose_former_names;
 pub use compare::compare;
 pub use difference::{Difference, Verdict};
 pub use passes::Pass;

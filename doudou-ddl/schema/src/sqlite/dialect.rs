@@ -4,7 +4,7 @@
 
 use super::tokens::{identifier, string};
 use crate::declared::{Column, TableName};
-use crate::dialect::{Dialect, Source, Trigger};
+use crate::dialect::{Dialect, Misfit, Source, Trigger};
 
 /// The ends of the names of a trigger's parts.
 const PARTS: [&str; 3] = ["insert", "update", "back"];
@@ -12,6 +12,14 @@ const PARTS: [&str; 3] = ["insert", "update", "back"];
 pub(crate) struct Sqlite;
 
 impl Dialect for Sqlite {
+    fn misfits(&self, field: &Column, stored: &Column) -> Vec<Misfit> {
+        super::describe::rows::misfits(field, stored)
+    }
+
+    fn exact_text(&self, column: &str) -> String {
+        format!("{column} COLLATE BINARY")
+    }
+
     fn identifier(&self, name: &str) -> String {
         identifier(name)
     }

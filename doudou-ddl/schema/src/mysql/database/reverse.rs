@@ -105,6 +105,7 @@ pub async fn server_spelling(
     actual: &Schema,
 ) -> Result<Vec<Table>, Error> {
     let server = connection.server();
+    let actual = &describe::after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
     let tables = complete(declared, actual, server).tables.into_iter();
     let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();

@@ -56,6 +56,22 @@ pub(super) fn omit_index_names(table: &mut declared::Table) {
     }
 }
 
+/// Leaves out the generated names of constraints that belong to one installation.
+pub(super) fn omit_installed_names(described: &mut declared::Table, table: &Table, prefix: &str) {
+    if prefix.is_empty() {
+        return;
+    }
+    for (declared, key) in described.foreign_keys.iter_mut().zip(&table.foreign_keys) {
+        let is_generated = key.number(&table.name).is_some()
+            || [key.default_name(), key.qualified_name(&table.name)].contains(&key.name);
+        let twins = table.foreign_keys.iter().filter(|other| other.has_same_columns(key));
+        declared.is_named &= !is_generated || twins.count() > 1;
+    }
+    for (declared, check) in described.checks.iter_mut().zip(&table.checks) {
+        declared.name.take_if(|_| check.has_generated_name(&table.name));
+    }
+}
+
 fn column(
     column: &Column,
     of_table: &TableOptions,

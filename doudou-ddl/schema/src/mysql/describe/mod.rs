@@ -2,6 +2,9 @@
 
 mod case;
 pub(crate) mod fresh;
+pub(crate) mod renames;
+#[cfg(feature = "mysql")]
+pub(super) mod rows;
 pub(crate) mod spelling;
 mod types;
 mod values;
@@ -15,6 +18,7 @@ use super::diff::{complete, diff_completed};
 use super::model::{Mapping, Schema, Server, Table, by_name};
 use super::normalise::canonical;
 use crate::declared;
+use crate::matching::Case;
 use crate::plan::Options;
 
 /// The structs that exist already.
@@ -42,13 +46,18 @@ pub fn describe(
 ) -> Vec<declared::Table> {
     let none = Schema::default();
     let lowered = structs.lowered.unwrap_or(&none);
-    let actual = case::as_declared(actual, &lowered.tables, prefix, server);
+    let actual = after_renames(actual, lowered, prefix, server);
+    let fresh = |table: &Table| {
+        let mut described = fresh::table(table, server, mapping);
+        fresh::omit_installed_names(&mut described, table, prefix);
+        described
+    };
     let completed = complete(lowered, &actual, server).tables;
     let understood = by_name(structs.understood);
     let positions: BTreeMap<_, _> = lowered.tables.iter().map(|it| &it.name).zip(0..).collect();
     let describe = |table: &Table| {
         let Some(&at) = positions.get(&table.name) else {
-            return table.name.starts_with(prefix).then(|| fresh::table(table, server, mapping));
+            return table.name.starts_with(prefix).then(|| fresh(table));
         };
         let (declared, completed): (&declared::Table, &Table) =
             (&structs.declared[at], &completed[at]);
@@ -61,11 +70,30 @@ pub fn describe(
         meant.options = canonical(understood, server).options;
         let actual = canonical(table, server);
         let comparison = Comparison { declared, completed, meant: &meant, actual: &actual, server };
-        Some(comparison.respell(&fresh::table(table, server, mapping)))
+        Some(comparison.respell(&fresh(table)))
     };
     let mut tables: Vec<_> = actual.tables.iter().filter_map(describe).collect();
     spelling::share_enums(&mut tables, structs.declared);
     tables
+}
+
+/// Returns the existing tables with the names that they and their columns have after the next sync.
+pub(super) fn after_renames(
+    actual: &Schema,
+    declared: &Schema,
+    prefix: &str,
+    server: &Server,
+) -> Schema {
+    let mut actual = case::as_declared(actual, &declared.tables, prefix, server).into_owned();
+    let of_tables = if server.lower_case_tables { Case::Insensitive } else { Case::Sensitive };
+    let comparable = |table: &Table| canonical(table, server);
+    renames::apply(
+        &mut actual.tables,
+        &declared.tables,
+        [of_tables, Case::Insensitive],
+        comparable,
+    );
+    actual
 }
 
 /// Whether the tables are equal, ignoring column order.

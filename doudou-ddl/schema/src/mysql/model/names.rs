@@ -1,6 +1,6 @@
 //! The names of MySQL's indexes and foreign keys when a struct leaves them unnamed.
 
-use super::{ForeignKey, Index, same_name};
+use super::{Check, ForeignKey, Index, Table, same_name};
 use crate::declared::names;
 
 impl Index {
@@ -41,6 +41,11 @@ impl ForeignKey {
                 || name.rsplit('_').next().is_some_and(is_hash))
     }
 
+    /// Returns `n` if the server named this key of the table `owner`: `<owner>_ibfk_<n>`.
+    pub(crate) fn number(&self, owner: &str) -> Option<u32> {
+        server_number(&self.name, owner, "_ibfk_")
+    }
+
     /// Whether both keys connect the same columns.
     pub(crate) fn has_same_columns(&self, other: &Self) -> bool {
         let same = |a: &[String], b: &[String]| {
@@ -50,6 +55,24 @@ impl ForeignKey {
             && self.database == other.database
             && same(&self.columns, &other.columns)
             && same(&self.references, &other.references)
+    }
+}
+
+impl Check {
+    /// Whether the server named this check of the table `owner`: `<owner>_chk_<n>`.
+    pub(crate) fn has_generated_name(&self, owner: &str) -> bool {
+        self.name.as_ref().is_some_and(|name| server_number(name, owner, "_chk_").is_some())
+    }
+}
+
+fn server_number(name: &str, owner: &str, kind: &str) -> Option<u32> {
+    name.rsplit_once(kind).filter(|(table, _)| same_name(table, owner))?.1.parse().ok()
+}
+
+impl Table {
+    /// Returns the end that a constraint's stated name gets if another installation has that name.
+    pub(crate) fn name_suffix(&self) -> String {
+        format!("_{:08x}", names::hash([&*self.name.to_lowercase()]))
     }
 }
 

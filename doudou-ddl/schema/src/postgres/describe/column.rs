@@ -170,8 +170,9 @@ impl Describe<'_> {
         let bits = Sequence::bits_of(&column.ty.sql).unwrap_or(64);
         let mut options =
             sequence.options(if *kind == Auto::Serial { bits } else { sequence.bits });
-        let usual = Sequence::usual_name(&self.table.name, &column.name);
-        let name = sequence.name.iter().filter(|name| **name != usual);
+        let usual = Sequence::usual_name(&self.table.stored, &column.stored);
+        // Each installation needs a sequence of its own, and an existing one keeps its name.
+        let name = sequence.name.iter().filter(|name| **name != usual && self.prefix.is_empty());
         options.extend(name.map(|it| format!("SEQUENCE NAME {}", identifier(&it.name))));
         (!options.is_empty()).then(|| options.join(" "))
     }

@@ -74,8 +74,9 @@ impl Describe<'_> {
                     }
                 }
             }
-            for exclusion in &declared.exclusions {
-                let new = wanted.indexes.iter().find(|it| it.name == clip(&exclusion.name));
+            let names = names.iter().skip(Key::all(declared).count());
+            for (exclusion, name) in declared.exclusions.iter().zip(names) {
+                let new = wanted.indexes.iter().find(|index| index.name == *name);
                 if new.is_some_and(|new| {
                     take(&mut indexes, |old| old.name == new.name && new.is_like(old))
                 }) {

@@ -1,7 +1,10 @@
 //! Describes the existing tables as declared ones, with the fewest attributes.
 
+mod casts;
 mod column;
 mod keys;
+mod renames;
+pub(super) mod rows;
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -21,6 +24,7 @@ struct Describe<'a> {
     parents: Vec<&'a Table>,
     compared: &'a Compared,
     home: &'a str,
+    prefix: &'a str,
 }
 
 /// Adds the parts of described tables that no struct can declare to `warnings`.
@@ -33,13 +37,9 @@ pub(super) async fn describe(
 ) -> Result<Described, Fault> {
     let scope = Scope { namespaces: None, ..compare::scope(declared, prefix, &home) };
     let catalog = Catalog::read(session, &scope).await?;
-    let mut unrenamed = declared.to_vec();
-    for table in &mut unrenamed {
-        table.renamed_from = None;
-        table.columns.iter_mut().for_each(|column| column.renamed_from = None);
-    }
-    let compared =
-        compare::compare(session, catalog, &unrenamed, &Options::default(), home).await?;
+    let mut compared =
+        compare::compare(session, catalog, declared, &Options::default(), home).await?;
+    compared.pairs.iter_mut().for_each(renames::rename_keys);
     let home = &*compared.home;
 
     let paired = compared.pairs.iter().filter_map(|pair| {
@@ -65,8 +65,8 @@ pub(super) async fn describe(
             continue;
         }
         labels.insert(table.oid, name.label(home));
-        tables
-            .push(Describe { table, stated: *stated, parents, compared: &compared, home }.table());
+        let stated = *stated;
+        tables.push(Describe { table, stated, parents, compared: &compared, home, prefix }.table());
     }
     let others = session.query(&queries::left_out(&list(labels.keys()), session.version)).await?;
     warnings.extend(others.chunk_by(|a, b| a.text("owner") == b.text("owner")).map(|rows| {
@@ -98,6 +98,7 @@ impl Describe<'_> {
                 name: declared.name.clone(),
                 namespace: declared.namespace.clone(),
                 renamed_from: declared.renamed_from.clone(),
+                earlier_names: declared.earlier_names.clone(),
                 engine: declared.engine.clone(),
                 charset: declared.charset.clone(),
                 collation: declared.collation.clone(),
@@ -118,6 +119,7 @@ impl Describe<'_> {
             }
         }
         self.keys(&mut described);
+        self.omit_casts(&mut described);
         described
     }
 }

@@ -23,7 +23,8 @@ pub(crate) fn range_condition(column: &str, ty: &ColumnType) -> Option<String> {
 
 impl Lower<'_> {
     pub(super) fn keys(&mut self, table: &mut Table, names: Vec<String>) {
-        for (key, name) in Key::all(self.table).zip(names) {
+        let mut names = names.into_iter();
+        for (key, name) in Key::all(self.table).zip(&mut names) {
             match key {
                 Key::Index(index) => {
                     let index = self.index(index, name, table);
@@ -33,11 +34,11 @@ impl Lower<'_> {
                 Key::Check(check) => table.checks.extend(self.check(check, name)),
             }
         }
-        for declared::Exclusion { name, definition } in &self.table.exclusions {
-            let shape = read::shape(self.clause(definition)).ok_or_else(|| {
+        for (exclusion, name) in self.table.exclusions.iter().zip(names) {
+            let shape = read::shape(self.clause(&exclusion.definition)).ok_or_else(|| {
                 format!("exclusion `{name}`: write it as `USING gist (a WITH =, b WITH &&)`")
             });
-            let (name, shape) = (clip(name).to_owned(), self.or_refuse(shape));
+            let shape = self.or_refuse(shape);
             table.indexes.push(Index { name, role: Role::Exclusion, shape, ..Index::default() });
         }
         table.checks.extend(self.table.columns.iter().filter_map(|column| self.range(column)));

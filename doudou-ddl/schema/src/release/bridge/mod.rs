@@ -20,9 +20,8 @@ use super::version::Version;
 use crate::Kind;
 use crate::declared::Table;
 
-pub(super) use renames::{
-    choose_former_names, has_history, recall_renames, undo_renames, without_history,
-};
+pub(crate) use renames::choose_former_names;
+pub(super) use renames::{has_history, recall_renames, undo_renames, without_history};
 pub(super) use tables::bridge;
 
 /// The kind of program that runs a sync.

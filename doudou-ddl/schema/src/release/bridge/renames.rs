@@ -24,7 +24,7 @@ pub(in crate::release) fn has_history(table: &Table) -> bool {
 }
 
 /// Makes each `rename_from` the latest of its names that exists.
-pub(in crate::release) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
+pub(crate) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
     fn choose(former: &mut Option<String>, earlier: &[String], exists: impl Fn(&str) -> bool) {
         let found = former.iter().chain(earlier).find(|name| exists(name)).cloned();
         *former = found.or(former.take());

@@ -1,6 +1,6 @@
 //! Describes tables as declared tables, from which structs are written.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::SqliteConnection;
 
@@ -8,8 +8,9 @@ use super::super::error::Error;
 use super::super::write::{literal, storage};
 use super::{Found, own};
 use crate::declared::{self, Described};
-use crate::mysql::describe::fresh;
+use crate::matching::Case;
 use crate::mysql::describe::spelling::{Comparison, share_enums};
+use crate::mysql::describe::{fresh, renames};
 use crate::mysql::lower;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, Mapping, Server, Table};
 
@@ -26,13 +27,20 @@ pub async fn describe(
     let structs: BTreeMap<_, _> =
         declared.iter().map(|table| (table.name.to_ascii_lowercase(), table)).collect();
     let struct_of = |name: &str| structs.get(&name.to_ascii_lowercase()).copied();
+    let former = declared.iter().filter_map(|table| table.renamed_from.as_ref());
+    let former: BTreeSet<_> = former.map(|name| name.to_ascii_lowercase()).collect();
     let is_wanted = |name: &str| name.starts_with(prefix) || struct_of(name).is_some();
-    let Found { schema, mut omitted, foreign } = super::read(connection, &is_wanted).await?;
+    let is_read = |name: &str| is_wanted(name) || former.contains(&name.to_ascii_lowercase());
+    let Found { mut schema, mut omitted, foreign } = super::read(connection, &is_read).await?;
     omitted.retain(|kept| is_wanted(&kept.table));
     let mut described = Described { omitted, ..Described::default() };
     let server = &server();
-    for actual in schema.tables.iter().filter(|table| is_wanted(&table.name)) {
-        let is_foreign = foreign.contains(&actual.name);
+    let foreign: Vec<_> = schema.tables.iter().map(|table| foreign.contains(&table.name)).collect();
+    let lowered: Vec<_> = declared.iter().map(lower::lenient).collect();
+    let comparable = |table: &Table| own::as_created(table).unwrap_or_else(|| table.clone());
+    renames::apply(&mut schema.tables, &lowered, [Case::AsciiInsensitive; 2], comparable);
+    let tables = schema.tables.iter().zip(foreign);
+    for (actual, is_foreign) in tables.filter(|(table, _)| is_wanted(&table.name)) {
         let mut table = fresh::table(actual, server, mapping);
         let actual = &without_set_members(actual);
         if let Some(declared) = struct_of(&actual.name) {

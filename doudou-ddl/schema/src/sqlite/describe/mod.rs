@@ -5,6 +5,7 @@ pub(super) mod declared;
 mod expression;
 mod keys;
 mod own;
+pub(super) mod rows;
 mod values;
 
 use std::collections::BTreeSet;

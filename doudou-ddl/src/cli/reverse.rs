@@ -1,11 +1,12 @@
 //! The `sync --reverse` command: tables → structs.
 
 use doudou_ddl::Parsed;
-use doudou_ddl::emit::{EmitError, FileEdit, update_declared, write};
+use doudou_ddl::emit::{EmitError, FileEdit, update_for_rows, write};
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::has_wide_columns;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::Described;
+use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
@@ -19,18 +20,32 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         false => Parsed::default(),
     };
     let mapping = if has_wide_columns(&folder) { Mapping::Wide } else { Mapping::Narrow };
+    let prefix = &*session.prefix;
+    // A struct may name a table without the prefix.
+    let mut names =
+        parsed.declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
+    let scope = if names.all(|name| name.starts_with(prefix)) { prefix } else { "" };
     let describe = async |connection: &mut Connection| -> Result<_, Failure> {
-        let described = connection.describe(&parsed.declared, &session.prefix, mapping).await?;
+        let stored = connection.describe(&[], scope, mapping).await?;
+        if !parsed.declared.is_empty() {
+            // The next description repeats those that matter.
+            connection.take_warnings();
+        }
+        let reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
         output::warn(connection.take_warnings());
         let fresh = match arguments.overwrite {
-            true => Some(connection.describe(&[], &session.prefix, mapping).await?.tables),
+            true => {
+                Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)
+            }
             false => None,
         };
-        Ok((described, fresh))
+        Ok((reversed, fresh))
     };
-    let (Described { tables, omitted: kept, approximate }, fresh) =
+    let (Reversed { described, optional, warnings, .. }, fresh) =
         session.connected(Waits::default(), describe).await?;
-    let edits = update_declared(&folder, &session.prefix, &parsed, &tables, fresh.as_deref());
+    output::warn(warnings);
+    let Described { tables, omitted: kept, approximate } = described;
+    let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional);
     let edits = edits.map_err(|error| failed(&error))?;
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {
@@ -68,6 +83,7 @@ fn summary(edits: &[FileEdit]) -> String {
     let new = edits.iter().filter(|edit| edit.before.is_none()).count();
     let changed = |edit: &&FileEdit| edit.before.as_ref().is_some_and(|it| *it != edit.after);
     match (new, edits.iter().filter(changed).count()) {
+        (0, 0) if !edits.is_empty() => "no file changes: see the lines with `!`".to_owned(),
         (0, 0) => "nothing to do: the structs match the tables".to_owned(),
         (new, changed) => format!("{new} to create, {changed} to change"),
     }

@@ -104,6 +104,12 @@ pub(super) fn literal(text: &str) -> String {
 /// Formats `#[name(…)]`. Continuation lines are indented by `indent` columns.
 pub(super) fn attribute(name: &str, items: &[Item], indent: usize) -> String {
     let room = LINE.saturating_sub(indent + "#[()]".len() + name.len() + 1);
+    // rustfmt lets derives fill their line.
+    match arguments(items) {
+        line if name != "derive" || line.width() + indent + 5 > LINE => {}
+        line if line.width() + 3 <= room => return format!("#[derive({line})]"),
+        line => return format!("#[derive(\n{0:indent$}    {line},\n{0:indent$})]", ""),
+    }
     format!("#[{name}({})]", laid_out(items, indent, room))
 }
 

@@ -34,6 +34,8 @@ pub(super) struct Field {
     /// The field type without `Option`.
     pub(super) ty: RustType,
     pub(super) nullable: bool,
+    /// Whether the field names its column in any case, because its struct has `rename_all`.
+    pub(super) states_column: bool,
     /// The enum of this column alone.
     pub(super) own_enum: Option<Enum>,
     /// The enum of the column's named type.
@@ -68,7 +70,7 @@ pub(super) fn describe(table: &Table, naming: &mut Naming<'_>) -> Struct {
     options.extend(comment);
     let mut keys = keys::place(table, naming);
     let columns: Vec<_> = table.columns.iter().collect();
-    let mut fields = fields(&name, &columns, &mut Names::default(), naming);
+    let mut fields = fields(table, &columns, &mut Names::default(), naming);
     for field in &mut fields {
         field.add(keys.fields.remove(&field.column).unwrap_or_default());
     }
@@ -77,12 +79,12 @@ pub(super) fn describe(table: &Table, naming: &mut Naming<'_>) -> Struct {
 
 /// Describes columns as fields, without keys and checks. `taken` holds the field names in use.
 pub(super) fn fields(
-    of_struct: &str,
+    table: &Table,
     columns: &[&Column],
     taken: &mut Names,
     naming: &mut Naming<'_>,
 ) -> Vec<Field> {
-    let mut fields: Vec<_> = columns.iter().map(|it| field(of_struct, it, naming)).collect();
+    let mut fields: Vec<_> = columns.iter().map(|column| field(table, column, naming)).collect();
     // `created_at` keeps its name, even after `createdAt`.
     let mut order: Vec<_> = fields.iter_mut().collect();
     order.sort_by_key(|field| field.is_renamed());
@@ -99,7 +101,7 @@ pub(super) fn fields(
 impl Field {
     /// Whether the field needs a rename attribute.
     pub(super) fn is_renamed(&self) -> bool {
-        column_name(self.name.trim_start_matches("r#")) != self.column
+        self.states_column || column_name(self.name.trim_start_matches("r#")) != self.column
     }
 
     /// Adds the items of keys and checks.
@@ -110,9 +112,11 @@ impl Field {
 }
 
 /// Describes a column as a field, and names its enum.
-pub(super) fn field(of_struct: &str, column: &Column, naming: &mut Naming<'_>) -> Field {
+pub(super) fn field(table: &Table, column: &Column, naming: &mut Naming<'_>) -> Field {
+    let not_null = flag("not_null", naming.is_optional(table, column));
     let (own_enum, shared_enum) = match types::element(&column.ty) {
         Type::Enum { name, labels } if name.name.is_empty() => {
+            let of_struct = naming.structs.get(&table.full_name()).map_or("", String::as_str);
             let name = naming.types.unique(names::of_enum(of_struct, &column.name), "");
             (Some(Enum::new(&name, None, labels)), None)
         }
@@ -125,9 +129,10 @@ pub(super) fn field(of_struct: &str, column: &Column, naming: &mut Naming<'_>) -
         column: column.name.clone(),
         name: names::of_field(&column.name),
         doc,
-        items: column_items(column).into_iter().chain(comment).collect(),
+        nullable: column.nullable || not_null.is_some(),
+        states_column: false,
+        items: column_items(column).into_iter().chain(not_null).chain(comment).collect(),
         ty: types::rust_type(&column.ty, of_enum.map_or("", String::as_str)),
-        nullable: column.nullable,
         own_enum,
         shared_enum,
     }

@@ -29,7 +29,7 @@ pub(super) struct Module {
 /// Generates a file for each table, in their order, then one for each named enum type, and `mod.rs`.
 #[must_use]
 pub fn emit_declared(prefix: &str, tables: &[Table]) -> Vec<File> {
-    files(Naming::new(prefix, Derives::Sqlx), tables)
+    files(Naming::new(prefix, Derives::Sqlx, tables), tables)
 }
 
 pub(super) fn files(mut naming: Naming<'_>, tables: &[Table]) -> Vec<File> {

@@ -22,6 +22,6 @@ pub use fresh::emit_declared;
 pub use mysql::{emit, emit_wide, update, update_understood};
 #[doc(hidden)]
 pub use types::type_path;
-#[doc(hidden)]
-pub use update::update_declared;
 pub use update::{EmitError, FileEdit, write};
+#[doc(hidden)]
+pub use update::{update_declared, update_for_rows};

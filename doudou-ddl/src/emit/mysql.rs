@@ -27,8 +27,9 @@ pub fn emit_wide(prefix: &str, actual: &Schema, server: &Server) -> Vec<File> {
 ///
 /// A struct that matches its table is unchanged. In other structs, new fields are inserted at the
 /// position of their columns, and types and `#[dd(…)]` items are updated. Obsolete fields and
-/// variants are marked by a comment. Imports and new files are added. Methods, derives, comments
-/// and field order are preserved. With `overwrite`, the files of all structs that have a table are
+/// variants are marked by a comment. Imports and new files are added. Fields follow the order of the
+/// columns, and derives follow the types. Methods and comments are preserved.
+/// With `overwrite`, the files of all structs that have a table are
 /// regenerated as by [`emit`].
 ///
 /// # Errors

@@ -1,12 +1,13 @@
 //! Assigns the names of structs, enums and modules.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use doudou_schema::declared::{Table, TableName};
+use doudou_schema::declared::{Column, Table, TableName};
 
 use super::describe::{Enum, stripped};
 use super::names::{self, Names};
 use super::package::Derives;
+use crate::parse::snake_case;
 
 /// The names in use, shared while structs are generated.
 #[derive(Debug, Default)]
@@ -20,6 +21,10 @@ pub(super) struct Naming<'a> {
     pub(super) enums: BTreeMap<TableName, Home>,
     /// The enums of named types that still need a file, each with its module.
     pub(super) new_enums: Vec<(String, Enum)>,
+    /// The required columns whose fields are an `Option`, each with its table.
+    pub(super) optional: BTreeSet<(TableName, String)>,
+    /// The words in the SQL of all tables. A type that is among them needs its name in full.
+    mentioned: BTreeSet<String>,
     /// The type names in use.
     pub(super) types: Names,
     /// The module names in use.
@@ -45,8 +50,32 @@ impl Home {
 }
 
 impl<'a> Naming<'a> {
-    pub(super) fn new(prefix: &'a str, derives: Derives) -> Self {
-        Self { prefix, derives, ..Self::default() }
+    pub(super) fn new(prefix: &'a str, derives: Derives, tables: &[Table]) -> Self {
+        let mut mentioned = BTreeSet::new();
+        for mut table in tables.iter().filter(|_| !prefix.is_empty()).cloned() {
+            let types: Vec<_> =
+                table.columns.iter().filter_map(|column| column.sql_type.clone()).collect();
+            for sql in table.expressions_mut().map(|sql| &*sql).chain(&types) {
+                let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+                mentioned.extend(words.map(str::to_owned));
+            }
+        }
+        Self { prefix, derives, mentioned, ..Self::default() }
+    }
+
+    /// Whether the field of a required column is an `Option`.
+    pub(super) fn is_optional(&self, table: &Table, column: &Column) -> bool {
+        !self.optional.is_empty()
+            && self.optional.contains(&(table.full_name(), column.name.clone()))
+    }
+
+    /// Describes the enum of a named type. Without a stated name, the type follows the prefix.
+    pub(super) fn named_enum(&self, name: &str, ty: &TableName, labels: &[String]) -> Enum {
+        let follows_prefix = !self.prefix.is_empty()
+            && ty.namespace.is_none()
+            && ty.name == format!("{}{}", self.prefix, snake_case(name))
+            && !self.mentioned.contains(&ty.name);
+        Enum::new(name, (!follows_prefix).then_some(ty), labels)
     }
 
     /// Names the structs of these tables, and returns the name of a new module for each.
@@ -87,7 +116,7 @@ impl<'a> Naming<'a> {
         let stem = stem.unwrap_or_else(|| format!("{own}_enum"));
         let name = self.types.unique(names::of_named_enum(&stem), "");
         let module = self.modules.unique(names::of_module(&stem), "_");
-        self.new_enums.push((module.clone(), Enum::new(&name, Some(ty), labels)));
+        self.new_enums.push((module.clone(), self.named_enum(&name, ty, labels)));
         let home = Home { module: vec![module], name };
         self.enums.insert(ty.clone(), home.clone());
         home

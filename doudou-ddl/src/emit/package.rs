@@ -7,7 +7,7 @@ use crate::parse::depends_on;
 
 /// The crates of column types, each with the arguments of `cargo add`.
 const CRATES: [(&str, &str); 5] = [
-    ("bigdecimal", "bigdecimal"),
+    ("bigdecimal", "bigdecimal doudou-rt --features bigdecimal/serde,doudou-rt/bigdecimal"),
     ("chrono", "chrono --features serde"),
     ("rust_decimal", "rust_decimal"),
     ("serde_json", "serde_json"),

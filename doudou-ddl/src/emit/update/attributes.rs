@@ -1,4 +1,4 @@
-//! Reads and rewrites existing `#[dd(…)]` attributes.
+//! Reads and rewrites existing attributes.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::{Attribute, Meta};
@@ -45,11 +45,61 @@ pub(super) fn read<'a>(
     source: &Source,
     attributes: &'a [Attribute],
 ) -> Vec<(&'a Attribute, Vec<Item>)> {
-    let of_dd = attributes.iter().filter_map(|attribute| match &attribute.meta {
-        Meta::List(list) if list.path.is_ident("dd") => Some((attribute, list.tokens.clone())),
+    read_named(source, attributes, "dd")
+}
+
+/// Returns each `#[name(…)]` attribute with its parsed items.
+pub(super) fn read_named<'a>(
+    source: &Source,
+    attributes: &'a [Attribute],
+    name: &str,
+) -> Vec<(&'a Attribute, Vec<Item>)> {
+    let lists = attributes.iter().filter_map(|attribute| match &attribute.meta {
+        Meta::List(list) if list.path.is_ident(name) => Some((attribute, list.tokens.clone())),
         _ => None,
     });
-    of_dd.map(|(attribute, tokens)| (attribute, items(source, tokens))).collect()
+    lists.map(|(attribute, tokens)| (attribute, items(source, tokens))).collect()
+}
+
+/// Returns the item `word` of a `#[name(…)]` attribute.
+pub(super) fn find(
+    source: &Source,
+    attributes: &[Attribute],
+    name: &str,
+    word: &str,
+) -> Option<Item> {
+    let mut items = read_named(source, attributes, name).into_iter().flat_map(|(_, items)| items);
+    items.find(|item| item.name() == word)
+}
+
+/// Removes items from the `#[name(…)]` attributes, and returns them.
+pub(super) fn remove(
+    source: &mut Source,
+    attributes: &[Attribute],
+    name: &str,
+    is_obsolete: impl Fn(&Item) -> bool,
+) -> Vec<Item> {
+    let mut removed = Vec::new();
+    for (written, items) in read_named(source, attributes, name) {
+        let (obsolete, left): (Vec<_>, Vec<_>) = items.into_iter().partition(&is_obsolete);
+        if !obsolete.is_empty() {
+            replace(source, written, name, &left);
+        }
+        removed.extend(obsolete);
+    }
+    removed
+}
+
+/// Gives an attribute other items, and moves the comments within it above it.
+pub(super) fn replace(source: &mut Source, written: &Attribute, name: &str, items: &[Item]) {
+    let range = bytes(written);
+    if items.is_empty() {
+        return source.remove(range);
+    }
+    let indent = source.indent(range.start);
+    let comments = comments(source.snippet(range.clone()));
+    let above: String = comments.iter().map(|line| format!("{line}\n{indent}")).collect();
+    source.replace(range, format!("{above}{}", attribute(name, items, indent.len())));
 }
 
 /// Pending changes to the attributes of a struct or a field.
@@ -95,18 +145,10 @@ pub(super) fn rewrite(
             home.insert(place.unwrap_or(home.len()), item);
         }
     }
-    for ((attribute_, items), left) in written.iter().zip(&kept) {
-        if items == left {
-            continue;
+    for ((attribute, items), left) in written.iter().zip(&kept) {
+        if items != left {
+            replace(source, attribute, "dd", left);
         }
-        let range = bytes(*attribute_);
-        if left.is_empty() {
-            source.remove(range);
-            continue;
-        }
-        let comments = comments(source.snippet(range.clone()));
-        let above: String = comments.iter().map(|line| format!("{line}\n{indent}")).collect();
-        source.replace(range, format!("{above}{}", attribute("dd", left, indent.len())));
     }
     let new = [changes.add].into_iter().chain(changes.apart.into_iter().map(|item| vec![item]));
     for items in new.filter(|items| !items.is_empty()) {

@@ -4,9 +4,10 @@ use doudou_schema::declared::{self, Column};
 use syn::punctuated::Pair;
 use syn::{Attribute, Fields, FieldsNamed, ItemStruct, Meta, Type};
 
-use super::source::{Source, bytes};
+use super::source::{Source, bytes, name_of};
 use super::structs::Task;
-use super::{enums, imports};
+use super::{attributes, enums, imports, types};
+use crate::emit::attribute::Item;
 use crate::emit::describe::{self, Field};
 use crate::emit::naming::Naming;
 use crate::emit::render;
@@ -23,8 +24,11 @@ pub(super) fn edit_type(
     let (inner, is_option) = inner(&field.ty);
     let written = source.snippet(bytes(inner)).to_owned();
     let mut name = written.clone();
-    if !can_stay(&declared.ty, &actual.ty) {
-        let fresh = describe::field(&task.site.ident, actual, naming);
+    // A conversion reads either an `Option` or a plain value.
+    let loses_conversion = declared.nullable != actual.nullable
+        && attributes::find(source, &field.attrs, "sqlx", "try_from").is_some();
+    if !can_stay(&declared.ty, &actual.ty) || loses_conversion {
+        let fresh = describe::field(task.actual, actual, naming);
         name = spell(source, &fresh, task);
         source.lost.extend(written.split(|c: char| !c.is_alphanumeric()).map(str::to_owned));
     } else if let declared::Type::Enum { labels, .. } = &declared.ty
@@ -33,10 +37,34 @@ pub(super) fn edit_type(
         let shared = task.enums.get(ty).filter(|shared| shared.labels == own.labels);
         enums::edit_named_by(source, inner, labels, shared.unwrap_or(&own));
     }
-    let optional = if declared.nullable == actual.nullable { is_option } else { actual.nullable };
+    let optional = naming.is_optional(task.actual, actual)
+        || if declared.nullable == actual.nullable { is_option } else { actual.nullable };
     if name != written || optional != is_option {
+        release_type(source, field, name != written);
         source.replace(bytes(&field.ty), if optional { format!("Option<{name}>") } else { name });
     }
+}
+
+/// Removes the attributes that need the old type of a field. Unless `is_other` is set, the type
+/// only gains or loses its `Option`.
+fn release_type(source: &mut Source, field: &syn::Field, is_other: bool) {
+    let name = name_of(field);
+    let converts = |item: &Item| item.name() == "try_from" || is_other && item.name() == "json";
+    let calls = |item: &Item| match item.name() {
+        "with" | "serialize_with" | "deserialize_with" | "skip_serializing_if" => true,
+        word => word == "default" && item.one_line() != word,
+    };
+    let mut removed = attributes::remove(source, &field.attrs, "sqlx", converts);
+    removed.extend(attributes::remove(source, &field.attrs, "serde", calls));
+    for item in removed.iter().map(Item::one_line) {
+        source.changes.push(format!("- field `{name}`: `{item}` was for its old type"));
+    }
+    let has_rules = !attributes::read_named(source, &field.attrs, "garde").is_empty()
+        && attributes::find(source, &field.attrs, "garde", "skip").is_none();
+    if has_rules && is_other {
+        source.changes.push(format!("! field `{name}`: check that its rules fit its new type"));
+    }
+    source.current().typed.push(name);
 }
 
 /// Returns the type of a field as this file can write it, and adds its imports and its own enum.
@@ -44,20 +72,13 @@ fn spell(source: &mut Source, field: &Field, task: &Task<'_>) -> String {
     if let Some(described) = &field.own_enum {
         enums::append(source, described);
     }
-    imports::add(source, field, task.module)
+    imports::add(source, field, &task.module)
 }
 
 /// Returns `(T, true)` for `Option<T>`, and `(ty, false)` for any other type.
-fn inner(ty: &Type) -> (&Type, bool) {
-    let Type::Path(path) = ty else { return (ty, false) };
-    let Some(last) = path.path.segments.last() else { return (ty, false) };
-    match &last.arguments {
-        syn::PathArguments::AngleBracketed(arguments) if last.ident == "Option" => {
-            match arguments.args.first() {
-                Some(syn::GenericArgument::Type(inner)) => (inner, true),
-                _ => (ty, false),
-            }
-        }
+pub(super) fn inner(ty: &Type) -> (&Type, bool) {
+    match types::split(ty) {
+        Some((name, Some(inner))) if name == "Option" => (inner, true),
         _ => (ty, false),
     }
 }
@@ -68,14 +89,41 @@ pub(super) fn mark(source: &mut Source, field: &syn::Field, item: &ItemStruct, c
     let docs = field.attrs.iter().take_while(|attribute| attribute.path().is_ident("doc")).count();
     let start = field.attrs.get(docs).map_or_else(|| of_vis(field), |next| bytes(next).start);
     let indent = source.indent(start);
-    let mut text = format!("// The table has no column `{column}`.\n{indent}#[dd(skip)]\n{indent}");
+    let mut text = format!("{}\n{indent}#[dd(skip)]\n{indent}", marker(column));
     // `FromRow` fails on a missing column.
-    if has_derive(&item.attrs, "FromRow") && has_default(&field.ty) {
+    if has_derive(&item.attrs, "FromRow")
+        && attributes::find(source, &field.attrs, "sqlx", "default").is_none()
+    {
         text.push_str(&format!("#[sqlx(default)]\n{indent}"));
     }
     source.insert(start, text);
-    let name = field.ident.as_ref().map(ToString::to_string).unwrap_or_default();
+    let name = name_of(field);
     source.changes.push(format!("- field `{name}`: the table has no column `{column}`, marked"));
+    source.current().marked.push(name);
+}
+
+fn marker(column: &str) -> String {
+    format!("// The table has no column `{}`.", column.replace(['\r', '\n'], " "))
+}
+
+/// Removes the comment of the marked field whose column is back, and returns the field. A field of
+/// another type stays marked, because code may rely on that type.
+pub(super) fn unmark<'a>(
+    source: &mut Source,
+    item: &'a ItemStruct,
+    new: &Field,
+) -> Option<&'a syn::Field> {
+    let marker = marker(&new.column);
+    let body = bytes(&item.fields);
+    let at = body.start + source.snippet(body).rfind(&marker)?;
+    let field = item.fields.iter().find(|field| bytes(&field.ty).start > at)?;
+    attributes::find(source, &field.attrs, "dd", "skip")?;
+    let (ty, is_option) = inner(&field.ty);
+    if source.snippet(bytes(ty)) != new.ty.name || is_option != new.nullable {
+        return None;
+    }
+    source.remove(at..at + marker.len());
+    Some(field)
 }
 
 /// Returns the start offset of a field, including its docs and attributes.
@@ -101,46 +149,33 @@ pub(super) fn has_derive(attributes: &[Attribute], name: &str) -> bool {
     })
 }
 
-/// Whether a type is known to have a default.
-fn has_default(ty: &Type) -> bool {
-    const KNOWN: &[&str] = &[
-        "bool",
-        "char",
-        "i8",
-        "i16",
-        "i32",
-        "i64",
-        "u8",
-        "u16",
-        "u32",
-        "u64",
-        "f32",
-        "f64",
-        "String",
-        "Vec",
-        "Option",
-        "Decimal",
-        "BigDecimal",
-        "NaiveDate",
-        "NaiveTime",
-        "NaiveDateTime",
-        "DateTime",
-        "TimeDelta",
-        "Uuid",
-        "Value",
-    ];
-    let Type::Path(path) = ty else { return false };
-    path.path.segments.last().is_some_and(|last| KNOWN.iter().any(|known| last.ident == known))
-}
-
 /// Inserts the fields of new columns.
 pub(super) fn add(source: &mut Source, item: &ItemStruct, task: &Task<'_>, new: Vec<Field>) {
     let indent = item.fields.iter().next().map(|first| source.indent(start(first)));
+    let indent = indent.as_deref().unwrap_or("    ");
+    let has_rule = attributes::find(source, &item.attrs, "sqlx", "rename_all").is_some();
+    // garde refuses a field without rules.
+    let needs_rules = attributes::find(source, &item.attrs, "garde", "allow_unvalidated").is_none()
+        && item
+            .fields
+            .iter()
+            .flat_map(|field| &field.attrs)
+            .any(|written| written.path().is_ident("garde"));
     let mut body = String::new();
+    if let Fields::Named(FieldsNamed { named, .. }) = &item.fields
+        && let Some(last) = named.last().filter(|_| !named.trailing_punct() && !new.is_empty())
+    {
+        source.insert(bytes(last).end, ",");
+    }
     for mut field in new {
         source.changes.push(format!("+ field `{}`", field.name));
         field.ty.name = spell(source, &field, task);
-        let text = render::field(&field, indent.as_deref().unwrap_or("    "));
+        field.states_column = has_rule;
+        source.current().typed.push(field.name.clone());
+        let mut text = render::field(&field, indent);
+        if let Some(at) = text.rfind("pub ").filter(|_| needs_rules) {
+            text.insert_str(at, &format!("#[garde(skip)]\n{indent}"));
+        }
         match &item.fields {
             Fields::Named(named) => insert(source, named, task, &field.column, &text),
             _ => body += &text,
@@ -155,8 +190,8 @@ pub(super) fn add(source: &mut Source, item: &ItemStruct, task: &Task<'_>, new: 
 /// Inserts the field of a column after the field of the preceding column.
 fn insert(source: &mut Source, named: &FieldsNamed, task: &Task<'_>, column: &str, text: &str) {
     let columns = task.actual.columns.iter().rev().map(|it| &*it.name);
-    let before = columns.skip_while(|name| *name != column).skip(1);
-    let anchor = before.clone().find_map(|column| {
+    let mut before = columns.skip_while(|name| *name != column).skip(1);
+    let anchor = before.find_map(|column| {
         named.named.pairs().find(|pair| task.column_of(pair.value()) == Some(column))
     });
     let text = format!("\n{}", text.trim_end());
@@ -165,13 +200,7 @@ fn insert(source: &mut Source, named: &FieldsNamed, task: &Task<'_>, column: &st
             let at = source.end_of_line(bytes(comma).end);
             source.insert(at, text);
         }
-        Some(Pair::End(field)) => {
-            // A new field between the two has already added the comma.
-            let last = task.column_of(field);
-            let mut between = before.take_while(|column| Some(*column) != last);
-            let has_comma = between.any(|column| task.declared.column(column).is_none());
-            source.insert(bytes(field).end, if has_comma { text } else { format!(",{text}") });
-        }
+        Some(Pair::End(field)) => source.insert(bytes(field).end, text),
         None => {
             let open = named.brace_token.span.open().byte_range().end;
             let end = if named.named.is_empty() { "\n" } else { "" };

@@ -130,7 +130,7 @@ pub(super) fn write(source: &mut Source) {
 }
 
 /// Returns the module and the names of a `use` that has the plain form `use a::b::{C, D};`.
-fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
+pub(super) fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
     let mut from = Vec::new();
     while let UseTree::Path(path) = tree {
         from.push(path.ident.to_string());

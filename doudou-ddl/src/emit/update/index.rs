@@ -53,6 +53,16 @@ impl Index {
         }
     }
 
+    /// Returns the names that the modules declare or import, each with its item's address.
+    pub(super) fn all(&self) -> impl Iterator<Item = (&String, Address)> {
+        self.names.iter().map(|((module, name), at)| (name, [module, &[*at][..]].concat()))
+    }
+
+    /// Returns the address of the item at a path of inline modules.
+    pub(super) fn at_path(&self, path: &[String]) -> Option<Address> {
+        path.iter().try_fold(Address::new(), |module, name| self.named(&module, name))
+    }
+
     /// Returns the address of the struct whose name begins at a byte offset.
     pub(super) fn structure(&self, offset: usize) -> Option<&Address> {
         self.structs.get(&offset)

@@ -106,7 +106,7 @@ pub(super) fn is_key(item: &Item) -> bool {
 }
 
 /// Returns the string value of `name =` in an item or its options.
-fn text(item: &Item, name: &str) -> Option<String> {
+pub(super) fn text(item: &Item, name: &str) -> Option<String> {
     match item {
         Item::Plain(text) => {
             let (word, value) = text.split_once(" = ")?;

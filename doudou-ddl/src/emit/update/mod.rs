@@ -1,27 +1,32 @@
 //! Edits existing structs to match their tables.
 
 mod attributes;
+mod derives;
+mod embedded;
 mod enums;
 mod fields;
 mod imports;
 mod index;
 mod keys;
+mod order;
 mod root;
 mod source;
 mod structs;
+mod types;
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use doudou_build::syntax::write_if_changed;
 use doudou_schema::declared::{Table, TableName};
+use embedded::Embedded;
 use enums::Defined;
 use source::Source;
 use structs::Task;
 
-use super::describe::{Enum, describe};
+use super::describe::describe;
 use super::naming::Naming;
 use super::package::{Derives, note_missing_crates};
 use super::{File, fresh, render};
@@ -97,7 +102,25 @@ pub fn update_declared(
     tables: &[Table],
     fresh: Option<&[Table]>,
 ) -> Result<Vec<FileEdit>, EmitError> {
-    let naming = Naming::new(prefix, Derives::of(domain));
+    update_for_rows(domain, prefix, parsed, tables, fresh, BTreeSet::new())
+}
+
+/// Like [`update_declared`]. The fields of the `optional` columns become an `Option`, although the
+/// columns are required.
+///
+/// # Errors
+///
+/// A file of the domain can't be read.
+pub fn update_for_rows(
+    domain: &Path,
+    prefix: &str,
+    parsed: &Parsed,
+    tables: &[Table],
+    fresh: Option<&[Table]>,
+    optional: BTreeSet<(TableName, String)>,
+) -> Result<Vec<FileEdit>, EmitError> {
+    let mut naming = Naming::new(prefix, Derives::of(domain), tables);
+    naming.optional = optional;
     let mut edits = if parsed.files.is_empty() {
         let file = |File { name, text }: File| new_file(domain.join(name), text);
         fresh::files(naming, tables).into_iter().map(file).collect()
@@ -147,15 +170,26 @@ impl<'a> Run<'a> {
             edits.extend(self.overwrite(path, tables, &defined)?);
         }
         let enums = &enums::used(tables);
-        for table in tables {
-            let Some(&(declared, site)) = self.structs.get(&table.full_name()) else { continue };
-            if declared != table && !whole.contains_key(&*site.file) {
+        let embedded = Embedded::new(&self.sources, &self.structs);
+        let mut tasks = BTreeMap::new();
+        for actual in tables {
+            let name = actual.full_name();
+            let written =
+                self.structs.get(&name).filter(|(_, site)| !whole.contains_key(&*site.file));
+            let Some(&(declared, site)) = written else { continue };
+            let module = root::module_path(self.domain, &site.file);
+            let task = Task { site, module, enums, declared, actual };
+            if declared != actual
+                || actual.columns.iter().any(|column| self.naming.is_optional(actual, column))
+            {
                 let source = Self::source(&mut self.sources, &site.file)?;
-                let module = root::module_path(self.domain, &site.file);
-                let task = Task { site, module: &module, enums, declared, actual: table };
-                structs::edit(source, &task, &mut self.naming);
+                let columns = embedded.columns.get(&name).map_or(&[][..], Vec::as_slice);
+                structs::edit(source, &task, columns, &mut self.naming);
+                embedded::note_order(source, &task, columns);
             }
+            tasks.insert(name, task);
         }
+        embedded.edit(&mut self.sources, self.domain, &tasks, &mut self.naming);
         // These enums may be in other files than the structs that use them.
         for (name, wanted) in enums {
             let Some(it) = defined.get(name) else { continue };
@@ -166,6 +200,17 @@ impl<'a> Run<'a> {
         let modules = fresh::modules(&new, modules, &mut self.naming);
         self.add_files(modules, &mut edits)?;
         self.note_missing_tables(tables)?;
+        if self.sources.values().any(|source| !source.edited.is_empty()) {
+            for edit in edits.drain(..) {
+                self.sources.insert(edit.path.clone(), Source::after(edit)?);
+            }
+            // These edits overlap, so each kind needs the text that the earlier ones give.
+            self.next_pass()?;
+            self.sources.values_mut().for_each(order::sort);
+            self.next_pass()?;
+            derives::fit(&mut self.sources);
+            root::export_enums(&mut self.sources);
+        }
         for source in self.sources.into_values() {
             let edit = source.finish()?;
             if edit.before.as_ref() != Some(&edit.after) || !edit.changes.is_empty() {
@@ -174,6 +219,13 @@ impl<'a> Run<'a> {
         }
         edits.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(edits)
+    }
+
+    fn next_pass(&mut self) -> Result<(), EmitError> {
+        for (path, source) in std::mem::take(&mut self.sources) {
+            self.sources.insert(path, source.next_pass()?);
+        }
+        Ok(())
     }
 
     /// Returns the files that declare only tables of `fresh`.
@@ -221,6 +273,7 @@ impl<'a> Run<'a> {
                 source.type_names().for_each(|name| self.naming.types.take(&name));
             }
             defined.append(&mut own);
+            self.sources.insert(path.clone(), source);
         }
         let defined = enums::unambiguous(defined);
         for (name, it) in &defined {
@@ -245,7 +298,8 @@ impl<'a> Run<'a> {
         let mut after = render::file(&structs, &root::module_path(self.domain, path), derives);
         for (ty, it) in defined.iter().filter(|(_, it)| it.file == path) {
             after.push('\n');
-            after += &render::of_enum(&Enum::new(&it.home.name, Some(ty), &it.labels), derives);
+            after +=
+                &render::of_enum(&self.naming.named_enum(&it.home.name, ty, &it.labels), derives);
         }
         if before == after {
             return Ok(None);

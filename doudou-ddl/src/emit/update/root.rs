@@ -1,11 +1,13 @@
-//! Declares new modules in the root module of a domain.
+//! Declares new modules in the root module of a domain, and re-exports new types.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use syn::{Item, ItemMod, ItemUse, UseTree, Visibility};
 
 use super::source::{Source, bytes};
+use super::types::Sources;
+use super::{imports, index};
 use crate::emit::{module, render};
 
 /// Returns the root file of the module tree, if there is one.
@@ -96,6 +98,41 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
     match shown.last().map(|last| bytes(*last).end) {
         Some(last) => insert_behind(source, Some(last), top, &lines, "\n", gap),
         None => insert_behind(source, last_mod, top, &lines, "\n\n", gap),
+    }
+}
+
+/// Re-exports new enums wherever their structs are, so that the data layer can name them.
+pub(super) fn export_enums(sources: &mut Sources) {
+    let mut enums = BTreeMap::<_, Vec<_>>::new();
+    for edited in sources.values().flat_map(|source| &source.edited) {
+        enums.entry(edited.path.last().cloned()).or_default().extend(edited.enums.clone());
+    }
+    for source in sources.values_mut() {
+        let addresses: BTreeSet<_> = source.index.all().map(|(_, address)| address).collect();
+        for address in addresses {
+            let Some(Item::Use(item)) = index::item(&source.syntax, &address) else { continue };
+            if matches!(item.vis, Visibility::Inherited) {
+                continue;
+            }
+            let how = format!("{} ", source.snippet(bytes(&item.vis)));
+            let range = bytes(&item.vis).start..bytes(item).end;
+            let mut new = BTreeMap::<_, BTreeSet<_>>::new();
+            for (mut path, _) in imports::leaves(item) {
+                for name in enums.get(&path.pop()).into_iter().flatten() {
+                    new.entry(path.join("::")).or_default().insert(&**name);
+                }
+            }
+            let written = imports::simple(&item.tree);
+            for (from, mut names) in new {
+                source.changes.extend(names.iter().map(|name| format!("+ export `{name}`")));
+                names.extend(written.iter().flat_map(|(_, names)| names).map(String::as_str));
+                let line = render::import(&how, &from, &names);
+                match written {
+                    Some(_) => source.replace(range.clone(), line),
+                    None => source.insert(range.end, format!("\n{line}")),
+                }
+            }
+        }
     }
 }
 

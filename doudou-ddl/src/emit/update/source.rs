@@ -12,9 +12,26 @@ use super::index::{self, Address, Index};
 use super::{EmitError, FileEdit, imports};
 use crate::parse::Site;
 
+/// The edits of a struct that have consequences once they are applied.
+#[derive(Default)]
+pub(super) struct Edited {
+    /// The names of the struct's inline modules, followed by its own.
+    pub(super) path: Vec<String>,
+    /// The fields that are new or have a new type.
+    pub(super) typed: Vec<String>,
+    /// The fields that have lost their columns.
+    pub(super) marked: Vec<String>,
+    /// The enums that were added beside the struct.
+    pub(super) enums: Vec<String>,
+    /// The position of each field's column.
+    pub(super) positions: BTreeMap<String, usize>,
+}
+
 /// A parsed file with its pending edits.
 pub(super) struct Source {
     pub(super) path: PathBuf,
+    /// The text on the disk, or `None` for a new file.
+    before: Option<String>,
     /// The byte order mark, or an empty string.
     mark: &'static str,
     pub(super) text: String,
@@ -31,6 +48,8 @@ pub(super) struct Source {
     pub(super) lost: BTreeSet<String>,
     /// The byte offsets of the enums that were edited.
     pub(super) edited_enums: BTreeSet<usize>,
+    /// The structs that were edited. The last one is being edited.
+    pub(super) edited: Vec<Edited>,
 }
 
 impl Source {
@@ -40,6 +59,7 @@ impl Source {
     }
 
     fn new(path: &Path, whole: String) -> Result<Self, EmitError> {
+        let before = Some(whole.clone());
         let (mark, text) = match whole.strip_prefix('\u{feff}') {
             Some(text) => ("\u{feff}", text.to_owned()),
             None => ("", whole),
@@ -48,6 +68,7 @@ impl Source {
             .map_err(|source| EmitError::Syntax { path: path.to_owned(), source })?;
         Ok(Self {
             path: path.to_owned(),
+            before,
             mark,
             text,
             index: Index::new(&syntax),
@@ -58,6 +79,7 @@ impl Source {
             needed: BTreeMap::new(),
             lost: BTreeSet::new(),
             edited_enums: BTreeSet::new(),
+            edited: Vec::new(),
         })
     }
 
@@ -65,10 +87,30 @@ impl Source {
     pub(super) fn enter(&mut self, site: &Site) -> Option<ItemStruct> {
         let address = self.index.structure(site.at)?;
         self.module = address.split_last()?.1.to_vec();
-        match index::item(&self.syntax, address)? {
-            Item::Struct(item) if item.ident == site.ident => Some(item.clone()),
-            _ => None,
+        let Item::Struct(item) = index::item(&self.syntax, address)? else { return None };
+        let path = self.inline_path(&self.module).chain([item.ident.to_string()]).collect();
+        self.edited.push(Edited { path, ..Edited::default() });
+        Some(item.clone())
+    }
+
+    /// Returns the record of the struct that is being edited.
+    pub(super) fn current(&mut self) -> &mut Edited {
+        self.edited.last_mut().expect("a struct has been entered")
+    }
+
+    /// Applies the pending edits, and reads the result for further ones.
+    pub(super) fn next_pass(mut self) -> Result<Self, EmitError> {
+        if self.edits.is_empty() {
+            return Ok(self);
         }
+        let edited = std::mem::take(&mut self.edited);
+        Ok(Self { edited, ..Self::after(self.finish()?)? })
+    }
+
+    /// Reads the result of an edit for further ones.
+    pub(super) fn after(edit: FileEdit) -> Result<Self, EmitError> {
+        let FileEdit { path, before, after, changes } = edit;
+        Ok(Self { before, changes, ..Self::new(&path, after)? })
     }
 
     /// Returns the name of the file's module: `user` for `user.rs` and for `user/mod.rs`.
@@ -185,17 +227,16 @@ impl Source {
         for (range, text) in &self.edits {
             after.push_str(self.snippet(done..range.start.max(done)));
             match windows {
-                true => after.push_str(&text.replace('\n', "\r\n")),
+                true => after.push_str(&text.replace("\r\n", "\n").replace('\n', "\r\n")),
                 false => after.push_str(text),
             }
             done = range.end.max(done);
         }
         after.push_str(self.snippet(done..self.text.len()));
-        let whole = |text: String| format!("{}{text}", self.mark);
         FileEdit {
             path: self.path,
-            after: whole(after),
-            before: Some(whole(self.text)),
+            after: format!("{}{after}", self.mark),
+            before: self.before,
             changes: self.changes,
         }
     }
@@ -209,4 +250,9 @@ pub(super) fn bytes(syntax: &impl Spanned) -> Range<usize> {
 /// Returns the byte range that covers both spans.
 pub(super) fn between(first: Span, last: Span) -> Range<usize> {
     first.byte_range().start..last.byte_range().end
+}
+
+/// Returns the name of a field, including `r#`.
+pub(super) fn name_of(field: &syn::Field) -> String {
+    field.ident.as_ref().map(ToString::to_string).unwrap_or_default()
 }

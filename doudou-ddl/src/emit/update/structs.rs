@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use doudou_schema::declared::{Column, Table, TableName};
-use syn::{Attribute, Fields, ItemStruct};
+use syn::{Attribute, ItemStruct};
 
 use super::attributes::{self, Changes};
 use super::enums::Wanted;
 use super::fields;
 use super::keys::{Differences, is_key};
-use super::source::{Source, bytes};
+use super::source::{Source, bytes, name_of};
 use crate::emit::attribute::Item;
 use crate::emit::describe::{self, column_items, doc_or_attribute, table_items};
 use crate::emit::keys::place;
@@ -22,7 +22,7 @@ use crate::parse::Site;
 pub(super) struct Task<'a> {
     pub(super) site: &'a Site,
     /// The path of the file's module, from the root of the domain.
-    pub(super) module: &'a [String],
+    pub(super) module: Vec<String>,
     /// The enums of all tables in the database.
     pub(super) enums: &'a BTreeMap<&'a TableName, Wanted<'a>>,
     pub(super) declared: &'a Table,
@@ -92,11 +92,15 @@ impl Attributes {
     }
 }
 
-/// Edits a struct.
-pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut Naming<'_>) {
+/// Edits a struct. `embedded` pairs the fields that embed other structs with each of their columns.
+pub(super) fn edit(
+    source: &mut Source,
+    task: &Task<'_>,
+    embedded: &[(String, String)],
+    naming: &mut Naming<'_>,
+) {
     let Some(item) = source.enter(task.site) else { return };
     let Task { site, declared, actual, .. } = *task;
-    note_order(source, task);
     let keys = Differences::new(declared, actual, site);
     let mut placed = place(&keys.missing, naming);
 
@@ -115,29 +119,80 @@ pub(super) fn edit(source: &mut Source, task: &Task<'_>, naming: &mut Naming<'_>
 
     // New fields are inserted first, so that a marker at the same offset stays with its field.
     let mut new = new_fields(&item, task, naming);
-    for field in &mut new {
+    let position = |column: &str| actual.columns.iter().position(|other| other.name == column);
+    let mut columns: Vec<_> = (item.fields.iter())
+        .filter_map(|field| Some((name_of(field), task.column_of(field)?.to_owned())))
+        .chain(embedded.iter().cloned())
+        .collect();
+    new.retain_mut(|field| {
         field.add(placed.fields.remove(&field.column).unwrap_or_default());
-    }
+        let marked =
+            fields::unmark(source, &item, field).inspect(|old| restore(source, old, field));
+        columns.push((marked.map_or(field.name.clone(), name_of), field.column.clone()));
+        marked.is_none()
+    });
+    let positions =
+        columns.into_iter().filter_map(|(field, column)| Some((field, position(&column)?)));
+    source.current().positions = positions.collect();
     fields::add(source, &item, task, new);
-    let Fields::Named(named) = &item.fields else { return };
-    for field in &named.named {
-        let Some(old) = task.column_of(field).and_then(|it| declared.column(it)) else { continue };
-        let Some(new) = actual.column(&old.name) else {
-            fields::mark(source, field, &item, &old.name);
-            continue;
-        };
-        fields::edit_type(source, field, task, (old, new), naming);
-        let add = placed.fields.remove(&old.name).unwrap_or_default();
-        let name = field.ident.as_ref().map(ToString::to_string).unwrap_or_default();
-        of_columns(old, new).rewrite(
-            source,
-            (&field.attrs, fields::of_vis(field)),
-            &format!("field `{name}`"),
-            Changes { add, ..Changes::default() },
-            |item| keys.is_wrong(item, Some(&old.name), site),
-        );
+    for field in &item.fields {
+        let Some(column) = task.column_of(field) else { continue };
+        let add = placed.fields.remove(column).unwrap_or_default();
+        edit_field(source, (&item, field), task, add, &keys, naming);
     }
-    note_embedded(source, task);
+}
+
+/// Edits a field of a struct, and adds the items `add` of its keys.
+pub(super) fn edit_field(
+    source: &mut Source,
+    (item, field): (&ItemStruct, &syn::Field),
+    task: &Task<'_>,
+    add: Vec<Item>,
+    keys: &Differences,
+    naming: &mut Naming<'_>,
+) {
+    let Some(old) = task.column_of(field).and_then(|name| task.declared.column(name)) else {
+        return;
+    };
+    let Some(new) = task.actual.column(&old.name) else {
+        return fields::mark(source, field, item, &old.name);
+    };
+    fields::edit_type(source, field, task, (old, new), naming);
+    let mut changed = of_columns(old, new);
+    if naming.is_optional(task.actual, new) && (old.nullable || !fields::inner(&field.ty).1) {
+        changed.words.insert("null".to_owned());
+        changed.add.push(Item::plain("not_null"));
+    }
+    if old.fill.is_some() && (new.auto.is_some() || new.generated.is_some()) {
+        changed.words.insert("fill".to_owned());
+    }
+    let name = name_of(field);
+    // Without the attribute, deleted rows would be back. So it stays, and the build fails.
+    let marks_as_before = (&old.ty, old.nullable) == (&new.ty, new.nullable)
+        && !(new.nullable && (new.has_default() || new.is_touched()));
+    if !marks_as_before && attributes::find(source, &field.attrs, "dd", "deleted").is_some() {
+        source.changes.push(format!("! field `{name}`: check that it can still mark deleted rows"));
+    }
+    changed.rewrite(
+        source,
+        (&field.attrs, fields::of_vis(field)),
+        &format!("field `{name}`"),
+        Changes { add, ..Changes::default() },
+        |item| keys.is_wrong(item, Some(&old.name), task.site),
+    );
+}
+
+/// Gives a marked field the attributes of its new column.
+fn restore(source: &mut Source, field: &syn::Field, new: &describe::Field) {
+    let states_comment = new.items.iter().any(|item| item.name() == "comment");
+    let comment = (!states_comment).then(|| new.doc.clone().unwrap_or_default());
+    Attributes { words: ["skip".to_owned()].into(), add: new.items.clone(), comment }.rewrite(
+        source,
+        (&field.attrs, fields::of_vis(field)),
+        &format!("field `{}`", name_of(field)),
+        Changes::default(),
+        |item| !matches!(item.name(), "name" | "deleted"),
+    );
 }
 
 fn new_fields(item: &ItemStruct, task: &Task<'_>, naming: &mut Naming<'_>) -> Vec<describe::Field> {
@@ -146,7 +201,7 @@ fn new_fields(item: &ItemStruct, task: &Task<'_>, naming: &mut Naming<'_>) -> Ve
         taken.take(ident.to_string().trim_start_matches("r#"));
     }
     let columns = task.actual.columns.iter().filter(|it| task.declared.column(&it.name).is_none());
-    describe::fields(&task.site.ident, &columns.collect::<Vec<_>>(), &mut taken, naming)
+    describe::fields(task.actual, &columns.collect::<Vec<_>>(), &mut taken, naming)
 }
 
 /// Compares the attributes and the types of two columns.
@@ -177,35 +232,4 @@ fn comment(source: &mut Source, attributes: &[Attribute], at: usize, text: &str)
         _ => return Some(Item::text("comment", text)),
     }
     None
-}
-
-/// Adds a note if the common columns differ in order.
-fn note_order(source: &mut Source, task: &Task<'_>) {
-    fn shared<'a>(one: &'a Table, other: &Table) -> impl Iterator<Item = &'a String> {
-        one.columns.iter().map(|column| &column.name).filter(|name| other.column(name).is_some())
-    }
-    if shared(task.declared, task.actual).ne(shared(task.actual, task.declared)) {
-        source.changes.push(format!(
-            "! struct `{}`: its fields are in a different order than the columns of `{}`, move \
-             them by hand",
-            task.site.ident, task.actual.name
-        ));
-    }
-}
-
-/// Adds a note for each changed or dropped column of an embedded struct. That struct isn't edited
-/// because other tables may embed it.
-fn note_embedded(source: &mut Source, task: &Task<'_>) {
-    let is_own = |column: &Column| task.site.fields.iter().any(|(_, own)| *own == column.name);
-    for column in task.declared.columns.iter().filter(|column| !is_own(column)) {
-        let state = match task.actual.column(&column.name) {
-            Some(actual) if of_columns(column, actual).words.is_empty() => continue,
-            Some(_) => "differs",
-            None => "is gone",
-        };
-        source.changes.push(format!(
-            "! column `{}` {state}, but its field is embedded: edit the embedded struct",
-            column.name
-        ));
-    }
 }

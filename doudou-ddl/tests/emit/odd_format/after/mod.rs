@@ -15,5 +15,5 @@ pub struct B
     pub y: Option<i32>,
     // The table has no column `gone`.
     #[dd(skip)]
-    #[dd(index)]                                      pub gone: i32
+    #[dd(index)]                                      pub gone: i32,
 }

@@ -9,6 +9,7 @@ mod collations;
 mod concurrent;
 mod database;
 mod deployments;
+mod edits;
 mod fixture;
 mod foresight;
 mod killed;

@@ -113,6 +113,14 @@ impl Renames<'_> {
 
 /// Gives the keys whose default names change with the renames the names of their declarations.
 fn rename_keys(table: &mut Table, before: &Table, declared: &Table) {
+    let suffix = table.name_suffix();
+    let old_suffix = before.name_suffix();
+    let names = (table.foreign_keys.iter_mut().map(|key| &mut key.name))
+        .chain(table.indexes.iter_mut().map(|index| &mut index.name))
+        .chain(table.checks.iter_mut().filter_map(|check| check.name.as_mut()));
+    for name in names.filter(|name| name.ends_with(&old_suffix)) {
+        name.replace_range(name.len() - old_suffix.len().., &suffix);
+    }
     for (index, old) in table.indexes.iter_mut().zip(&before.indexes) {
         let mut names = old.default_names().into_iter().zip(index.default_names());
         let default = names.find(|(name, _)| same_name(name, &old.name));

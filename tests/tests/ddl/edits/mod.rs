@@ -1,0 +1,72 @@
+//! Edits of tables and of structs, each followed by the sync in its direction.
+//!
+//! `DOUDOU_SOAK` is the number of random edits on each database, and `DOUDOU_SEED` the first seed.
+
+mod examples;
+mod package;
+mod project;
+mod trial;
+
+use package::Package;
+use project::Project;
+use trial::Trial;
+
+/// The number of random edits for one seed.
+const STEPS: usize = 10;
+
+/// The number of seeds whose structs are compiled.
+const COMPILED: usize = 9;
+
+fn variable(name: &str) -> Option<usize> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap())
+}
+
+async fn run(trial: &mut Trial, seed: usize) -> Result<(), String> {
+    // The first seed has every kind of field and column.
+    trial.grow((seed > 0).then_some(3)).await?;
+    for _ in 0..STEPS {
+        trial.step().await?;
+    }
+    for arguments in ["--pre=south_ sync", "--pre=south_ check", "check"] {
+        trial.succeed(arguments)?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+#[allow(clippy::print_stdout, reason = "cargo shows it on request")]
+async fn random_edits_from_both_sides_keep_the_promises() {
+    let first = variable("DOUDOU_SEED").unwrap_or(0);
+    let seeds = variable("DOUDOU_SOAK").map_or(2, |edits| edits.div_ceil(STEPS));
+    let mut package = Package::default();
+    let mut failures = 0;
+    let mut synced = [0; 2];
+    for seed in first..first + seeds {
+        for project in Project::on("maps").await {
+            let mut trial = Trial::new(project, seed).await;
+            let outcome = run(&mut trial, seed).await;
+            synced = [0, 1].map(|side| synced[side] + trial.synced[side]);
+            let project = trial.project;
+            if let Err(promise) = outcome {
+                failures += 1;
+                println!("{}{}", project.text(), project.log);
+                println!("BROKEN with seed {seed} on `{}`: {promise}", project.letter);
+            } else if seed < first + COMPILED {
+                package.add_with_rows(project).await;
+            }
+        }
+    }
+    println!("{} edits of tables, {} edits of structs", synced[0], synced[1]);
+    assert_eq!(failures, 0);
+    assert!(synced.iter().all(|count| *count > 4 * seeds), "too many edits were refused");
+    package.run();
+}
+
+#[test]
+fn the_edits_have_every_attribute() {
+    let text = [trial::CATALOG, trial::ROOT, "(rename_from)"].concat();
+    let words: Vec<_> = text.split(['(', ')', ',', ' ']).collect();
+    for attribute in doudou_ddl::parse::ATTRIBUTES {
+        assert!(words.contains(&attribute.name), "{}", attribute.name);
+    }
+}

@@ -48,6 +48,9 @@ pub async fn describe(
         }
     }
     let structs: BTreeMap<_, _> = declared.iter().map(|table| (table.full_name(), table)).collect();
+    if !prefix.is_empty() {
+        omit_sequence_names(&mut described.tables, &structs);
+    }
     let sources = sources(&described.tables, &stored.tables);
     for (table, source) in described.tables.iter_mut().zip(sources) {
         let Some(stored) = source.map(|at| &stored.tables[at]) else { continue };
@@ -60,6 +63,26 @@ pub async fn describe(
         }
     }
     Ok(Reversed { described, ..scan.result })
+}
+
+/// Leaves out the names of sequences, because each installation needs its own. A name stays if a
+/// struct states it or a default draws from it.
+fn omit_sequence_names(tables: &mut [Table], structs: &BTreeMap<TableName, &Table>) {
+    let expressions = tables.iter_mut().flat_map(Table::expressions_mut);
+    let draws: String =
+        expressions.filter(|sql| sql.contains("nextval")).map(|sql| &**sql).collect();
+    for table in tables {
+        let declared = structs.get(&table.full_name());
+        for column in &mut table.columns {
+            if let Some(sql) = &column.sequence
+                && let Some((options, name)) = sql.split_once("SEQUENCE NAME ")
+                && !draws.contains(name.trim_matches('"'))
+                && declared.and_then(|own| own.column(&column.name)?.sequence.as_ref()) != Some(sql)
+            {
+                column.sequence = (!options.is_empty()).then(|| options.trim_end().to_owned());
+            }
+        }
+    }
 }
 
 /// Returns the position in `stored` of each table.

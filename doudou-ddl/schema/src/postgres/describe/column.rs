@@ -171,8 +171,7 @@ impl Describe<'_> {
         let mut options =
             sequence.options(if *kind == Auto::Serial { bits } else { sequence.bits });
         let usual = Sequence::usual_name(&self.table.stored, &column.stored);
-        // Each installation needs a sequence of its own, and an existing one keeps its name.
-        let name = sequence.name.iter().filter(|name| **name != usual && self.prefix.is_empty());
+        let name = sequence.name.iter().filter(|name| **name != usual);
         options.extend(name.map(|it| format!("SEQUENCE NAME {}", identifier(&it.name))));
         (!options.is_empty()).then(|| options.join(" "))
     }

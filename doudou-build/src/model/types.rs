@@ -135,6 +135,12 @@ pub enum Type {
 impl Type {
     pub(crate) const BYTE: Self = Self::Integer(Integer { bits: 8, signed: false, nonzero: false });
 
+    /// Returns the type `()`, which is `null` in JSON.
+    pub(crate) fn unit() -> Self {
+        let null = ExternType::schema(r#"{"enum": [null]}"#);
+        Self::Extern(ExternType { name: "Unit".to_owned(), built_in: true, ..null })
+    }
+
     /// Whether this is the external type with this name that the generator knows by itself.
     pub(crate) fn is_built_in(&self, name: &str) -> bool {
         matches!(self, Self::Extern(ty) if ty.built_in && ty.name == name)

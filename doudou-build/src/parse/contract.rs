@@ -390,7 +390,9 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
                         GenericArgument::Type(Type::Slice(slice)) => {
                             check_type(&slice.elem, findings);
                         }
-                        GenericArgument::Type(inner) => check_type(inner, findings),
+                        GenericArgument::Type(inner) if !is_unit(inner) => {
+                            check_type(inner, findings);
+                        }
                         _ => {}
                     }
                 }

@@ -79,6 +79,7 @@ impl Schemas<'_> {
             Type::Float(_) => object().with("type", "number").with("format", "double"),
             Type::Char => object().with("type", "string").with("minLength", 1).with("maxLength", 1),
             Type::String => object().with("type", "string"),
+            _ if ty.without_option().is_built_in("Unit") => null(self),
             Type::Option(inner) => self.nullable(inner),
             Type::List(item, length) => {
                 let list = object().with("type", "array").with("items", self.schema(item));

@@ -246,6 +246,9 @@ impl Types<'_> {
                 let help = "remove `deny_unknown_fields`, or don't flatten";
                 return self.refuse(module, at, message, Some(help.into()));
             }
+            if ty.ty.without_option().is_built_in("Unit") {
+                return None;
+            }
             let span = self.modules.span(module, at);
             self.deferred.push(Deferred::Flatten(ty.ty.clone(), span));
         } else if !ty.is_declared

@@ -139,7 +139,10 @@ impl Types<'_> {
                 let message = "a reference can't be serialized";
                 self.refuse(module, ty.span(), message, Some(help.into()))
             }
-            syn::Type::Tuple(tuple) if !tuple.elems.is_empty() => self.refuse(
+            syn::Type::Tuple(tuple) if tuple.elems.is_empty() => {
+                Some(TypeRef::new(Type::unit(), "()".to_owned(), span))
+            }
+            syn::Type::Tuple(_) => self.refuse(
                 module,
                 ty.span(),
                 "tuples aren't supported",

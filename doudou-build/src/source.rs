@@ -5,6 +5,9 @@ use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use proc_macro2::{Group, TokenStream, TokenTree};
+use quote::ToTokens;
+
 /// A range of bytes in a source file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Span {
@@ -152,6 +155,11 @@ impl Sources {
         self.files.iter().map(|file| &*file.path)
     }
 
+    /// Whether a file may have code that depends on a cargo feature.
+    pub(crate) fn mention_features(&self) -> bool {
+        self.files.iter().any(|file| file.text.contains("cfg") && file.text.contains("feature"))
+    }
+
     /// Whether the file with this index has this path.
     pub fn is_at(&self, file: usize, path: &Path) -> bool {
         self.path(file) == Some(path)
@@ -214,4 +222,32 @@ impl Sources {
 /// Whether two paths are equal or lead to the same existing file.
 pub(crate) fn same_file(a: &Path, b: &Path) -> bool {
     a == b || b.canonicalize().is_ok_and(|b| a.canonicalize().is_ok_and(|a| a == b))
+}
+
+/// Parses a file as rustc does, which reads CRLF as LF even in a raw string. Offsets stay valid.
+pub(crate) fn parse_rust(text: &str) -> syn::Result<syn::File> {
+    let file = syn::parse_file(text)?;
+    if text.contains('\r') {
+        syn::parse2(without_returns(file.to_token_stream()))
+    } else {
+        Ok(file)
+    }
+}
+
+fn without_returns(tokens: TokenStream) -> TokenStream {
+    let convert = |token: TokenTree| {
+        let span = token.span();
+        let mut converted = match &token {
+            TokenTree::Group(group) => {
+                Group::new(group.delimiter(), without_returns(group.stream())).into()
+            }
+            TokenTree::Literal(literal) => {
+                literal.to_string().replace('\r', "").parse().map_or(token, TokenTree::Literal)
+            }
+            _ => token,
+        };
+        converted.set_span(span);
+        converted
+    };
+    tokens.into_iter().map(convert).collect()
 }

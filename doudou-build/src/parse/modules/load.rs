@@ -277,7 +277,7 @@ pub(super) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagn
             Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");
         return Err(Box::new(error.with_help("move an inner part into an item of its own")));
     }
-    syn::parse_file(text).map_err(|error| {
+    crate::source::parse_rust(text).map_err(|error| {
         let cause = match error.to_string() {
             cause if cause.contains("token stream") => "unbalanced bracket or quote".to_owned(),
             cause => cause,

@@ -169,6 +169,8 @@ pub struct Field {
     pub flatten: bool,
     /// Alternative names accepted when deserializing.
     pub aliases: Vec<String>,
+    /// Whether the field or its struct has `#[serde(default)]`.
+    pub(crate) has_default: bool,
     /// The default value, if it is known at build time.
     pub default: Option<Value>,
     /// The value of `#[example]`.

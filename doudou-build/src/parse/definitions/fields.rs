@@ -277,6 +277,7 @@ impl Types<'_> {
             read_only: serde.skip_deserializing.is_some(),
             deprecated: inspect::is_deprecated(&field.attrs),
             flatten: serde.flatten.is_some(),
+            has_default: default.is_some(),
             aliases: serde.aliases,
             default: None,
             example: self.read_example(module, &field.attrs),

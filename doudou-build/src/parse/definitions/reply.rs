@@ -232,6 +232,7 @@ impl Types<'_> {
             span: self.modules.span(module, name_span(field)),
             required: !matches!(ty.ty, Type::Option(_)),
             always_written: false,
+            has_default: false,
             write_only: false,
             read_only: false,
             flatten: false,

@@ -12,7 +12,7 @@ use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, closest};
 use crate::parse::attributes::garde::{RuleSyntax, parse_bounds, parse_rules};
 use crate::parse::attributes::pattern;
 use crate::parse::finding::Finding;
-use crate::parse::modules::ModuleId;
+use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 
 /// The rule names, for spelling suggestions.
@@ -93,10 +93,23 @@ impl Types<'_> {
             }
             rules.all.push(Rule {
                 kind: if adapted { RuleKind::Other } else { kind },
-                arguments: spell(&written.arguments),
+                arguments: self.spell_arguments(module, &written.arguments),
                 span: self.modules.span(module, span),
                 name,
             });
+        }
+    }
+
+    /// Returns the arguments of a rule as text. The runtime's `unique` gets its full path, however
+    /// it is imported.
+    fn spell_arguments(&mut self, module: ModuleId, arguments: &TokenStream) -> String {
+        let text = spell(arguments);
+        let path = text.ends_with("unique").then(|| syn::parse2(arguments.clone()).ok()).flatten();
+        match path.and_then(|path| self.modules.resolve(module, &segments_of(&path))) {
+            Some(Resolved::Extern(full)) if full == ["doudou_rt", "unique"] => {
+                "::doudou_rt::unique".to_owned()
+            }
+            _ => text,
         }
     }
 

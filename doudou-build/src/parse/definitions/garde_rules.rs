@@ -93,7 +93,7 @@ impl Types<'_> {
             }
             rules.all.push(Rule {
                 kind: if adapted { RuleKind::Other } else { kind },
-                arguments: self.spell_arguments(module, &written.arguments),
+                arguments: self.rule_arguments(module, &written.arguments),
                 span: self.modules.span(module, span),
                 name,
             });
@@ -102,7 +102,7 @@ impl Types<'_> {
 
     /// Returns the arguments of a rule as text. The runtime's `unique` gets its full path, however
     /// it is imported.
-    fn spell_arguments(&mut self, module: ModuleId, arguments: &TokenStream) -> String {
+    fn rule_arguments(&mut self, module: ModuleId, arguments: &TokenStream) -> String {
         let text = spell(arguments);
         let path = text.ends_with("unique").then(|| syn::parse2(arguments.clone()).ok()).flatten();
         match path.and_then(|path| self.modules.resolve(module, &segments_of(&path))) {

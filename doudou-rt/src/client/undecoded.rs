@@ -56,7 +56,7 @@ pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error
     let end = lines.map(<[u8]>::len).sum::<usize>() + error.column();
     // serde_json reports an unwanted list or object before it, and all else after the value.
     let is_ahead = ["map", "sequence"].iter().any(|it| message.contains(&format!("type: {it},")));
-    let at = pointer_at(&json[..end.min(json.len())], is_ahead);
+    let at = pointer::at_end(&json[..end.min(json.len())], is_ahead);
     // chrono's text for a date-time without an offset reads like a broken connection.
     let message =
         message.replace("premature end of input", "the date, time or offset is incomplete");
@@ -64,47 +64,6 @@ pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error
         located if located.starts_with("at `") => format!("body {located}"),
         message => message,
     })
-}
-
-/// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
-fn pointer_at(start: &[u8], is_ahead: bool) -> String {
-    enum Step<'a> {
-        Index(usize),
-        Key(Option<&'a [u8]>),
-    }
-    let start = start.trim_ascii_end();
-    let start = start.strip_suffix(b",").filter(|_| !is_ahead).unwrap_or(start);
-    let (mut steps, mut at) = (Vec::new(), 0);
-    while let Some(byte) = start.get(at) {
-        match (byte, steps.last_mut()) {
-            (b'[', _) => steps.push(Step::Index(0)),
-            (b'{', _) => steps.push(Step::Key(None)),
-            (b']' | b'}', _) => drop(steps.pop()),
-            (b',', Some(Step::Index(index))) => *index += 1,
-            (b',', Some(Step::Key(key))) => *key = None,
-            (b'"', step) => {
-                let first = at;
-                at += 1;
-                while start.get(at).is_some_and(|it| *it != b'"') {
-                    at += if start[at] == b'\\' { 2 } else { 1 };
-                }
-                if let Some(Step::Key(key @ None)) = step {
-                    *key = start.get(first..=at);
-                }
-            }
-            _ => {}
-        }
-        at += 1;
-    }
-    let mut found = String::new();
-    for step in steps {
-        let segment = match step {
-            Step::Index(index) => Some(index.to_string()),
-            Step::Key(key) => key.and_then(|it| serde_json::from_slice(it).ok()),
-        };
-        segment.iter().for_each(|it| pointer::push(&mut found, it));
-    }
-    found
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! stream therefore ends with a reserved id, and a request that presents this id gets a 204.
 
 use super::Rejection;
+use super::json::Writer;
 use super::reply::with_status;
 use crate::{Body, BoxError, EventStream, Problem, Response, StreamError};
 use bytes::Bytes;
@@ -92,7 +93,9 @@ fn respond<T: Serialize + 'static>(
     let mut id_of = events.id_of.take();
     let texts = events.map(move |value| {
         let text = value.and_then(|value| {
-            message(&serde_json::to_string(&value)?, id_of.as_mut().map(|id_of| id_of(&value)))
+            let mut json = Writer::new(Vec::with_capacity(128));
+            value.serialize(&mut json)?;
+            message(json.buffer, id_of.as_mut().map(|id_of| id_of(&value)))
         });
         text.map_err(StreamError::into_problem)
     });
@@ -105,7 +108,12 @@ fn respond<T: Serialize + 'static>(
 }
 
 /// Formats the event of a value.
-fn message(json: &str, id: Option<String>) -> Result<String, StreamError> {
+fn message(mut json: Vec<u8>, id: Option<String>) -> Result<String, StreamError> {
+    // The white space of a `RawValue` may have line breaks, which would end the data.
+    for byte in &mut json {
+        *byte = b' '.max(*byte);
+    }
+    let json = str::from_utf8(&json).map_err(|error| StreamError::Broken(error.into()))?;
     let Some(id) = id else { return Ok(format!("data: {json}\n\n")) };
     if id.is_empty() || id.contains(char::is_control) || id.trim_ascii() != id || id == END_ID {
         let reason = format!("{id:?} can't be an event id; see `EventStream::with_ids`");

@@ -20,7 +20,12 @@ pub fn header_out<T: Serialize + ?Sized>(
     let mut result = Ok(());
     let mut headers = HeaderMap::new();
     let written = text::write(value, &mut |text, in_list| {
-        if result.is_ok() {
+        // JSON keeps these words if they are strings, and has `null` for the numbers.
+        if ["NaN", "inf", "-inf"].contains(&text)
+            && serde_json::to_string(value).is_ok_and(|json| !json.contains(text))
+        {
+            result = Err(format!("a client can't read the number {text}"));
+        } else if result.is_ok() {
             let is_ambiguous = in_list && !text::header_list::items(name, text).eq([text]);
             result = append(&mut headers, name, text, is_ambiguous);
         }
@@ -79,6 +84,9 @@ mod tests {
         for value in ["a\nb", " a", "a "] {
             assert_eq!(lines(&value).unwrap_err(), 500, "{value:?}");
         }
+        assert_eq!(lines(&[1.0, f64::NAN]).unwrap_err(), 500);
+        assert_eq!(lines(&Some(f32::NEG_INFINITY)).unwrap_err(), 500);
+        assert_eq!(lines(&"NaN").unwrap(), ["NaN"]);
         assert_eq!(lines(&["a,b"]).unwrap_err(), 500);
         assert_eq!(lines(&std::collections::BTreeMap::from([(1, 2)])).unwrap_err(), 500);
     }

@@ -29,6 +29,47 @@ pub(crate) fn prefix(pointer: &str, message: &str) -> String {
     }
 }
 
+/// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
+pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
+    enum Step<'a> {
+        Index(usize),
+        Key(Option<&'a [u8]>),
+    }
+    let start = start.trim_ascii_end();
+    let start = start.strip_suffix(b",").filter(|_| !is_ahead).unwrap_or(start);
+    let (mut steps, mut at) = (Vec::new(), 0);
+    while let Some(byte) = start.get(at) {
+        match (byte, steps.last_mut()) {
+            (b'[', _) => steps.push(Step::Index(0)),
+            (b'{', _) => steps.push(Step::Key(None)),
+            (b']' | b'}', _) => drop(steps.pop()),
+            (b',', Some(Step::Index(index))) => *index += 1,
+            (b',', Some(Step::Key(key))) => *key = None,
+            (b'"', step) => {
+                let first = at;
+                at += 1;
+                while start.get(at).is_some_and(|it| *it != b'"') {
+                    at += if start[at] == b'\\' { 2 } else { 1 };
+                }
+                if let Some(Step::Key(key @ None)) = step {
+                    *key = start.get(first..=at);
+                }
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    let mut found = String::new();
+    for step in steps {
+        let segment = match step {
+            Step::Index(index) => Some(index.to_string()),
+            Step::Key(key) => key.and_then(|it| serde_json::from_slice(it).ok()),
+        };
+        segment.iter().for_each(|it| push(&mut found, it));
+    }
+    found
+}
+
 /// Formats a pointer as the prefix of a problem's `detail`.
 pub(super) struct InBody<'a>(pub(super) &'a str);
 

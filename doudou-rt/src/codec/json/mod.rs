@@ -2,7 +2,7 @@
 //!
 //! `serde_json` searches each string for escapes byte by byte, even a constant field name, and has
 //! no hook to replace that. This serializer writes the punctuation and the strings without escapes.
-//! It leaves numbers and escapes to `serde_json`.
+//! It leaves numbers and escapes to `serde_json`, and refuses values that a client couldn't read.
 
 mod compound;
 
@@ -14,6 +14,11 @@ use serde::ser::Error as _;
 use serde::{Serialize, Serializer};
 use serde_json::{Error, Result};
 
+use super::pointer;
+
+/// Number of nested arrays and objects at which `serde_json` stops reading.
+const DEPTH_LIMIT: isize = 128;
+
 /// Prefix of the structs in which `RawValue` and a `Number` of arbitrary precision pass their text.
 const VERBATIM: &str = "$serde_json::private::";
 
@@ -22,6 +27,10 @@ pub(super) struct Writer {
     pub(super) buffer: Vec<u8>,
     /// Whether the next string is already JSON.
     is_verbatim: bool,
+    /// The offset of the latest value in an `Option`, where a client accepts `null`.
+    optional_at: usize,
+    /// The number of further levels that a client can read.
+    levels_left: isize,
 }
 
 /// Appends text as it is.
@@ -43,7 +52,21 @@ impl fmt::Write for Writer {
 
 impl Writer {
     pub(super) fn new(buffer: Vec<u8>) -> Self {
-        Self { buffer, is_verbatim: false }
+        Self { buffer, is_verbatim: false, optional_at: usize::MAX, levels_left: DEPTH_LIMIT - 1 }
+    }
+
+    /// Returns an error that points to the next value.
+    #[cold]
+    fn refuse(&self, reason: &str) -> Error {
+        Error::custom(pointer::prefix(&pointer::at_end(&self.buffer, true), reason))
+    }
+
+    #[cold]
+    fn not_finite(&mut self, number: f64) -> Result<()> {
+        if self.optional_at == self.buffer.len() {
+            return self.serialize_none();
+        }
+        Err(self.refuse(&format!("JSON can't hold the number {number}; use an `Option`")))
     }
 
     #[inline]
@@ -90,9 +113,13 @@ impl Writer {
     }
 
     #[inline]
-    fn open(&mut self, start: &str, end: &'static str) -> Compound<'_> {
+    fn open(&mut self, start: &str, end: &'static str) -> Result<Compound<'_>> {
+        self.levels_left -= end.len().cast_signed();
+        if self.levels_left < 0 {
+            return Err(self.refuse("the value is nested too deeply for a client"));
+        }
         self.push(start);
-        Compound { writer: self, end }
+        Ok(Compound { writer: self, end })
     }
 
     /// Opens the object that names a variant with data.
@@ -100,7 +127,7 @@ impl Writer {
         self.push("{");
         self.serialize_str(name)?;
         self.push(":");
-        Ok(self.open(start, end))
+        self.open(start, end)
     }
 }
 
@@ -154,7 +181,15 @@ impl<'w> Serializer for &'w mut Writer {
         serialize_bool: bool, serialize_char: char, serialize_bytes: &[u8],
         serialize_i8: i8, serialize_i16: i16, serialize_i32: i32, serialize_i64: i64,
         serialize_u8: u8, serialize_u16: u16, serialize_u32: u32, serialize_u64: u64,
-        serialize_i128: i128, serialize_u128: u128, serialize_f32: f32, serialize_f64: f64,
+        serialize_i128: i128, serialize_u128: u128,
+    }
+
+    fn serialize_f32(self, number: f32) -> Result<()> {
+        if number.is_finite() { self.delegate(&number) } else { self.not_finite(number.into()) }
+    }
+
+    fn serialize_f64(self, number: f64) -> Result<()> {
+        if number.is_finite() { self.delegate(&number) } else { self.not_finite(number) }
     }
 
     fn serialize_str(self, text: &str) -> Result<()> {
@@ -189,6 +224,7 @@ impl<'w> Serializer for &'w mut Writer {
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<()> {
+        self.optional_at = self.buffer.len();
         value.serialize(self)
     }
 
@@ -238,7 +274,7 @@ impl<'w> Serializer for &'w mut Writer {
 
     #[inline]
     fn serialize_seq(self, _: Option<usize>) -> Result<Compound<'w>> {
-        Ok(self.open("[", "]"))
+        self.open("[", "]")
     }
 
     #[inline]
@@ -253,12 +289,12 @@ impl<'w> Serializer for &'w mut Writer {
 
     #[inline]
     fn serialize_map(self, _: Option<usize>) -> Result<Compound<'w>> {
-        Ok(self.open("{", "}"))
+        self.open("{", "}")
     }
 
     #[inline]
     fn serialize_struct(self, name: &'static str, _: usize) -> Result<Compound<'w>> {
-        Ok(if name.starts_with(VERBATIM) { self.open("", "") } else { self.open("{", "}") })
+        if name.starts_with(VERBATIM) { self.open("", "") } else { self.open("{", "}") }
     }
 }
 

@@ -52,7 +52,15 @@ fn every_character_is_escaped_alike_at_every_position() {
 fn every_type_of_the_data_model_is_written_alike() {
     agree(&(true, 'x', '\n', "", ",", (), Unit, Newtype(1), Pair(1, ","), None::<u8>, Some(1)));
     agree(&(i8::MIN, i16::MIN, i32::MIN, i64::MIN, i128::MIN, u16::MAX, u32::MAX, u128::MAX));
-    agree(&(0.1_f32, 1e300, -0.0, f64::NAN, f32::INFINITY, c"bytes", format_args!("{:?}", "a")));
+    agree(&(
+        0.1_f32,
+        1e300,
+        -0.0,
+        Some(f64::NAN),
+        Some(f32::INFINITY),
+        c"bytes",
+        format_args!("{:?}", "a"),
+    ));
     agree(&[Variants::Unit, Variants::Newtype(","), Variants::Tuple(1, 2)]);
     agree(&[Variants::EmptyTuple(), Variants::Struct { a: 1 }, Variants::EmptyStruct {}]);
     agree(&json!([1, [], {}, [[], { "a\n": [null], "b": {} }], u64::MAX]));
@@ -103,4 +111,31 @@ fn a_raw_value_is_copied() {
     let raw = RawValue::from_string(r#"{ "a": "\n" }"#.to_owned()).unwrap();
     agree(&raw);
     agree(&(1, &raw, "text", BTreeMap::from([("raw", &raw)])));
+}
+
+#[test]
+fn a_number_that_json_lacks_is_refused_with_its_pointer() {
+    fn error(value: &impl Serialize) -> String {
+        value.serialize(&mut Writer::new(Vec::new())).unwrap_err().to_string()
+    }
+    assert!(error(&f32::NEG_INFINITY).starts_with("JSON can't hold the number -inf"));
+    assert!(error(&Some([f64::NAN])).starts_with("at `/0`: "));
+    assert!(error(&BTreeMap::from([("mean", (Some(1), f64::NAN))])).starts_with("at `/mean/1`: "));
+}
+
+#[test]
+fn exactly_the_depths_that_serde_json_reads_are_written() {
+    #[derive(Serialize)]
+    enum Tree {
+        Leaf,
+        One(Box<Self>),
+        Two(Box<Self>, [u8; 0]),
+    }
+    let mut tree = Tree::Leaf;
+    for level in 0..130 {
+        tree = if level < 9 { Tree::Two(tree.into(), []) } else { Tree::One(tree.into()) };
+        let twice = [&tree, &tree];
+        let read = serde_json::to_string(&twice).unwrap().parse::<serde_json::Value>();
+        assert_eq!(twice.serialize(&mut Writer::new(Vec::new())).is_ok(), read.is_ok(), "{level}");
+    }
 }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use usage::omit_uncompilable;
 
 use crate::diagnostics::{Diagnostic, Severity, Span};
-use crate::model::{Method, Param, Place, Segment, Service, Type, TypeKind, Verb};
+use crate::model::{Method, Param, Place, Segment, Service, Type, TypeKind, Verb, flat_fields};
 
 /// Names of the generated client's own functions.
 const CLIENT_FUNCTIONS: [&str; 7] =
@@ -251,7 +251,7 @@ fn query_names(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnos
             let help = "remove `deny_unknown_fields`, or put the other parameters into the struct";
             diagnostics.push(Diagnostic::error(message, param.span, "").with_help(help));
         }
-        for field in &fields.fields {
+        for field in flat_fields(&param.ty.ty, &service.types) {
             query_name(&field.wire, param.span, &mut names, diagnostics);
         }
     }

@@ -33,7 +33,7 @@ pub(super) fn check(
 
 fn separator(param: &Param) -> Option<Mismatch> {
     param.separator?;
-    let help = match (param.place, &param.ty.ty) {
+    let help = match (param.place, param.ty.ty.without_option()) {
         (Place::Query | Place::Form, Type::List(..)) => return None,
         (Place::Query | Place::Form | Place::QueryFields, _) => "take a `Vec` of scalars",
         (Place::Header, _) => "remove it: a list in a header is always separated by commas",

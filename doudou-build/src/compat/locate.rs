@@ -6,7 +6,7 @@ use super::document::steps;
 use super::fields::NOW_OPTIONAL;
 use super::{Change, ChangeKind, summarise};
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind};
+use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind, flat_fields};
 
 /// Converts breaking changes to diagnostics. `accept` is the advice on how to accept a change.
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
@@ -140,16 +140,13 @@ fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change)
 fn parameter(service: &Service, param: &Param, wire: &str) -> Option<Span> {
     match (param.place, &param.ty.ty) {
         (Place::Body | Place::Form, _) => None,
-        (Place::QueryFields, Type::Named(id)) => match &service.type_def(*id).kind {
-            TypeKind::Struct(fields) => named(&fields.fields, Some(wire)),
-            _ => None,
-        },
+        (Place::QueryFields, ty) => named(flat_fields(ty, &service.types), Some(wire)),
         _ => (param.wire == wire).then_some(param.span),
     }
 }
 
-fn named(fields: &[Field], wire: Option<&str>) -> Option<Span> {
-    fields.iter().find(|field| Some(&*field.wire) == wire).map(|field| field.span)
+fn named<'a>(fields: impl IntoIterator<Item = &'a Field>, wire: Option<&str>) -> Option<Span> {
+    fields.into_iter().find(|field| Some(&*field.wire) == wire).map(|field| field.span)
 }
 
 /// Returns the outermost field in a pointer into a schema.

@@ -196,6 +196,11 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
     let Locals { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => request::decode_path(service, method, param, ident),
+        Place::QueryFields
+            if let Some(fields) = super::shapes::of_flattened(service, &param.ty.ty) =>
+        {
+            format!("::doudou_rt::codec::query_flattened({parts}.uri.query(), {fields})?")
+        }
         Place::QueryFields => match foreign_keys(service, param) {
             keys if keys.is_empty() => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
             keys => format!("::doudou_rt::codec::query_without({parts}.uri.query(), &{keys:?})?"),
@@ -274,20 +279,31 @@ fn push_pairs(service: &Service, params: &[&Param], names: &Locals, code: &mut C
 /// Returns an expression that parses the strings in the expression `text`.
 fn decoded(service: &Service, param: &Param, text: &str) -> String {
     let decode = match param.ty.ty {
+        _ if is_list(param) => "list",
         Type::Option(_) => "optional",
-        Type::List(..) => "list",
         _ => "required",
     };
     let place = rules::place(param.place);
-    let is_vec = param.ty.wrappers.first() == Some(&Wrapper::Vec);
+    let is_vec =
+        matches!(param.ty.wrappers[..], [Wrapper::Vec, ..] | [Wrapper::Option, Wrapper::Vec, ..]);
     let collect = if is_list(param) && !is_vec { ".into_iter().collect()" } else { "" };
-    let (wire, text) = (&param.wire, request::strings(param, text));
+    let wire = &param.wire;
+    let strings = request::strings(param, text);
     let (wrapper, unwrap) = request::union_wrapper(service, param);
-    format!("::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {text})?{unwrap}{collect}")
+    let value = format!(
+        "::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {strings})?{unwrap}{collect}"
+    );
+    match param.ty.ty {
+        Type::Option(_) if is_list(param) && param.default.is_some() => format!("Some({value})"),
+        Type::Option(_) if is_list(param) => {
+            format!("if {text}.is_empty() {{ None }} else {{ Some({value}) }}")
+        }
+        _ => value,
+    }
 }
 
 fn is_list(param: &Param) -> bool {
-    matches!(param.ty.ty, Type::List(..))
+    matches!(param.ty.ty.without_option(), Type::List(..))
 }
 
 /// Returns Rust code that lists the expected multipart parts.

@@ -7,7 +7,7 @@ use super::code::{Code, lines};
 use crate::model::buffering::needs_check;
 use crate::model::{
     Data, Enum, ErrorVariant, Field, Fields, Integer, Method, Param, Place, Reply, Service,
-    Tagging, Type, TypeKind, TypeRef,
+    Tagging, Type, TypeKind, TypeRef, flat_fields,
 };
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
@@ -25,6 +25,35 @@ fn checked(service: &Service, ty: &Type) -> Option<String> {
 /// Returns an expression for the shape of a body that is converted from a form.
 pub(super) fn of_form(service: &Service, param: &Param) -> String {
     format!("&json_shapes::{}", name(service, &param.ty.ty))
+}
+
+/// Returns the names and shapes of the fields of a query struct, if it flattens another struct.
+pub(super) fn of_flattened(service: &Service, ty: &Type) -> Option<String> {
+    service.fields_of(ty)?.iter().find(|field| field.flatten)?;
+    let fields = flat_fields(ty, &service.types).into_iter().filter(|field| !field.read_only);
+    let members =
+        fields.map(|field| member(&field.wire, &field.aliases, &of_text(service, &field.ty.ty)));
+    Some(slice(&Vec::from_iter(members)))
+}
+
+/// Returns an expression for the shape that the text of a parameter is converted to.
+fn of_text(service: &Service, ty: &Type) -> String {
+    let shape = match ty.without_option() {
+        Type::Named(id) => match &service.type_def(*id).kind {
+            TypeKind::Newtype(inner, _) => return of_text(service, &inner.ty),
+            TypeKind::Enum(Enum { repr: Some(bounds), .. }) => integer(*bounds),
+            _ => "Shape::Text".to_owned(),
+        },
+        Type::List(item, _) => format!("Shape::List({})", of_text(service, item)),
+        Type::Integer(bounds) => integer(*bounds),
+        Type::Extern(ty) if ty.kind == Some("integer") => {
+            "Shape::Integer(i64::MIN, u64::MAX)".into()
+        }
+        Type::Extern(ty) if ty.kind == Some("number") => "Shape::Double".to_owned(),
+        Type::Extern(ty) if ty.kind == Some("boolean") => "Shape::Bool".to_owned(),
+        ty => format!("Shape::{}", simple(service, ty)),
+    };
+    format!("&::doudou_rt::codec::{shape}")
 }
 
 /// Returns the call that decodes the request body `bytes`.

@@ -34,7 +34,7 @@ pub use path::{PathTemplate, Segment};
 pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
 pub(crate) use request::{
-    FORM, MULTIPART, body_type, has_essence, is_bytes, is_form, is_scalar_union,
+    FORM, MULTIPART, body_type, flat_fields, has_essence, is_bytes, is_form, is_scalar_union,
 };
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
 pub(crate) use types::{Direction, Wrapper};

@@ -1,5 +1,7 @@
 //! Properties of parameters that several emitters need.
 
+use std::collections::BTreeSet;
+
 use super::types::is_text;
 use super::{
     Data, Field, Param, Place, Service, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper,
@@ -63,6 +65,28 @@ impl Service {
         };
         self.fields_of(ty).is_some_and(|all| all.iter().all(|it| !it.flatten && is_text(&it.ty.ty)))
     }
+}
+
+/// Returns the fields of a struct in the order in which serde reads them: its own, then those of
+/// its flattened structs. A flattened field of another type, or of a repeated one, stays as it is.
+pub(crate) fn flat_fields<'a>(ty: &Type, defs: &'a [TypeDef]) -> Vec<&'a Field> {
+    let mut seen = BTreeSet::new();
+    let mut open = |ty: &Type| {
+        let Type::Named(id) = *ty else { return None };
+        let TypeKind::Struct(own) = &defs[id.0].kind else { return None };
+        let mut stack = Vec::from_iter(own.fields.iter().rev());
+        stack.sort_by_key(|field| !field.flatten);
+        seen.insert(id).then_some(stack)
+    };
+    let mut pending = open(ty).unwrap_or_default();
+    let mut found = Vec::new();
+    while let Some(field) = pending.pop() {
+        match field.flatten.then(|| open(&field.ty.ty)).flatten() {
+            Some(inner) => pending.extend(inner),
+            None => found.push(field),
+        }
+    }
+    found
 }
 
 /// Whether a media type is `essence`, apart from its case and its parameters.

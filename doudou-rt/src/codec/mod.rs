@@ -71,7 +71,7 @@ pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
     Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,
-    query_without, required,
+    query_flattened, query_without, required,
 };
 pub use rejection::Rejection;
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 use super::text::{self, TextError};
 use super::{Rejection, urlencoded};
 use crate::Problem;
+use crate::body::shape::Member;
 use crate::path::template::check_rest;
 use crate::service::RouteError;
 use http::HeaderMap;
@@ -161,13 +162,27 @@ pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_,
 ///
 /// 400 when a field is missing or has a wrong value.
 pub fn query<T: DeserializeOwned>(query: Option<&str>) -> Result<T, Rejection> {
+    query_flattened(query, &[])
+}
+
+/// Like [`query`], for a struct that flattens others. `members` lists the fields of them all, in
+/// the order in which serde reads them.
+///
+/// # Errors
+///
+/// 400 when a field is missing or has a wrong value.
+pub fn query_flattened<T: DeserializeOwned>(
+    query: Option<&str>,
+    members: &[Member],
+) -> Result<T, Rejection> {
     let query = query.unwrap_or_default().as_bytes();
-    let (field, detail) = match read_query(query, &|_| false) {
+    let (field, detail) = match read_query(query, members, &|_| false) {
         Ok(value) => return Ok(value),
         Err(TextError::Missing(field)) => return Err(missing(Place::Query, &field)),
         Err(TextError::Invalid { field, detail }) => (field, detail),
     };
-    let retry = read_query::<T>(query, &|name| field.as_ref().is_none_or(|field| field == name));
+    let retry =
+        read_query::<T>(query, members, &|name| field.as_ref().is_none_or(|field| field == name));
     let fails_again =
         matches!(retry, Err(TextError::Invalid { field: again, .. }) if again == field);
     let detail = with_plus_hint(Place::Query, &detail, !fails_again);
@@ -195,18 +210,20 @@ pub fn query_without<T: DeserializeOwned>(
 /// Reads a query or a form. Spaces become `+` in the fields that `keeps_plus` selects.
 fn read_query<T: DeserializeOwned>(
     query: &[u8],
+    members: &[Member],
     keeps_plus: &dyn Fn(&str) -> bool,
 ) -> Result<T, TextError> {
     let fields = urlencoded::split(query);
-    text::read_fields(fields.map(|(name, value)| {
-        match (urlencoded::decode(name), urlencoded::decode(value)) {
+    text::read_fields(
+        members,
+        fields.map(|(name, value)| match (urlencoded::decode(name), urlencoded::decode(value)) {
             (Some(name), Some(value)) if keeps_plus(&name) => {
                 (name, Some(Cow::Owned(value.replace(' ', "+"))))
             }
             (Some(name), value) => (name, value),
             (None, _) => (String::from_utf8_lossy(name), None),
-        }
-    }))
+        }),
+    )
 }
 
 /// The value of a header; the first one if there are several.

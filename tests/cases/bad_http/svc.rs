@@ -35,7 +35,7 @@ pub trait Service {
     async fn m18(&self, files: std::collections::VecDeque<Upload>) -> Result<()>;
     async fn m19(&self, #[body(text)] a: Box<str>) -> Result<()>;
     async fn m20(&self, #[body(bytes)] a: std::collections::BTreeSet<u8>) -> Result<()>;
-    async fn m21(&self, #[query] a: Option<Vec<u8>>) -> Result<()>;
+    async fn m21(&self, #[header] a: Option<Vec<u8>>) -> Result<()>;
     async fn m22(&self, #[query] a: Option<Option<u8>>) -> Result<()>;
     async fn m23(&self, #[query] a: Box<Vec<u8>>) -> Result<()>;
     async fn m24(&self, a: std::collections::HashSet<Id>) -> Result<()>;

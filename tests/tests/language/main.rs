@@ -13,6 +13,8 @@ mod matrix;
 mod mistakes;
 mod names;
 mod portable;
+mod queries;
+mod results;
 mod severity;
 mod style;
 #[path = "build/table.rs"]

@@ -3,7 +3,7 @@
 use super::Emitter;
 use super::names::Properties;
 use super::syntax::{Docs, access, key, member, object, object_type, string};
-use crate::model::{Direction, Method, Param, Piece, Place, Type, TypeKind};
+use crate::model::{Direction, Method, Param, Piece, Place, Type, flat_fields};
 
 /// Request headers that a browser sets by itself.
 const BROWSER_HEADERS: [&str; 7] =
@@ -47,10 +47,9 @@ impl<'a> Arguments<'a> {
             // A browser sends its own cookies.
             (Place::Cookie, _) => false,
             (Place::Header, _) if BROWSER_HEADERS.contains(&&*param.wire.to_lowercase()) => false,
-            (Place::QueryFields, ty) => match self.emitter.kind_of(ty) {
-                Some(TypeKind::Struct(it)) => it.fields.iter().any(|it| it.required || it.flatten),
-                _ => true,
-            },
+            (Place::QueryFields, ty) => {
+                flat_fields(ty, &self.emitter.service.types).iter().any(|field| field.required)
+            }
             (_, Type::Option(_)) => param.rules.is_required(),
             (_, Type::List(..)) if !param.is_whole_body() && !self.is_json_part(param) => {
                 param.rules.refuse_empty()

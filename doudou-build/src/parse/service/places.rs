@@ -1,11 +1,13 @@
 //! Assigns each parameter a location in the request.
 
+use serde_json::Value;
+
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::unique;
 use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
     MULTIPART, Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper,
-    body_type, has_essence, ident_text, is_bytes, is_scalar_union, kebab,
+    body_type, flat_fields, has_essence, ident_text, is_bytes, is_scalar_union, kebab,
 };
 use crate::parse::Options;
 use crate::parse::contract::ParamSyntax;
@@ -40,6 +42,9 @@ pub(crate) fn place_params(
         is_valid &= wrong.as_ref().is_none_or(|it| it.is_tolerated);
         types.modules.diagnostics.extend(wrong);
         types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
+        if place == Place::QueryFields && options.client {
+            warn_of_defaults(types, &ty.ty);
+        }
         let given = param.place.as_ref().and_then(|place| place.name.as_ref());
         let wire = match (given, place) {
             (Some((name, _)), _) => name.clone(),
@@ -66,6 +71,37 @@ pub(crate) fn place_params(
         });
     }
     is_valid.then_some(placed)
+}
+
+/// Warns of the fields of a query struct whose default replaces a client's `None` or empty list.
+fn warn_of_defaults(types: &mut Types<'_>, ty: &Type) {
+    let fields = flat_fields(ty, &types.defs).into_iter();
+    for field in Vec::from_iter(
+        fields
+            .filter(|field| field.has_default && !field.read_only && !field.ty.is_declared)
+            .cloned(),
+    ) {
+        let (unsent, absent) = match field.ty.ty {
+            Type::Option(_) => ("`None`", Value::Null),
+            Type::List(..) => ("an empty list", Value::Array(Vec::new())),
+            _ => continue,
+        };
+        let source = types.defaults.remove(&field.span);
+        let default = source.as_ref().and_then(|source| types.default_value(source));
+        types.defaults.extend(source.map(|source| (field.span, source)));
+        if default != Some(absent) {
+            let message = format!(
+                "a query can't spell {unsent}, so `{}` gets its default instead",
+                field.name
+            );
+            let help =
+                "give the field a plain `#[serde(default)]`; the method can apply another value";
+            types
+                .modules
+                .diagnostics
+                .push(Diagnostic::warning(message, field.span, "").with_help(help));
+        }
+    }
 }
 
 /// Warns of a `serde_json::Number` in a location where it would be read from text.
@@ -194,9 +230,10 @@ fn place(
     defs: &[TypeDef],
 ) -> Place {
     let encoding = encoding(ty, defs);
+    let has_fields = encoding == Encoding::Data && !is_optional_list(ty, defs);
     match (param.location(), body) {
         (Some("path"), _) => Place::Path,
-        (Some("query"), _) if encoding == Encoding::Data => Place::QueryFields,
+        (Some("query"), _) if has_fields => Place::QueryFields,
         (Some("query"), _) => Place::Query,
         (Some("header"), _) => Place::Header,
         (Some("cookie"), _) => Place::Cookie,
@@ -207,7 +244,8 @@ fn place(
         (Some("body"), _) => Place::Body,
         _ if path.params().any(|name| name == param.path_name()) => Place::Path,
         (_, Body::Multipart) => Place::Part,
-        (_, Body::None) if encoding == Encoding::Data => Place::QueryFields,
+        (_, Body::None) if has_fields => Place::QueryFields,
+        (_, Body::None) if encoding == Encoding::Data => Place::Query,
         (_, Body::None | Body::Shared) if encoding == Encoding::File => Place::Part,
         _ if encoding == Encoding::Bytes => Place::Bytes,
         _ if encoding == Encoding::Data => Place::Body,
@@ -250,6 +288,10 @@ fn encoding(ty: &Type, defs: &[TypeDef]) -> Encoding {
     }
 }
 
+fn is_optional_list(ty: &Type, defs: &[TypeDef]) -> bool {
+    matches!(ty, Type::Option(inner) if encoding(inner, defs) == Encoding::Texts)
+}
+
 /// Rejects a type that its location cannot carry.
 fn misplaced(
     place: Place,
@@ -258,6 +300,12 @@ fn misplaced(
     verb: Verb,
     defs: &[TypeDef],
 ) -> Option<Diagnostic> {
+    if let (Place::Query, [Wrapper::Option, inner @ ..]) = (place, &ty.wrappers[..])
+        && is_optional_list(&ty.ty, defs)
+    {
+        let list = TypeRef { ty: ty.ty.item().clone(), wrappers: inner.to_vec(), ..ty.clone() };
+        return misplaced(place, &list, param, verb, defs);
+    }
     let name = &ident_text(param.ident);
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
@@ -331,28 +379,29 @@ fn misplaced(
 fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic> {
     let refuse =
         |message: String, help: &str| Some(Diagnostic::error(message, ty.span, "").with_help(help));
-    let fields = match &ty.ty {
-        Type::Named(id) => match &defs[id.0].kind {
-            TypeKind::Struct(fields) => Some(fields),
-            _ => None,
-        },
-        _ => None,
-    };
-    let Some(fields) = fields else {
+    if !matches!(ty.ty, Type::Named(id) if matches!(defs[id.0].kind, TypeKind::Struct(_))) {
         return refuse(
             format!("`{name}` can't be written as query parameters"),
             "take a struct of scalars, or choose POST",
         );
-    };
-    let data = fields.fields.iter().find(|field| {
+    }
+    let data = flat_fields(&ty.ty, defs).into_iter().find(|field| {
         field.ty.is_maybe()
             || !is_json_number(field.ty.ty.item(), defs)
+                && !is_optional_list(&field.ty.ty, defs)
                 && ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
                     .contains(&encoding(&field.ty.ty, defs))
     })?;
     refuse(
         format!("`{}` of `{name}` can't be written as a query parameter", data.name),
-        "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST",
+        match data.flatten {
+            true => {
+                "flatten a plain struct, whose fields may be optional, or take each value as a parameter of its own"
+            }
+            false => {
+                "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST"
+            }
+        },
     )
 }
 

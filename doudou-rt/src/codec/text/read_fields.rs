@@ -2,8 +2,11 @@
 
 use super::read::Text;
 use super::{NOT_UTF8, TextError};
+use crate::body::shape::{Member, Shape, find_member};
 use serde::de::value::{SeqDeserializer, UnitDeserializer};
-use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, Visitor};
+use serde::de::{
+    DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess, Visitor,
+};
 use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
 
@@ -14,16 +17,51 @@ type Pair<'de> = (Cow<'de, str>, Option<Cow<'de, str>>);
 ///
 /// A field that is a list takes all values of its name and is empty without any; every other
 /// field takes the last one.
+///
+/// serde buffers flattened fields without saying their types, so a struct with such fields needs
+/// `members`: all its fields, in the order in which serde reads them.
 pub(crate) fn read_fields<'de, T: DeserializeOwned>(
+    members: &[Member],
     pairs: impl Iterator<Item = Pair<'de>>,
 ) -> Result<T, TextError> {
     let mut pairs: Vec<Pair<'de>> = pairs.collect();
     pairs.sort_by(|(a, _), (b, _)| a.cmp(b));
+    if members.is_empty() {
+        return read_sorted(members, &pairs);
+    }
+    let mut read_only = |members: &[Member]| {
+        pairs.retain(|(name, _)| find_member(members, name.as_bytes()).is_some());
+        read_sorted::<T>(members, &pairs)
+    };
+    read_only(members).map_err(|error| {
+        // An error from serde's buffer names no field. It lasts until its field is removed.
+        let mut suspects = members;
+        while let (TextError::Invalid { field: None, .. }, [earlier @ .., ([name, ..], _)]) =
+            (&error, suspects)
+        {
+            if read_only(earlier).err().as_ref() != Some(&error) {
+                return error.of(name);
+            }
+            suspects = earlier;
+        }
+        error
+    })
+}
+
+fn read_sorted<T: DeserializeOwned>(
+    members: &[Member],
+    pairs: &[Pair<'_>],
+) -> Result<T, TextError> {
     // An empty list has no pairs, so serde reports its field as missing. Retry with that field
     // present but without values, which only a list accepts.
     let mut absent = Vec::new();
     loop {
-        match T::deserialize(Fields { pairs: &pairs, absent: &absent, value: Values(&[], "") }) {
+        match T::deserialize(Fields {
+            members,
+            pairs,
+            absent: &absent,
+            value: Values(&[], "", None),
+        }) {
             Err(TextError::Missing(field)) if !absent.contains(&field) => absent.push(field),
             result => return result,
         }
@@ -34,7 +72,7 @@ pub(crate) fn read_fields<'de, T: DeserializeOwned>(
 /// `Option`, a list or a unit accepts a missing header.
 pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Result<T, TextError> {
     // Only a list can be read from zero values.
-    let empty = T::deserialize(Values(&[], name));
+    let empty = T::deserialize(Values(&[], name, None));
     if lines.is_empty() {
         return T::deserialize(UnitDeserializer::<TextError>::new()).or(empty);
     }
@@ -45,11 +83,12 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
     } else {
         lines.iter().copied().map(pair).collect()
     };
-    T::deserialize(Values(&pairs, name))
+    T::deserialize(Values(&pairs, name, None))
 }
 
 /// The fields to deserialize: first `pairs`, sorted by name, then the `absent` names.
 struct Fields<'de> {
+    members: &'de [Member],
     pairs: &'de [Pair<'de>],
     absent: &'de [String],
     /// The values of the most recently returned key.
@@ -104,11 +143,11 @@ impl<'de> MapAccess<'de> for Fields<'de> {
             let count = self.pairs.iter().take_while(|(other, _)| other == name).count();
             let (values, rest) = self.pairs.split_at(count);
             self.pairs = rest;
-            self.value = Values(values, name);
+            self.value = Values(values, name, find_member(self.members, name.as_bytes()));
             name
         } else if let Some((name, rest)) = self.absent.split_first() {
             self.absent = rest;
-            self.value = Values(&[], name);
+            self.value = Values(&[], name, find_member(self.members, name.as_bytes()));
             name
         } else {
             return Ok(None);
@@ -122,9 +161,17 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     }
 }
 
-/// One field's values in input order, and the field's name.
+/// One field's values in input order, the field's name, and its shape if serde may buffer it.
 #[derive(Clone, Copy)]
-struct Values<'de>(&'de [Pair<'de>], &'de str);
+struct Values<'de>(&'de [Pair<'de>], &'de str, Option<&'static Shape>);
+
+impl<'de> IntoDeserializer<'de, TextError> for Values<'de> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
 
 impl<'de> Values<'de> {
     fn last(self) -> Result<Text<'de>, TextError> {
@@ -159,10 +206,21 @@ impl<'de> Deserializer<'de> for Values<'de> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        if self.0.len() > 1 {
-            return self.deserialize_seq(visitor);
+        match self.2 {
+            Some(Shape::List(item)) => {
+                let items = self.0.chunks(1).map(|pair| Self(pair, self.1, Some(item)));
+                visitor.visit_seq(SeqDeserializer::new(items))
+            }
+            Some(Shape::Bool) => self.deserialize_bool(visitor),
+            Some(Shape::Float) => self.deserialize_f32(visitor),
+            Some(Shape::Double) => self.deserialize_f64(visitor),
+            Some(Shape::Integer(..0, _)) if self.last()?.0.parse::<u64>().is_err() => {
+                self.deserialize_i64(visitor)
+            }
+            Some(Shape::Integer(..)) => self.deserialize_u64(visitor),
+            None if self.0.len() > 1 => self.deserialize_seq(visitor),
+            _ => self.last()?.deserialize_any(visitor),
         }
-        self.last()?.deserialize_any(visitor)
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {

@@ -133,13 +133,13 @@ fn fields<T: Serialize>(value: &T) -> Vec<(String, String)> {
 }
 
 fn from_pairs<T: DeserializeOwned>(pairs: &[(&str, &str)]) -> Result<T, TextError> {
-    read_fields(pairs.iter().map(|&(name, value)| (name.into(), Some(value.into()))))
+    read_fields(&[], pairs.iter().map(|&(name, value)| (name.into(), Some(value.into()))))
 }
 
 #[track_caller]
 fn same_fields<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let pairs = fields(value);
-    let back: T = read_fields(pairs.iter().map(|(n, v)| (n.into(), Some(v.into())))).unwrap();
+    let back: T = read_fields(&[], pairs.iter().map(|(n, v)| (n.into(), Some(v.into())))).unwrap();
     assert_eq!(&back, value);
 }
 

@@ -7,6 +7,7 @@
 const SCALAR: &str = "path query header cookie form field reply part body";
 const OPTIONAL: &str = "query header cookie form field reply part body";
 const LIST: &str = "query header form field reply part body";
+const OPTIONAL_LIST: &str = "query field part body";
 const JSON: &str = "part body";
 
 /// Types with a sample value. Each is used bare, in an `Option`, a `Vec` and a newtype.
@@ -49,6 +50,9 @@ const BARE_TYPES: &[(&str, &str, &str)] = &[
     ("std::net::Ipv4Addr", SCALAR, r#""192.0.2.1""#),
     ("std::net::Ipv6Addr", SCALAR, r#""::1""#),
     ("HashSet<Color>", LIST, r#"["Red"]"#),
+    ("Option<Box<[u8]>>", OPTIONAL_LIST, "[1]"),
+    ("Option<Box<Vec<u8>>>", "field part body", "[1]"),
+    ("Vec<()>", JSON, "[null]"),
     ("Queue", LIST, "[2,1]"),
     ("Box<[String]>", LIST, r#"["a"]"#),
     ("Cow<'static, [u8]>", LIST, "[1]"),
@@ -81,7 +85,7 @@ const RULES: &[[&str; 6]] = &[
     ["Vec<i8>", "length(min = 1)", LIST, "[1]", "[]", "length"],
     ["Vec<i8>", "inner(custom(crate::matrix::even))", LIST, "[2]", "[2,1]", "custom/1"],
     ["BTreeSet<String>", "inner(ipv4)", LIST, "[]", r#"["a"]"#, "ipv4/0"],
-    ["Option<Queue>", "inner(length(max = 1))", JSON, "[1]", "[1,2]", "length"],
+    ["Option<Queue>", "inner(length(max = 1))", OPTIONAL_LIST, "[1]", "[1,2]", "length"],
     ["Vec<Queue>", "inner(inner(range(max = 1)))", JSON, "[[1]]", "[[],[2]]", "range/1/0"],
     ["Level", "", SCALAR, "9", "10", "range"],
     ["Option<Level>", "", OPTIONAL, "null", "10", "range"],
@@ -147,6 +151,7 @@ pub(crate) fn rows() -> Vec<Row> {
     for &(ty, accepted, value) in TYPES {
         let (optional, list, newtype) = match accepted {
             SCALAR => (OPTIONAL, LIST, SCALAR),
+            LIST => (OPTIONAL_LIST, JSON, JSON),
             _ => (JSON, JSON, JSON),
         };
         rows.extend([

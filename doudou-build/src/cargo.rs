@@ -64,6 +64,16 @@ fn watch(path: &Path) {
     println!("cargo::rerun-if-changed={}", path.display());
 }
 
+/// Dates a watched file that this script wrote to the start of its run. Cargo then takes the file
+/// as unchanged for this build, and as changed for earlier builds with other features. A failure
+/// costs only one more build.
+pub(crate) fn backdate(path: &Path) {
+    let Some(script) = BuildScript::current() else { return };
+    let start = script.out_dir.with_file_name("invoked.timestamp");
+    let file = std::fs::File::options().write(true).open(path);
+    let _ = file.and_then(|file| file.set_modified(start.metadata()?.modified()?));
+}
+
 /// Watches the files that caused an error. Cargo reruns the script while one of them is missing.
 fn watch_cause(error: &Error) {
     match error {

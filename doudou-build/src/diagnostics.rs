@@ -99,7 +99,7 @@ impl Diagnostic {
 /// All diagnostics of one run, with their source files.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
-    sources: Sources,
+    pub(crate) sources: Sources,
     found: Vec<Diagnostic>,
 }
 

@@ -22,24 +22,6 @@ pub(crate) const FILE: &str = "doudou-build.json";
 /// stops calling `compile`, which shows that the index is stale.
 pub(crate) const MARKER: &str = "DOUDOU_BUILD_INDEX";
 
-/// Lints that generated code may trigger. `warnings` covers only lints at the level `warn`, so
-/// those that crates commonly deny are listed too.
-const LINTS: &str = "warnings dead_code deprecated missing_copy_implementations missing_docs \
-    unreachable_pub unused_qualifications unused_results clippy::all clippy::nursery \
-    clippy::pedantic clippy::restriction rustdoc::broken_intra_doc_links \
-    rustdoc::private_intra_doc_links rustdoc::redundant_explicit_links";
-
-/// Lists the lints to allow in generated code. Allowing a forbidden lint would be an error.
-pub(crate) fn allowed_lints(forbidden: &[String]) -> Vec<String> {
-    let conflicts = |lint: &str, forbidden: &str| match lint {
-        "clippy::nursery" | "clippy::restriction" => forbidden.starts_with("clippy::"),
-        "dead_code" if forbidden == "unused" => true,
-        _ => forbidden == lint || forbidden == "warnings",
-    };
-    let allowed = LINTS.split(' ').filter(|lint| !forbidden.iter().any(|it| conflicts(lint, it)));
-    allowed.map(str::to_owned).collect()
-}
-
 /// An error in a trait: line and column of its start and of its end, from 1, and its text.
 type TraitError = ([(usize, usize); 2], String);
 
@@ -53,6 +35,7 @@ pub(crate) struct Entry {
     pub(crate) source: PathBuf,
     /// The generated Rust file.
     pub(crate) output: PathBuf,
+    /// The lints that the modules of the service forbid.
     pub(crate) lints: Vec<String>,
     pub(crate) trait_name: String,
     pub(crate) errors: Vec<TraitError>,
@@ -103,7 +86,7 @@ impl Index {
 pub struct Inclusion {
     /// The path of the generated file: absolute, or relative to `OUT_DIR`.
     pub file: PathBuf,
-    /// The lints to allow in the generated file.
+    /// The lints that the modules of the service forbid.
     pub lints: Vec<String>,
 }
 
@@ -130,7 +113,7 @@ pub fn inclusion(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, Str
     }
     // The build script has written or moved this file itself.
     if !history.contains(written) && out_dir.join(&file).is_file() {
-        return Ok(Inclusion { file, lints: allowed_lints(&[]) });
+        return Ok(Inclusion { file, lints: Vec::new() });
     }
     let name = stem.trim_start_matches("src/").trim_end_matches("/mod").replace('/', "_");
     let aliased: Vec<&Entry> = entries.iter().filter(|entry| entry.alias == name).collect();

@@ -55,7 +55,7 @@ pub mod syntax {
     pub use crate::parse::modules::{
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
     };
-    pub use crate::project::{dependency_features, dependency_names, package_settings};
+    pub use crate::project::{Lints, dependency_features, dependency_names, package_settings};
     pub use crate::source::{Prefetched, Sources, Unreadable};
     pub use crate::write::write_if_changed;
 }

@@ -8,6 +8,9 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::{Attribute, Error, Ident, ItemTrait};
 
+const LINTS: &str = "dead_code, deprecated, unused_variables, clippy::needless_pass_by_value, \
+    clippy::too_many_arguments";
+
 /// Returns the items that follow the trait, and the errors in it.
 pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream {
     let (jobs, mut errors) = read_jobs(item);
@@ -23,8 +26,10 @@ pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream 
     let worker_doc = format!("Runs the jobs of [`{ident}`]. Pass it to `Server::jobs`.");
     let name =
         |JobSyntax { name, .. }: &JobSyntax<'_>| quote!(::core::concat!(#package, ".", #name));
-    let functions = jobs.iter().map(|job| function(job, &name(job)));
-    let kinds = jobs.iter().map(|job| kind(job, &name(job), ident));
+    let runtime = crate::package::runtime();
+    let allow = crate::package::allow(LINTS, ident.span(), &[]);
+    let functions = jobs.iter().map(|job| function(job, &name(job), &runtime));
+    let kinds = jobs.iter().map(|job| kind(job, &name(job), ident, &runtime));
     let bound =
         item.generics.params.is_empty().then_some(ident).map_or(quote!(Sized), |it| quote!(#it));
     quote! {
@@ -32,32 +37,32 @@ pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream 
 
         #[doc = #store_doc]
         #[derive(::core::fmt::Debug)]
-        #[allow(dead_code)]
+        #allow
         #vis struct #store;
 
-        #[allow(dead_code, clippy::needless_pass_by_value, clippy::too_many_arguments)]
+        #allow
         impl #store {
             #(#functions)*
         }
 
         #[doc = #worker_doc]
         #[derive(::core::fmt::Debug)]
-        #[allow(dead_code)]
-        #vis struct #worker(::doudou_rt::jobs::Worker);
+        #allow
+        #vis struct #worker(::#runtime::jobs::Worker);
 
-        #[allow(dead_code, deprecated, unused_variables)]
+        #allow
         impl #worker {
             /// Creates a worker that calls the methods of `jobs`.
             #[must_use]
             pub fn new(jobs: impl #bound) -> Self {
                 let jobs = ::std::sync::Arc::new(jobs);
-                let worker = <::doudou_rt::jobs::Worker as ::core::default::Default>::default();
+                let worker = <::#runtime::jobs::Worker as ::core::default::Default>::default();
                 #(#kinds)*
                 Self(worker)
             }
         }
 
-        impl ::core::convert::From<#worker> for ::doudou_rt::jobs::Worker {
+        impl ::core::convert::From<#worker> for ::#runtime::jobs::Worker {
             fn from(worker: #worker) -> Self {
                 worker.0
             }
@@ -71,7 +76,7 @@ fn attributes<'a>(job: &JobSyntax<'a>, names: &[&str]) -> Vec<&'a Attribute> {
 }
 
 /// Returns the function that makes a job of its arguments.
-fn function(job: &JobSyntax<'_>, name: &TokenStream) -> TokenStream {
+fn function(job: &JobSyntax<'_>, name: &TokenStream, runtime: &Ident) -> TokenStream {
     let (ident, kept) = (&job.function.0.sig.ident, attributes(job, &["cfg", "deprecated", "doc"]));
     let (mut params, mut calls) = (Vec::new(), Vec::new());
     for param in &job.params {
@@ -85,14 +90,14 @@ fn function(job: &JobSyntax<'_>, name: &TokenStream) -> TokenStream {
         attributes(job, &["doc"]).is_empty().then(|| quote!(#[doc = "Makes a job to store."]));
     quote! {
         #(#kept)* #doc
-        pub fn #ident(#(#params),*) -> ::doudou_rt::jobs::Job {
-            ::doudou_rt::jobs::Arguments::new() #(#calls)* .into_job(#name)
+        pub fn #ident(#(#params),*) -> ::#runtime::jobs::Job {
+            ::#runtime::jobs::Arguments::new() #(#calls)* .into_job(#name)
         }
     }
 }
 
 /// Returns the statement that adds a job's handler to `worker`.
-fn kind(job: &JobSyntax<'_>, name: &TokenStream, owner: &Ident) -> TokenStream {
+fn kind(job: &JobSyntax<'_>, name: &TokenStream, owner: &Ident, runtime: &Ident) -> TokenStream {
     let (sig, cfg) = (&job.function.0.sig, attributes(job, &["cfg"]));
     let values = job.params.iter().map(|param| match param {
         JobParam::Argument(ident, _) => {
@@ -112,23 +117,23 @@ fn kind(job: &JobSyntax<'_>, name: &TokenStream, owner: &Ident) -> TokenStream {
     let transaction = has_db.then(|| quote!(.in_transaction()));
     let schedule = job.schedule.as_ref().map(|Schedule { cron, zone, skips_missed }| {
         let missed = if *skips_missed { quote!(Last) } else { quote!(All) };
-        quote!(.schedule(#cron, #zone, ::doudou_rt::jobs::Missed::#missed))
+        quote!(.schedule(#cron, #zone, ::#runtime::jobs::Missed::#missed))
     });
     let method = &sig.ident;
     let call = quote!(#owner::#method(&*jobs, #(#values),*).await);
-    let outcome = quote_spanned!(sig.output.span()=> ::doudou_rt::jobs::outcome(#call));
+    let outcome = quote_spanned!(sig.output.span()=> ::#runtime::jobs::outcome(#call));
     quote! {
         #(#cfg)*
         let worker = {
             let jobs = ::std::sync::Arc::clone(&jobs);
-            let handler = move |attempt: ::doudou_rt::jobs::Attempt| {
+            let handler = move |attempt: ::#runtime::jobs::Attempt| {
                 let jobs = ::std::sync::Arc::clone(&jobs);
                 async move {
-                    let arguments = ::doudou_rt::jobs::Arguments::of(&attempt)?;
+                    let arguments = ::#runtime::jobs::Arguments::of(&attempt)?;
                     #outcome
                 }
             };
-            worker.with(::doudou_rt::jobs::Kind::new(#name, handler) #(#options)* #transaction #schedule)
+            worker.with(::#runtime::jobs::Kind::new(#name, handler) #(#options)* #transaction #schedule)
         };
     }
 }

@@ -29,12 +29,13 @@
 
 mod jobs;
 mod mentions;
+mod package;
 mod settings;
 
 use std::path::Path;
 
 use doudou_build::syntax::{
-    Finding, Inclusion, check, inclusion, is_job_attribute, strip_attributes, take,
+    Finding, Inclusion, Lints, check, inclusion, is_job_attribute, strip_attributes, take,
 };
 use proc_macro::TokenStream;
 use quote::{ToTokens, quote};
@@ -147,16 +148,25 @@ pub fn include_generated(input: TokenStream) -> TokenStream {
                 return quote!(#header { #error }).into();
             }
         };
-    let lints = lints.iter().filter_map(|lint| syn::parse_str::<syn::Path>(lint).ok());
+    let allow = package::allow(Lints::GENERATED, name.span(), &lints);
     let base = file.is_relative().then(|| quote!(::core::env!("OUT_DIR"), "/",));
     let file = file.to_string_lossy();
     quote! {
-        #header {
-            #(#![allow(#lints)])*
+        #allow #header {
             ::core::include!(::core::concat!(#base #file));
         }
     }
     .into()
+}
+
+/// Allows lints in the module of `include_tables!`.
+#[doc(hidden)]
+#[proc_macro]
+pub fn allow_generated(module: TokenStream) -> TokenStream {
+    let module = Vec::from_iter(proc_macro2::TokenStream::from(module));
+    let name = module.iter().nth_back(1);
+    let allow = name.map(|name| package::allow(Lints::GENERATED, name.span(), &[]));
+    quote!(#allow #(#module)*).into()
 }
 
 /// Rewrites `async fn f(&self) -> T` to `fn f(&self) -> impl Future<Output = T> + Send`.

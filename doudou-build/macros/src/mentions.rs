@@ -1,8 +1,8 @@
 //! Shows rustc the types and constants that only attributes name. Otherwise it would report their
 //! imports as unused, and `cargo fix` would remove them.
 
-use proc_macro2::{TokenStream, TokenTree};
-use quote::quote;
+use proc_macro2::{Span, TokenStream, TokenTree};
+use quote::{format_ident, quote};
 use syn::punctuated::Punctuated;
 use syn::{Attribute, Expr, FnArg, Ident, Item, ItemTrait, Lit, Token, TraitItem};
 
@@ -63,8 +63,10 @@ pub(crate) fn wire_types(item: &Item) -> TokenStream {
     let names = attributes
         .filter_map(wire_type)
         .flat_map(type_names)
-        .filter(|name| name != "Self" && generics.type_params().all(|param| param.ident != *name));
-    quote!(#(const _: () = { #[allow(unused_imports)] use #names as _; };)*)
+        .filter(|name| name != "Self" && generics.type_params().all(|param| param.ident != *name))
+        // rustc reports no unused import that a macro made.
+        .map(|name| format_ident!("{name}", span = name.span().resolved_at(Span::call_site())));
+    quote!(#(const _: () = { use #names as _; };)*)
 }
 
 fn wire_type(attribute: &Attribute) -> Option<TokenStream> {

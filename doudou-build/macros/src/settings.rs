@@ -1,6 +1,6 @@
 //! `#[derive(Settings)]`: describes each field to the runtime's reader.
 
-use proc_macro2::TokenStream;
+use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
@@ -22,12 +22,13 @@ pub(crate) fn derive(item: &Item) -> syn::Result<TokenStream> {
     let fields = item.fields.iter().map(|field| &field.ident);
     // A local with the name of a field could be taken for a constant or hide `reader`.
     let values: Vec<_> = (0..item.fields.len()).map(|at| format_ident!("value_{at}")).collect();
-    let reads = item.fields.iter().map(read).collect::<syn::Result<Vec<_>>>()?;
+    let runtime = crate::package::runtime();
+    let reads =
+        item.fields.iter().map(|field| read(field, &runtime)).collect::<syn::Result<Vec<_>>>()?;
     Ok(quote! {
-        impl ::doudou_rt::Settings for #name {
-            fn read(reader: &mut ::doudou_rt::config::own::Reader<'_>) -> ::core::option::Option<Self> {
-                #[allow(unused_imports)]
-                use ::doudou_rt::config::own::Parsed as _;
+        impl ::#runtime::Settings for #name {
+            fn read(reader: &mut ::#runtime::config::own::Reader<'_>) -> ::core::option::Option<Self> {
+                use ::#runtime::config::own::Parsed as _;
                 #(let #values = reader.#reads;)*
                 ::core::option::Option::Some(Self { #(#fields: #values?,)* })
             }
@@ -36,7 +37,7 @@ pub(crate) fn derive(item: &Item) -> syn::Result<TokenStream> {
 }
 
 /// Returns the call of the reader's method for a field.
-fn read(field: &Field) -> syn::Result<TokenStream> {
+fn read(field: &Field, runtime: &Ident) -> syn::Result<TokenStream> {
     let name = field.ident.iter().map(|it| it.unraw().to_string().to_uppercase());
     let (method, ty) = match (argument(&field.ty, "Option"), argument(&field.ty, "Vec")) {
         (Some(ty), _) => (quote!(optional), ty),
@@ -53,9 +54,9 @@ fn read(field: &Field) -> syn::Result<TokenStream> {
         None => quote!(::core::option::Option::None),
     };
     let doc = doc(field);
-    let format = quote_spanned!(ty.span()=> ::doudou_rt::config::own::Format::<#ty>::of_field());
+    let format = quote_spanned!(ty.span()=> ::#runtime::config::own::Format::<#ty>::of_field());
     Ok(quote! {
-        #method(&::doudou_rt::config::own::Field { name: #(#name)*, default: #default, doc: #doc }, &#format)
+        #method(&::#runtime::config::own::Field { name: #(#name)*, default: #default, doc: #doc }, &#format)
     })
 }
 

@@ -44,6 +44,20 @@ pub(crate) fn rename_runtime(text: &str, name: &str) -> String {
     text.replace("::doudou_rt::", &format!("::{name}::"))
 }
 
+/// Replaces the list of each `#[allow(…)]` with the lints that `allowed` returns for it.
+pub(crate) fn narrow_allowances(text: &str, allowed: impl Fn(&str) -> Vec<String>) -> String {
+    let lines = text.split_inclusive('\n').map(|line| {
+        let wanted =
+            line.trim_ascii().strip_prefix("#[allow(").and_then(|rest| rest.strip_suffix(")]"));
+        match wanted.map(|wanted| (wanted, allowed(wanted))) {
+            Some((_, lints)) if lints.is_empty() => String::new(),
+            Some((wanted, lints)) => line.replace(wanted, &lints.join(", ")),
+            None => line.to_owned(),
+        }
+    });
+    lines.collect()
+}
+
 /// Allows lints on each top-level item. An inner attribute would break `include!`.
 pub(crate) fn allow_on_items(text: &str, lints: &[String]) -> String {
     let rows: String = lints.chunks(2).map(|row| format!("    {},\n", row.join(", "))).collect();

@@ -20,7 +20,7 @@ use crate::error::{Error, copy_command};
 use crate::handover::{self, Entry};
 use crate::model::Service;
 use crate::parse::modules::{ModuleId, Modules};
-use crate::project::{Located, Locator, Manifest};
+use crate::project::{Lints, Located, Locator, Manifest};
 use crate::{cargo, check, parse};
 
 const DOCUMENT: &str = "openapi.json";
@@ -78,7 +78,6 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         modules.diagnostics.extend(found);
         check::omit_uncompilable(service, sides);
     }
-    modules.forbidden.extend(manifest.forbidden_lints());
     let products =
         service.as_ref().map(|service| settings.checked_products(service)).transpose()?;
     let run = Run {
@@ -90,14 +89,23 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         foreign,
         undeclared,
         runtime: manifest.runtime_alias(),
-        lints: handover::allowed_lints(&modules.forbidden),
+        lints: Lints::read(&manifest.dir, &paths.source, &modules.forbidden),
+        forbidden: modules.forbidden.clone(),
     };
     let compared = run.compare(service.as_ref(), &mut modules);
     let code = service.as_ref().zip(module).map(|(it, module)| run.code(it, &mut modules, module));
     let typescript = run.write_typescript(service.as_ref(), &mut modules);
     let broken = modules.broken;
-    let diagnostics = finish(modules, &paths);
+    // Builds with other features write the same files, and cargo must then run this script again.
+    let is_shared = run.is_outside() && modules.sources.mention_features();
+    let mut diagnostics = finish(modules, &paths);
     let mut files = run.write(service.as_ref().zip(code), broken, &diagnostics)?;
+    for (path, changed) in files.iter().filter(|_| is_shared) {
+        diagnostics.sources.watch(path);
+        if *changed {
+            cargo::backdate(path);
+        }
+    }
     // Reported only now, because the message may refer to the document that was just written.
     compared?;
     files.extend(typescript?);
@@ -137,7 +145,9 @@ struct Run<'a> {
     undeclared: Option<String>,
     /// The name of the runtime if the package renames it.
     runtime: Option<String>,
-    lints: Vec<String>,
+    lints: Lints,
+    /// The lints that the modules of the service forbid.
+    forbidden: Vec<String>,
 }
 
 /// The generated Rust code, and the separate document that its mock may need.
@@ -147,6 +157,11 @@ struct Code {
 }
 
 impl Run<'_> {
+    /// Whether a build script writes the generated files outside its `OUT_DIR`.
+    fn is_outside(&self) -> bool {
+        self.script.as_ref().is_some_and(|script| !self.paths.out_dir.starts_with(&script.out_dir))
+    }
+
     /// Reports the changes that break the clients of the baseline document.
     fn compare(&self, service: Option<&Service>, modules: &mut Modules) -> Result<(), Error> {
         let Some(baseline) = &self.settings.compatible_with else { return Ok(()) };
@@ -196,9 +211,12 @@ impl Run<'_> {
         if let Some(runtime) = &self.runtime {
             text = frame::rename_runtime(&text, runtime);
         }
+        if !self.lints.is_empty() {
+            text = frame::narrow_allowances(&text, |wanted| self.lints.allowed(wanted));
+        }
         // A file outside `OUT_DIR` is usually a plain `mod`, which no macro wraps.
-        if self.script.as_ref().is_some_and(|script| !paths.out_dir.starts_with(&script.out_dir)) {
-            text = frame::allow_on_items(&text, &self.lints);
+        if self.is_outside() {
+            text = frame::allow_on_items(&text, &self.lints.allowed(Lints::GENERATED));
         }
         Code { text, mock_document }
     }
@@ -218,7 +236,7 @@ impl Run<'_> {
             alias: self.paths.alias.clone(),
             source: self.paths.source.clone(),
             output: output.strip_prefix(&script.out_dir).unwrap_or(&output).to_owned(),
-            lints: self.lints.clone(),
+            lints: self.forbidden.clone(),
             trait_name: service.map(|service| service.name.clone()).unwrap_or_default(),
             errors: errors.iter().map(|error| handover::trait_error(diagnostics, error)).collect(),
         };

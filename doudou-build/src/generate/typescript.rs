@@ -37,7 +37,7 @@ impl Run<'_> {
             let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
             let written = folder.and_then(|()| write_if_changed(&path, &text));
             written.map_err(|source| Error::Write { path: path.clone(), source })?;
-            backdate(&path, modules.sources.watched());
+            crate::cargo::backdate(&path);
         }
         // The next build restores a deleted or edited file.
         modules.sources.watch(&path);
@@ -76,13 +76,4 @@ fn claim(path: &Path, source: &Path) -> Result<(), Error> {
         "two services write {}: give each its own `.typescript(…)`",
         path.display()
     )))
-}
-
-/// Gives the file the modification time of its newest input. Cargo would otherwise take the
-/// watched file as changed, and build the crate once more. A failure costs only that build.
-fn backdate<'a>(path: &Path, inputs: impl Iterator<Item = &'a Path>) {
-    let inputs = inputs.map(Path::to_owned).chain(std::env::current_exe());
-    if let Some(time) = inputs.filter_map(|input| input.metadata().ok()?.modified().ok()).max() {
-        let _ = fs::File::options().write(true).open(path).and_then(|it| it.set_modified(time));
-    }
 }

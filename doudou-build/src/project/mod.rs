@@ -1,11 +1,13 @@
 //! The user's project: the manifest, and the crate and module that a source file belongs to.
 
 pub(crate) mod files;
+mod lints;
 mod locate;
 mod manifest;
 mod script;
 mod toml;
 
+pub use lints::Lints;
 pub(crate) use locate::{Located, Locator};
 pub(crate) use manifest::Manifest;
 pub use manifest::{dependency_features, dependency_names, package_settings};

@@ -46,23 +46,12 @@ pub use value::{Arguments, Bound, Cell, Cells, Document, Field, Json, Number, Re
 #[macro_export]
 macro_rules! include_tables {
     ($(#[$attribute:meta])* $visibility:vis mod $name:ident, $domain:literal) => {
-        $(#[$attribute])*
-        #[allow(
-            warnings,
-            missing_docs,
-            missing_debug_implementations,
-            unreachable_pub,
-            unused,
-            unused_qualifications,
-            clippy::all,
-            clippy::nursery,
-            clippy::pedantic,
-            clippy::restriction,
-            rustdoc::all
-        )]
-        $visibility mod $name {
-            use $crate::__private as doudou_db;
-            ::core::include!(::core::concat!(::core::env!("OUT_DIR"), "/", $domain, ".tables.rs"));
+        $crate::__private::allow_generated! {
+            $(#[$attribute])*
+            $visibility mod $name {
+                use $crate::__private as doudou_db;
+                ::core::include!(::core::concat!(::core::env!("OUT_DIR"), "/", $domain, ".tables.rs"));
+            }
         }
     };
 }
@@ -70,6 +59,7 @@ macro_rules! include_tables {
 /// Lets generated code name this crate, whether it is a direct dependency or not.
 #[doc(hidden)]
 pub mod __private {
+    pub use doudou_macros::allow_generated;
     pub use doudou_schema::{declared, release};
 
     pub use crate::db::surveys;

@@ -4,6 +4,7 @@ mod tokens;
 mod wiring;
 
 use doudou_build::syntax::identifier;
+use doudou_build::tooling::OtherPackage;
 use heck::ToSnakeCase;
 
 use crate::arguments::Link;
@@ -58,6 +59,8 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     let client = Callee {
         client: format!("{library}::{service}Client"),
         field: identifier(&service.to_snake_case()),
+        runtime: OtherPackage::read(caller.folder())
+            .map_or_else(|| "doudou_rt".to_owned(), |package| package.runtime()),
     };
     let mut wiring = wiring::plan(caller, &client)?;
     if let Wiring::Edits(code) = &mut wiring {
@@ -91,7 +94,7 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     })
 }
 
-fn explain(caller: &Package, Callee { client, field }: &Callee, wiring: &Wiring) {
+fn explain(caller: &Package, Callee { client, field, runtime }: &Callee, wiring: &Wiring) {
     let (caller, mock) = (&caller.name, format!("{client}Mock::new()"));
     output::line(match wiring {
         Wiring::Edits(_) => format!(
@@ -104,7 +107,7 @@ fn explain(caller: &Package, Callee { client, field }: &Callee, wiring: &Wiring)
              // In the service's state:\n    \
              pub {field}: {client},\n\n    \
              // In `main`. All clients share one registry:\n    \
-             let registry = doudou_rt::registry::Registry::new();\n    \
+             let registry = {runtime}::registry::Registry::new();\n    \
              let {field} = {client}::discover(registry.clone())?;\n    \
              let server = Server::new(…).registry(registry);\n\n    \
              // In tests:\n    \

@@ -30,6 +30,8 @@ pub(super) struct Callee {
     pub(super) client: String,
     /// The name of its field.
     pub(super) field: String,
+    /// The caller's name for doudou-rt.
+    pub(super) runtime: String,
 }
 
 pub(super) enum Wiring {
@@ -136,7 +138,7 @@ fn edit(
                     return Err(obstacle());
                 }
                 None => {
-                    let Callee { client, field } = callee;
+                    let Callee { client, field, .. } = callee;
                     add_value(file, &literal, &format!("{field}: {client}Mock::new().into()"));
                 }
                 Some(Item::Fn(function)) => {
@@ -151,7 +153,7 @@ fn edit(
 }
 
 fn add_field(file: &mut TextFile, state: &ItemStruct, callee: &Callee) -> Result<(), Obstacle> {
-    let (name, Callee { client, field }) = (&state.ident, callee);
+    let (name, Callee { client, field, .. }) = (&state.ident, callee);
     let derives = attributes::arguments(&state.attrs, "derive");
     if !derives.iter().all(|it| attributes::ends_with(it.path(), &["Clone", "Debug"])) {
         return Err(format!("`{name}` derives a trait that a client lacks"));
@@ -212,7 +214,7 @@ fn discover(
     let registry = match &tokens::calls(body(), &[".", "registry"])[..] {
         [] if tokens::mentions(body(), "registry") => return None,
         [] => {
-            lines.push("let registry = doudou_rt::registry::Registry::new();".to_owned());
+            lines.push(format!("let registry = {}::registry::Registry::new();", callee.runtime));
             file.insert(server.span().byte_range().end, ".registry(registry)");
             "registry".to_owned()
         }
@@ -223,7 +225,7 @@ fn discover(
         }
         _ => return None,
     };
-    let Callee { client, field } = callee;
+    let Callee { client, field, .. } = callee;
     let can_fail = tokens::mentions(function.sig.output.to_token_stream(), "Result");
     let check = if can_fail { "?" } else { ".expect(\"can't create the HTTP client\")" };
     let value = format!("{client}::discover({registry}.clone()){check}");

@@ -25,6 +25,18 @@ fn clients_share_one_registry_and_a_second_run_changes_nothing() {
 }
 
 #[test]
+fn the_added_code_follows_a_renamed_runtime() {
+    let folder = Folder::workspace(&["orders", "users"]);
+    let manifest = folder.read("Cargo.toml");
+    let line = manifest.lines().find(|line| line.starts_with("doudou-rt = {")).unwrap();
+    let renamed = line.replace("doudou-rt = {", "web = { package = 'doudou-rt',");
+    folder.write("Cargo.toml", &manifest.replace(line, &format!("{line}\n{renamed}")));
+    folder.run(0, "sed -i 's/doudou[-_]rt/web/g' orders/Cargo.toml $(find orders -name '*.rs')");
+    folder.run(0, "doudou link orders users");
+    assert_has(&folder.read("orders/src/main.rs"), &["= web::registry::Registry::new()"]);
+}
+
+#[test]
 fn bad_input_changes_nothing() {
     let folder = Folder::workspace(&["orders", "users", "stock"]);
     folder.write("stock/client/src/lib.rs", "// mine");

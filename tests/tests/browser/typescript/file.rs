@@ -48,12 +48,10 @@ fn the_file_changes_only_for_a_valid_change_of_the_service() {
 }
 
 #[test]
-fn the_file_is_watched_and_is_not_newer_than_its_source() {
+fn the_file_is_watched() {
     let home = tempdir().unwrap();
     let output = generate(&home, ("svc.rs", SERVICE), "api.ts").unwrap();
     assert!(output.inputs.contains(&home.path().join("api.ts")));
-    let modified = |file| home.path().join(file).metadata().unwrap().modified().unwrap();
-    assert_eq!(modified("api.ts"), modified("svc.rs"));
 }
 
 #[test]

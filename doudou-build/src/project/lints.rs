@@ -1,0 +1,99 @@
+//! Decides which lints generated code allows. Allowing a forbidden lint is an error, and so is
+//! allowing its group.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::process::Command;
+use std::sync::LazyLock;
+use std::{env, fs};
+
+use super::Manifest;
+
+/// The lints that a package forbids, with the members of forbidden groups.
+#[derive(Debug, Default)]
+pub struct Lints(BTreeSet<String>);
+
+impl Lints {
+    /// Lints that generated code may trigger. `warnings` covers only lints at the level `warn`, so
+    /// those that crates commonly deny are listed too.
+    pub const GENERATED: &str = "warnings, deprecated, missing_copy_implementations, \
+        missing_debug_implementations, missing_docs, nonstandard_style, unreachable_pub, unused, \
+        unused_qualifications, unused_results, clippy::all, clippy::nursery, clippy::pedantic, \
+        clippy::restriction, rustdoc::all";
+
+    /// Reads the manifest and the crate roots in `dir`, `file`, and the compiler's flags. `known`
+    /// has further forbidden lints.
+    #[must_use]
+    pub fn read(dir: &Path, file: &Path, known: &[String]) -> Self {
+        let manifest = Manifest::read(dir);
+        let mut names = Vec::from_iter(manifest.forbidden_lints().chain(in_flags()));
+        // A module may belong to any crate of the package.
+        let roots = Some(manifest.crate_roots(file, false))
+            .filter(|roots| !roots.iter().any(|root| root == file));
+        for source in roots.into_iter().flatten().chain([file.to_owned()]) {
+            names.extend(in_source(&fs::read_to_string(source).unwrap_or_default()));
+        }
+        // Many crates forbid only this lint, which is in no group. They needn't ask the compiler.
+        let names = names.iter().chain(known).filter(|name| *name != "unsafe_code");
+        Self(names.flat_map(|name| members(name)).collect())
+    }
+
+    /// Whether generated code can allow every lint.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns those of the comma-separated lints that can be allowed. A group with a forbidden
+    /// lint is replaced by its other members.
+    #[must_use]
+    pub fn allowed(&self, wanted: &str) -> Vec<String> {
+        let is_free = |lint: &String| !self.0.contains(lint);
+        let is_off = |name: &&str| ["clippy::nursery", "clippy::restriction"].contains(name);
+        let wanted = wanted.split(", ").filter(|name| !self.0.contains("warnings") || is_off(name));
+        let allowed =
+            wanted.flat_map(|name| match self.is_empty() || members(name).iter().all(is_free) {
+                true => vec![name.to_owned()],
+                false => members(name).into_iter().filter(is_free).collect(),
+            });
+        allowed.collect()
+    }
+}
+
+/// Lists the arguments of `forbid(…)` outside of line comments, whatever their `cfg_attr` says.
+fn in_source(text: &str) -> Vec<String> {
+    let code = String::from_iter(text.lines().filter_map(|line| line.split("//").next()));
+    let lists = code.split("forbid(").skip(1).filter_map(|rest| rest.split(')').next());
+    lists.flat_map(|list| list.split(',')).map(|name| name.trim().to_owned()).collect()
+}
+
+/// Lists the values of `-F` and `--forbid`. In a macro, the process is the compiler.
+fn in_flags() -> Vec<String> {
+    let variables = ["CARGO_ENCODED_RUSTFLAGS", "CLIPPY_ARGS"].into_iter().filter_map(env::var_os);
+    let flags = Vec::from_iter(env::args_os().chain(variables)).join(" ".as_ref());
+    let flags = flags.to_string_lossy().replace("__CLIPPY_HACKERY__", " ");
+    let flags = flags.replace(['\x1f', '='], " ").replace(" --forbid", " -F");
+    let names = flags.split(" -F").skip(1).filter_map(|rest| rest.split_whitespace().next());
+    names.map(|name| name.replace('-', "_")).collect()
+}
+
+/// Returns the members of a group, or the lint itself. Groups change with each version of Rust.
+fn members(name: &str) -> Vec<String> {
+    type Groups = LazyLock<BTreeMap<String, Vec<String>>>;
+    static COMPILER: Groups =
+        LazyLock::new(|| groups("clippy-driver").or_else(|| groups("rustc")).unwrap_or_default());
+    static RUSTDOC: Groups = LazyLock::new(|| groups("rustdoc").unwrap_or_default());
+    let known = if name == "rustdoc::all" { &RUSTDOC } else { &COMPILER };
+    known.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()])
+}
+
+/// Asks a program for its lint groups. Returns `None` if it isn't installed.
+fn groups(program: &str) -> Option<BTreeMap<String, Vec<String>>> {
+    let output = Command::new(program).args(["-W", "help"]).output().ok()?;
+    let help = String::from_utf8(output.stdout).ok()?.replace('-', "_");
+    let tables = help.split("sub_lints").skip(1).filter_map(|rest| rest.split("\n\n").next());
+    let rows = tables.flat_map(str::lines).filter_map(|line| line.trim().split_once("  "));
+    let groups = rows
+        .filter(|(name, _)| *name != "warnings")
+        .map(|(name, lints)| (name.to_owned(), lints.split(", ").map(str::to_owned).collect()));
+    output.status.success().then(|| groups.collect())
+}

@@ -1,0 +1,4 @@
+fn main() {
+    generator::configure().mock(true).compile("svc.rs");
+    tables::compile("domain");
+}

@@ -23,6 +23,14 @@ fn existing_files_stay() {
 }
 
 #[test]
+fn git_ignores_no_source_of_a_vendored_crate() {
+    let folder = Folder::empty();
+    folder.run(0, "doudou new shop");
+    let ignored = folder.run(0, "cd shop && git check-ignore target/a vendor/cc/src/target/a.rs");
+    assert_eq!(ignored, "target/a\n");
+}
+
+#[test]
 fn names_are_checked() {
     let folder = Folder::empty();
     for name in ["api", "svc", "type", "self", "tokio", "doudou-rt", "1st", "a b", "书店", "a-"] {

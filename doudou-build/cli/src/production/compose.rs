@@ -14,7 +14,9 @@ use super::service::{Service, System, Variables};
 use super::settings::{self, GOSSIP_KEY};
 use super::{database, random};
 use crate::arguments::production::Compose;
-use crate::outcome::{Context, Result, failure};
+#[cfg(unix)]
+use crate::outcome::Context;
+use crate::outcome::{Result, failure};
 use crate::project::Workspace;
 use crate::{files, output};
 

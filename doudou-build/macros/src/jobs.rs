@@ -8,8 +8,8 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::{Attribute, Error, Ident, ItemTrait};
 
-const LINTS: &str = "dead_code, deprecated, unused_variables, clippy::needless_pass_by_value, \
-    clippy::too_many_arguments";
+const LINTS: &str = "forbidden_lint_groups, dead_code, deprecated, unused_variables, \
+    clippy::needless_pass_by_value, clippy::too_many_arguments";
 
 /// Returns the items that follow the trait, and the errors in it.
 pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream {

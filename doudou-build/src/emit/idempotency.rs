@@ -39,7 +39,7 @@ pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mu
         code,
         "let {LOCAL} = {MODULE}::Policy {{
             service: {name:?},
-            route: &ROUTES[operation],
+            route: ::doudou_rt::codec::entry(ROUTES, operation),
             required: {required},
             keep: ::core::time::Duration::from_secs({keep}),
             headers: &{headers:?},

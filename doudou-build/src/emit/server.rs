@@ -392,13 +392,13 @@ impl<'a> Server<'a> {
         if self.secured {
             lines!(
                 code,
-                "let route = &ROUTES[operation];
+                "let route = ::doudou_rt::codec::entry(ROUTES, operation);
                 let {}caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;",
                 unused_unless(methods.iter().any(|it| knows_caller(it) || scopes_keys(it)))
             );
         }
         if methods.iter().any(takes_body) {
-            code.push("let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;");
+            code.push("let bytes = ::doudou_rt::codec::read(*::doudou_rt::codec::entry(&BODY_KINDS, operation), &parts.headers, body).await?;");
         }
     }
 
@@ -461,7 +461,8 @@ impl<'a> Server<'a> {
             if is_download(self.service, method) {
                 code.push("let headers = parts.headers.clone();");
             }
-            let arguments = format!("&ROUTES[operation], parts, {principal}");
+            let arguments =
+                format!("::doudou_rt::codec::entry(ROUTES, operation), parts, {principal}");
             lines!(code, "let context = ::doudou_rt::Context::new({arguments});");
             values.insert(0, "context".to_owned());
         }

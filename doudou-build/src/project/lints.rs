@@ -9,6 +9,11 @@ use std::{env, fs};
 
 use super::Manifest;
 
+/// Groups that generated code can't always satisfy. rustc accepts the allowance of a lint that only
+/// its group forbids, with a note about future versions.
+const OVERRIDDEN: &str = "warnings unused clippy::all clippy::complexity clippy::nursery \
+    clippy::pedantic clippy::perf clippy::restriction clippy::style";
+
 /// The lints that a package forbids, with the members of forbidden groups.
 #[derive(Debug, Default)]
 pub struct Lints(BTreeSet<String>);
@@ -16,10 +21,10 @@ pub struct Lints(BTreeSet<String>);
 impl Lints {
     /// Lints that generated code may trigger. `warnings` covers only lints at the level `warn`, so
     /// those that crates commonly deny are listed too.
-    pub const GENERATED: &str = "warnings, deprecated, missing_copy_implementations, \
-        missing_debug_implementations, missing_docs, nonstandard_style, unreachable_pub, unused, \
-        unused_qualifications, unused_results, clippy::all, clippy::nursery, clippy::pedantic, \
-        clippy::restriction, rustdoc::all";
+    pub const GENERATED: &str = "forbidden_lint_groups, warnings, deprecated, \
+        missing_copy_implementations, missing_debug_implementations, missing_docs, \
+        nonstandard_style, unreachable_pub, unused, unused_qualifications, unused_results, \
+        clippy::all, clippy::nursery, clippy::pedantic, clippy::restriction, rustdoc::all";
 
     /// Reads the manifest and the crate roots in `dir`, `file`, and the compiler's flags. `known`
     /// has further forbidden lints.
@@ -35,6 +40,7 @@ impl Lints {
         }
         // Many crates forbid only this lint, which is in no group. They needn't ask the compiler.
         let names = names.iter().chain(known).filter(|name| *name != "unsafe_code");
+        let names = names.filter(|name| !OVERRIDDEN.split(' ').any(|group| group == *name));
         Self(names.flat_map(|name| members(name)).collect())
     }
 
@@ -48,13 +54,12 @@ impl Lints {
     #[must_use]
     pub fn allowed(&self, wanted: &str) -> Vec<String> {
         let is_free = |lint: &String| !self.0.contains(lint);
-        let is_off = |name: &&str| ["clippy::nursery", "clippy::restriction"].contains(name);
-        let wanted = wanted.split(", ").filter(|name| !self.0.contains("warnings") || is_off(name));
-        let allowed =
-            wanted.flat_map(|name| match self.is_empty() || members(name).iter().all(is_free) {
+        let allowed = wanted.split(", ").flat_map(|name| {
+            match self.is_empty() || members(name).iter().all(is_free) {
                 true => vec![name.to_owned()],
                 false => members(name).into_iter().filter(is_free).collect(),
-            });
+            }
+        });
         allowed.collect()
     }
 }

@@ -17,7 +17,7 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         let deleted = fields.iter().position(|field| field.deleted);
         let field_types = match fields.is_empty() {
             true => "&[]".to_owned(),
-            false => format!("super::{}::doudou_fields", identifier(module)),
+            false => format!("super::{}::__DOUDOU_FIELDS", identifier(module)),
         };
         code.push(&format!(
             "

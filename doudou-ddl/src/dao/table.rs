@@ -154,7 +154,7 @@ fn bind(field: &FieldBinding) -> String {
 }
 
 fn field_types(code: &mut Code, binding: &TableBinding, row: &str) {
-    code.push("\npub(super) const doudou_fields: &[db::FieldType] = &[");
+    code.push("\npub(super) const __DOUDOU_FIELDS: &[db::FieldType] = &[");
     for FieldBinding { ty, conversion, access, .. } in &binding.fields {
         code.push(&match conversion {
             Conversion::TryFrom(_) => {

@@ -61,7 +61,7 @@ pub use events::{Subscriber, events};
 #[doc(hidden)]
 pub use header_out::header_out;
 #[doc(hidden)]
-pub use lookup::Lookup;
+pub use lookup::{Lookup, entry};
 #[doc(hidden)]
 pub use media_type::{check_media_type, check_text_type};
 #[doc(hidden)]

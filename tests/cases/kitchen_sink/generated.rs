@@ -393,9 +393,13 @@ where
         let (service, parts, body) = (&*server.service, &mut head, &mut body);
         let mut path = None;
         let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
-        let route = &ROUTES[operation];
+        let route = ::doudou_rt::codec::entry(ROUTES, operation);
         let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
-        let bytes = ::doudou_rt::codec::read(BODY_KINDS[operation], &parts.headers, body).await?;
+        let bytes = ::doudou_rt::codec::read(
+            *::doudou_rt::codec::entry(&BODY_KINDS, operation),
+            &parts.headers,
+            body,
+        ).await?;
         let answer = match operation {
             operation::GET_GOODS => {
                 let query = decode_get_goods(parts)?;
@@ -415,7 +419,7 @@ where
             operation::POST_GOODS => {
                 let good = decode_post_goods(bytes)?;
                 let context = ::doudou_rt::Context::new(
-                    &ROUTES[operation],
+                    ::doudou_rt::codec::entry(ROUTES, operation),
                     parts,
                     ::doudou_rt::codec::known(caller)?,
                 );
@@ -515,7 +519,7 @@ where
             }
             operation::GET_STAFF => {
                 let context = ::doudou_rt::Context::new(
-                    &ROUTES[operation],
+                    ::doudou_rt::codec::entry(ROUTES, operation),
                     parts,
                     ::doudou_rt::codec::known(caller)?,
                 );
@@ -524,7 +528,7 @@ where
             }
             operation::GET_ME => {
                 let context = ::doudou_rt::Context::new(
-                    &ROUTES[operation],
+                    ::doudou_rt::codec::entry(ROUTES, operation),
                     parts,
                     ::doudou_rt::codec::known(caller)?,
                 );
@@ -555,7 +559,7 @@ where
         let (service, parts, _body) = (&*server.service, &mut head, &mut body);
         let mut path = None;
         let (operation, _captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
-        let route = &ROUTES[operation];
+        let route = ::doudou_rt::codec::entry(ROUTES, operation);
         let _caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
         let answer = match operation {
             operation::OLD_GOODS => {

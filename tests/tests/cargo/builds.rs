@@ -59,6 +59,7 @@ fn a_forbidden_lint_leaves_the_others_of_its_group_allowed() {
         deprecated = 'forbid'
         [lints.clippy]
         unwrap_used = 'forbid'
+        indexing_slicing = 'forbid'
         float_cmp = 'forbid'
         correctness = { level = 'forbid', priority = -1 }
         nursery = { level = 'deny', priority = -1 }
@@ -68,12 +69,25 @@ fn a_forbidden_lint_leaves_the_others_of_its_group_allowed() {
         bare_urls = 'forbid'
         [workspace]";
     package.edit("Cargo.toml", "[workspace]", lints);
-    let attributes = "#![forbid(missing_docs, unused_imports, unused_variables)]\n\
+    let attributes = "#![forbid(missing_docs, nonstandard_style, unused_imports, unused_variables)]\n\
         #![cfg_attr(not(test), forbid(clippy::expect_used))]\n\
         extern crate";
     package.edit("src/lib.rs", "extern crate", attributes);
     clean(&package, &["clippy", "--", "-F", "clippy::panic"]);
     clean(&package, &["doc", "--no-deps"]);
+}
+
+#[test]
+fn a_forbidden_group_accepts_unused_generated_code() {
+    let package = renamed("forbidden-groups");
+    package.edit(
+        "src/lib.rs",
+        "extern crate",
+        "#![forbid(unused, clippy::pedantic)]\nextern crate",
+    );
+    package.edit("src/lib.rs", "] pub mod", "] mod");
+    let check = package.run(&["clippy"]);
+    assert!(check.success, "{}{}", check.errors, check.rendered());
 }
 
 #[test]

@@ -457,6 +457,13 @@ fn split<'s, 'p>(path: &'p str, segments: &'s mut [&'p str]) -> &'s [&'p str] {
     &[]
 }
 
+/// Returns the entry of an operation in a generated table. The crate that includes the generated
+/// code may forbid `clippy::indexing_slicing`.
+#[inline]
+pub fn entry<T>(table: &[T], operation: usize) -> &T {
+    &table[operation]
+}
+
 mod resolve;
 #[cfg(test)]
 mod tests;

@@ -69,7 +69,7 @@ fn a_forbidden_lint_leaves_the_others_of_its_group_allowed() {
         bare_urls = 'forbid'
         [workspace]";
     package.edit("Cargo.toml", "[workspace]", lints);
-    let attributes = "#![forbid(missing_docs, nonstandard_style, unused_imports, unused_variables)]\n\
+    let attributes = "#![forbid(missing_docs, unused_imports, unused_variables)]\n\
         #![cfg_attr(not(test), forbid(clippy::expect_used))]\n\
         extern crate";
     package.edit("src/lib.rs", "extern crate", attributes);
@@ -83,7 +83,7 @@ fn a_forbidden_group_accepts_unused_generated_code() {
     package.edit(
         "src/lib.rs",
         "extern crate",
-        "#![forbid(unused, clippy::pedantic)]\nextern crate",
+        "#![forbid(nonstandard_style, unused, clippy::pedantic)]\nextern crate",
     );
     package.edit("src/lib.rs", "] pub mod", "] mod");
     let check = package.run(&["clippy"]);

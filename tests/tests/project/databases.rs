@@ -14,7 +14,7 @@ const SELECTORS: [(&str, &[&str]); 5] = [
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit", "parse"]),
     ("doudou-jobs", &["store/dialect"]),
-    ("doudou-schema", &["", "connection", "kind", "target"]),
+    ("doudou-schema", &["", "connection", "kind", "target", "target/flags", "target/variables"]),
 ];
 
 /// Parts of identifiers, with the folder of the database that they name.

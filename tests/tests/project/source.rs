@@ -27,6 +27,8 @@ fn sources(folder: &Path) -> Sources {
     for file in files(folder, "rs") {
         let path = file.strip_prefix(folder).unwrap().with_extension("");
         let path = path.to_str().unwrap().replace('\\', "/");
+        // No folder can have the name of the module `target`.
+        let path = path.replace("target_parts/", "target/");
         let module = if path == "lib" || path == "main" { "" } else { &path };
         *sources.entry(module.trim_end_matches("/mod").to_owned()).or_default() += &read(&file);
     }
@@ -138,4 +140,20 @@ pub(crate) fn item_length(tokens: &[&str]) -> usize {
         }
     }
     tokens.len()
+}
+
+/// A project that commits its vendored crates would lose such a folder.
+#[test]
+fn no_source_folder_has_a_name_that_git_usually_ignores() {
+    for product in ["doudou-build", "doudou-ddl", "doudou-rt"] {
+        let all = files(&root().join(product), "rs");
+        let roots = all
+            .iter()
+            .filter(|file| ["lib.rs", "main.rs", "mod.rs"].iter().any(|name| file.ends_with(name)));
+        for folder in
+            roots.flat_map(|file| ["target", "debug"].map(|name| file.with_file_name(name)))
+        {
+            assert!(!folder.exists(), "rename {}", folder.display());
+        }
+    }
 }

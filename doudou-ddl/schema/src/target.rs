@@ -1,9 +1,13 @@
 //! The database that a program uses, from a URL or from its variables.
 
+// The folder has another name, because git ignores `target/` in many projects that vendor crates.
 #[cfg(feature = "mysql")]
+#[path = "target_parts/flags.rs"]
 mod flags;
 #[cfg(all(test, feature = "mysql", feature = "postgres", feature = "sqlite"))]
+#[path = "target_parts/tests.rs"]
 mod tests;
+#[path = "target_parts/variables.rs"]
 mod variables;
 
 use std::fmt;

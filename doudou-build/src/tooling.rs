@@ -76,6 +76,7 @@ impl OtherPackage {
         let (builder, mut jobs) = (self.adopt(builder), Vec::<StoredJob>::new());
         for root in self.crate_roots() {
             let mut tree = self.tree(&root, &builder);
+            tree.crates = self.0.crates(tree.cfg.get_or_insert_default());
             tree.runtime = self.0.runtime_alias();
             tree.extern_types = builder.settings.options.externs.keys().cloned().collect();
             if tree.load_root(&root).is_some() {

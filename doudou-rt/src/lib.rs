@@ -86,3 +86,21 @@ macro_rules! include_service {
 
 #[doc(hidden)]
 pub use doudou_macros::include_generated as __include_generated;
+
+/// Runs generated checks if the type of any of the variables implements `Validate`.
+#[cfg(feature = "garde")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! if_validated {
+    ($($value:ident),+ => $($checks:tt)*) => {
+        if $($crate::codec::Checkable(&$value).has_rules())||+ { $($checks)* }
+    };
+}
+
+/// Drops generated checks, because nothing is validated without the feature `garde`.
+#[cfg(not(feature = "garde"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! if_validated {
+    ($($checks:tt)*) => {};
+}

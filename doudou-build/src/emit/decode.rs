@@ -17,10 +17,10 @@ fn parts_of_form(method: &Method) -> Vec<&Param> {
 }
 
 /// Returns an expression that decodes a method's only parameter, if that is a body or path
-/// parameter without rules. Such a method needs no decoding function.
+/// parameter that can't have rules. Such a method needs no decoding function.
 fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
-    let has_no_rules = param.rules.all.is_empty() && !service.has_rules(&param.ty.ty);
+    let has_no_rules = !rules::may_have_rules(param);
     match param.place {
         Place::Body if has_no_rules && !reads_parts(param) && !param.is_optional_body() => {
             Some(super::shapes::read_body(service, &param.ty.ty, "bytes"))

@@ -6,7 +6,8 @@ use super::replies::{decode, encode};
 use crate::model::{ErrorDef, ErrorVariant, Service};
 
 pub(super) fn emit(service: &Service, errors: &[&ErrorDef], serves: bool, code: &mut Code) {
-    for error in errors {
+    // The enum of a path dependency has its implementation there.
+    for error in errors.iter().filter(|error| !error.rust.starts_with("::")) {
         push_error(service, error, serves, code);
     }
 }

@@ -18,26 +18,51 @@ pub(super) fn place(place: Place) -> &'static str {
     }
 }
 
-/// Emits code that runs all rules of `params` and then returns any violations together.
-pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
-    let ruled = |param: &&&Param| !param.rules.all.is_empty() || service.has_rules(&param.ty.ty);
-    let ruled: Vec<_> = params.iter().filter(ruled).collect();
-    if ruled.is_empty() {
-        return;
+/// Whether a parameter has rules, or a type for which the user's code may implement `Validate`.
+pub(super) fn may_have_rules(param: &Param) -> bool {
+    !param.rules.all.is_empty() || may_validate(&param.ty.ty)
+}
+
+fn may_validate(ty: &Type) -> bool {
+    match ty {
+        Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) => may_validate(inner),
+        Type::Extern(ty) => !ty.built_in,
+        ty => matches!(ty, Type::Named(_)),
     }
+}
+
+/// Emits code that runs all rules of `params` and then returns any violations together. Where the
+/// model has no rules, rustc decides whether a type is validated.
+pub(super) fn push_checks(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
+    let params: Vec<_> = params.iter().copied().filter(|param| may_have_rules(param)).collect();
+    if params.iter().any(|param| !param.rules.all.is_empty() || service.has_rules(&param.ty.ty)) {
+        push_findings(service, method, &params, code);
+    } else if !params.is_empty() {
+        let values: Vec<_> = params.iter().map(|param| &*param.ident).collect();
+        lines!(code, "::doudou_rt::if_validated! {{\n{} =>", values.join(",\n"));
+        push_findings(service, method, &params, code);
+        code.push("}");
+    }
+}
+
+fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let findings = fresh("findings", &method.params);
     lines!(code, "let mut {findings} = ::doudou_rt::codec::Findings::new();");
-    for param in ruled {
+    for param in params {
         let (value, wire, place) = (format!("&{}", param.ident), &param.wire, place(param.place));
         let is_json_part = param.place == Place::Part && service.is_json_part(&param.ty.ty);
         let checks = Checks { findings: &findings, param, is_json_part };
         checks.push(&param.rules.all, &value, &param.ty.ty, &[], code);
-        let Some(names) = wire_names::expression(service, &param.ty.ty) else { continue };
+        if !may_validate(&param.ty.ty) {
+            continue;
+        }
+        let names = wire_names::expression(service, &param.ty.ty);
         survey::push_param(service, &findings, param, code);
-        let value = match param.is_checkable {
+        let value = match param.is_checkable && names.is_some() {
             true => value,
             false => format!("::doudou_rt::codec::Checkable({value}).get()"),
         };
+        let names = names.as_deref().unwrap_or("::doudou_rt::codec::Names::EMPTY");
         match param.place {
             Place::Body => lines!(code, "{findings}.body({value}, {names});"),
             Place::QueryFields => lines!(code, "{findings}.fields({place}, {value}, {names});"),

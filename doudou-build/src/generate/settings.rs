@@ -56,7 +56,7 @@ impl Settings {
                 "`{option}` is not a cfg option: pass `name` or `name = \"value\"` to `.cfg(…)`"
             ))),
         });
-        Ok(Cfg { options: options.collect::<Result<_, _>>()?, foreign: false })
+        Ok(Cfg { options: options.collect::<Result<_, _>>()?, ..Cfg::default() })
     }
 
     /// Returns the products with validated type attributes.

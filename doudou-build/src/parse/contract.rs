@@ -12,6 +12,7 @@ use syn::{
 
 use super::attributes::operation::{self, OperationSyntax};
 use super::attributes::{self, Route, Target, body, separator, statuses};
+use super::cfg;
 use super::finding::Finding;
 use crate::model::{Verb, closest, ident_text};
 
@@ -69,13 +70,14 @@ impl PlaceSyntax {
     }
 }
 
-/// Returns all errors that can be found without resolving types.
+/// Returns all errors that can be found without resolving types or evaluating conditions.
 #[must_use]
 pub fn check(item: &ItemTrait) -> Vec<Finding> {
     let mut findings = check_trait(item);
     let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
     for item in &item.items {
         match item {
+            TraitItem::Fn(function) if is_conditional(function) => {}
             TraitItem::Fn(function) => {
                 findings.extend(read_method(function, &inherited).err().unwrap_or_default());
             }
@@ -87,6 +89,14 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// Whether a method or one of its parameters has a `cfg_attr`, which only the build script evaluates.
+pub(crate) fn is_conditional(function: &TraitItemFn) -> bool {
+    let mut inputs = function.sig.inputs.iter();
+    cfg::is_conditional(&function.attrs)
+        || inputs
+            .any(|input| matches!(input, FnArg::Typed(param) if cfg::is_conditional(&param.attrs)))
 }
 
 /// Checks the trait's own attributes, generics and qualifiers.
@@ -127,6 +137,20 @@ fn strip_method(function: &mut TraitItemFn) {
 
 fn strip(attrs: &mut Vec<Attribute>, target: Target) {
     attrs.retain(|a| !attributes::is_ours(a, target) && attributes::stray(a, target).is_none());
+    attrs.retain_mut(|attribute| {
+        let mut inner = cfg::wrapped(attribute);
+        if let syn::Meta::List(list) = &mut attribute.meta
+            && !inner.is_empty()
+        {
+            strip(&mut inner, target);
+            let predicate =
+                list.tokens.clone().into_iter().take_while(|token| token.to_string() != ",");
+            let kept = inner.iter().map(|attribute| &attribute.meta);
+            list.tokens = quote::quote!(#(#predicate)*, #(#kept),*);
+            return !inner.is_empty();
+        }
+        true
+    });
 }
 
 /// Parses a method or returns all of its errors.

@@ -1,11 +1,19 @@
 //! Small questions about syn's trees.
 
+use std::collections::BTreeSet;
+
+use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, GenericArgument, Item, Meta, PathArguments};
 
 use crate::model::ident_text;
 
-/// Returns the text of the doc comments, with their common indentation removed.
+/// Attributes that are known not to be macros with an unread effect on a type.
+const READ_ATTRIBUTES: &str = "allow apply cfg cfg_attr cfg_eval dd deny deprecated doc example expect forbid garde \
+                               must_use non_exhaustive repr schema skip skip_serializing_none sqlx warn";
+
+/// Returns the text of the doc comments as rustdoc reads it: without the margin of a block comment,
+/// and without their common indentation.
 pub fn docs<'a>(attributes: impl IntoIterator<Item = &'a Attribute>) -> String {
     let mut lines = Vec::new();
     for attribute in attributes {
@@ -13,14 +21,53 @@ pub fn docs<'a>(attributes: impl IntoIterator<Item = &'a Attribute>) -> String {
         let syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) = &pair.value else {
             continue;
         };
-        if pair.path.is_ident("doc") {
-            lines.extend(text.value().split('\n').map(str::to_owned));
+        if !pair.path.is_ident("doc") {
+            continue;
+        }
+        // All tokens of a comment have its span. Unlike `#[doc]`, a comment starts with a space.
+        let is_comment = attribute.pound_token.span.start() == text.span().start();
+        match text.value() {
+            text if !is_comment => lines.extend(text.split('\n').map(|line| format!(" {line}"))),
+            text if text.contains('\n') => lines.extend(block_lines(&text)),
+            text => lines.push(text),
         }
     }
     let indent = |line: &String| line.len() - line.trim_start().len();
     let shared = lines.iter().filter(|line| !line.trim().is_empty()).map(indent).min().unwrap_or(0);
     let lines = lines.iter().map(|line| line.get(shared..).unwrap_or_default().trim_end());
     lines.collect::<Vec<_>>().join("\n").trim().to_owned()
+}
+
+/// Returns the lines of a block comment, without the stars that all of them have in one column.
+fn block_lines(text: &str) -> Vec<String> {
+    let mut lines: Vec<&str> = text.lines().collect();
+    lines.pop_if(|last| last.trim().chars().all(|character| character == '*'));
+    let margin_of = |line: &str| line.find('*').filter(|at| line[..*at].trim().is_empty());
+    let mut margins =
+        lines.iter().skip(1).filter(|line| !line.trim().is_empty()).map(|line| margin_of(line));
+    let margin = margins.next().flatten().filter(|first| margins.all(|at| at == Some(*first)));
+    let text_of = |line: &str| match margin.filter(|_| margin_of(line) == margin) {
+        Some(at) if line[at + 1..].chars().take(1).all(|next| " *".contains(next)) => {
+            line[at + 1..].to_owned()
+        }
+        _ => line.to_owned(),
+    };
+    lines.into_iter().skip_while(|line| line.is_empty()).map(text_of).collect()
+}
+
+/// Returns an attribute macro that runs before a type's derives, and so may change their input.
+pub(super) fn attribute_macro(attributes: &[Attribute]) -> Option<&Attribute> {
+    let first = attributes.iter().position(|attribute| attribute.path().is_ident("derive"))?;
+    attributes[..first].iter().find(|attribute| {
+        let name = last_name(attribute.path());
+        !name.starts_with("serde") && READ_ATTRIBUTES.split(' ').all(|known| known != name)
+    })
+}
+
+/// Returns the identifiers that occur in a piece of syntax.
+pub(super) fn words(syntax: &impl ToTokens) -> BTreeSet<String> {
+    let text = syntax.to_token_stream().to_string();
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').map(str::to_owned).collect()
 }
 
 /// Whether `#[deprecated]` is among the attributes.
@@ -30,15 +77,20 @@ pub(crate) fn is_deprecated(attributes: &[Attribute]) -> bool {
 
 /// Returns the names of the derived traits, without their paths.
 pub(super) fn derives(attrs: &[Attribute]) -> impl Iterator<Item = String> {
-    let mut names = Vec::new();
+    derive_paths(attrs).into_iter().map(|path| last_name(&path))
+}
+
+/// Returns the paths of the derived traits.
+pub(super) fn derive_paths(attrs: &[Attribute]) -> Vec<syn::Path> {
+    let mut paths = Vec::new();
     for attribute in attrs.iter().filter(|attribute| attribute.path().is_ident("derive")) {
         // Rustc reports syntax errors itself.
         let _ = attribute.parse_nested_meta(|meta| {
-            names.extend(meta.path.segments.last().map(|last| ident_text(&last.ident)));
+            paths.push(meta.path);
             Ok(())
         });
     }
-    names.into_iter()
+    paths
 }
 
 /// Returns the last segment of a path.
@@ -90,4 +142,16 @@ pub(super) fn is_marked(field: &syn::Field) -> bool {
 /// Returns the span of a field's name, or of its type if it has none.
 pub(super) fn name_span(field: &syn::Field) -> proc_macro2::Span {
     field.ident.as_ref().map_or_else(|| field.ty.span(), syn::Ident::span)
+}
+
+/// Whether the attributes of a struct or enum, or those of one of its fields, pass a test.
+pub(super) fn any_attributes(item: &Item, test: fn(&[Attribute]) -> bool) -> bool {
+    let in_fields = |fields: &syn::Fields| fields.iter().any(|field| test(&field.attrs));
+    match item {
+        Item::Struct(item) => test(&item.attrs) || in_fields(&item.fields),
+        Item::Enum(item) => {
+            test(&item.attrs) || item.variants.iter().any(|variant| in_fields(&variant.fields))
+        }
+        _ => false,
+    }
 }

@@ -56,12 +56,12 @@ pub enum RouteStyle {
 /// Reads the service in the module `root`, without its invalid methods. Errors are added to the
 /// module tree, which is returned.
 pub(crate) fn parse(
-    modules: Modules,
+    mut modules: Modules,
     root: ModuleId,
     package: Package,
     options: &Options,
 ) -> (Modules, Option<Service>) {
-    let description = modules.docs(root).to_owned();
+    let description = modules.docs(root);
     let mut types = Types::new(modules, options);
     let mut service = None;
     if !types.modules.broken

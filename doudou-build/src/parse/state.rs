@@ -50,8 +50,8 @@ pub(crate) struct Types<'a> {
     pub(super) deferred: Vec<Deferred>,
     /// For each checked type, whether it or a nested type has rules.
     pub(super) ruled: Vec<bool>,
-    /// Like `ruled`, but only for rules on serialized fields. The first release ignored the others,
-    /// so a place where they can't be checked is only a warning.
+    /// Like `ruled`, but only for unconditional rules on serialized fields. A release ignored the
+    /// others, so a place where they can't be checked is only a warning.
     pub(super) field_ruled: Vec<bool>,
     /// For each checked type, whether serde's internal buffer cannot hold it.
     pub(super) unbuffered: Vec<bool>,
@@ -63,8 +63,8 @@ pub(crate) struct Types<'a> {
     pub(super) known_errors: BTreeMap<ItemId, usize>,
     /// Spans of newtype variant values that have `#[garde(dive)]`.
     pub(super) dives: BTreeSet<Span>,
-    /// The crate's trait implementations, once a check has needed them.
-    pub(super) impls: Option<Impls>,
+    /// The trait implementations by crate root, once a check has needed them.
+    pub(super) impls: BTreeMap<ModuleId, Impls>,
     /// The paths that `extern_type` could give for the types that were read.
     pub(super) seen_paths: BTreeSet<String>,
     /// Whether each used type is a reply. Finding that out reads all its fields or variants.
@@ -73,7 +73,7 @@ pub(crate) struct Types<'a> {
     pub(super) depth: usize,
 }
 
-/// The trait implementations found in the user's crate.
+/// The trait implementations found in one crate.
 #[derive(Default)]
 pub(super) struct Impls {
     /// Pairs of type and trait name.
@@ -163,7 +163,7 @@ impl<'a> Types<'a> {
             defaults: BTreeMap::new(),
             known_errors: BTreeMap::new(),
             dives: BTreeSet::new(),
-            impls: None,
+            impls: BTreeMap::new(),
             seen_paths: BTreeSet::new(),
             replies: BTreeMap::new(),
             steps: 0,
@@ -193,7 +193,12 @@ impl<'a> Types<'a> {
                     "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",
                 };
-                self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+                match super::cfg::is_conditional(attrs) {
+                    true => self.tolerate(module, attribute.span(), message, help),
+                    false => {
+                        self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+                    }
+                }
             }
         }
     }

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, Ident, Item};
 
 use super::cfg;
-use super::inspect::{derives, last_name, types_of};
+use super::inspect::{derive_paths, derives, last_name, types_of, words};
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::{Impls, Types};
 use crate::diagnostics::Diagnostic;
@@ -22,21 +21,21 @@ const UNRELATED: &str = "Clone Copy Debug Default Eq Hash Ord PartialEq PartialO
 impl Types<'_> {
     /// Returns the serde traits that a type's derive list omits and nothing else could supply.
     pub(super) fn missing_derives(&mut self, id: TypeId, attrs: &[Attribute]) -> Vec<&'static str> {
-        if !self.are_traits_known(attrs) {
+        if !self.are_traits_known(self.origins[id.0].item.0, attrs) {
             return Vec::new();
         }
         SERDE.into_iter().filter(|name| !self.may_implement(id, &[name])).collect()
     }
 
     /// Whether all of a type's traits are known, so that a missing one can be reported as an error.
-    fn are_traits_known(&mut self, attrs: &[Attribute]) -> bool {
+    fn are_traits_known(&mut self, module: ModuleId, attrs: &[Attribute]) -> bool {
         has_only_known_derives(attrs)
-            && (derives(attrs).next().is_some() || self.needs_visible_impls())
+            && (derives(attrs).next().is_some() || self.needs_visible_impls(module))
     }
 
     /// Whether the generated code is compiled, and all of the crate's implementations were found.
-    fn needs_visible_impls(&mut self) -> bool {
-        self.modules.compiles_output() && !self.impls().is_incomplete
+    fn needs_visible_impls(&mut self, module: ModuleId) -> bool {
+        self.modules.compiles_output() && !self.impls(module).is_incomplete
     }
 
     /// Returns the name of a type's garde context if no `Default` was found for it, and whether it
@@ -53,7 +52,7 @@ impl Types<'_> {
             return None;
         }
         let is_known = has_only_known_derives(type_attributes(&self.modules.item(context))?);
-        Some((name, is_known && self.needs_visible_impls()))
+        Some((name, is_known && self.needs_visible_impls(context.0)))
     }
 
     /// Records a field that serde skips if it keeps the current type from being `Send`.
@@ -62,7 +61,7 @@ impl Types<'_> {
             && cfg::hold(&field.attrs)
             && self.holds_rc(module, &field.ty)
             && !self.may_implement(id, &["Send"])
-            && self.needs_visible_impls()
+            && self.needs_visible_impls(module)
         {
             self.defs[id.0].skipped_rc = Some(self.modules.span(module, field.ty.span()));
         }
@@ -86,10 +85,10 @@ impl Types<'_> {
 
     /// Rejects an error enum that certainly doesn't implement `Display`.
     pub(super) fn check_display(&mut self, id: ItemId, item: &syn::ItemEnum) {
-        if item.variants.is_empty() || !self.are_traits_known(&item.attrs) {
+        if item.variants.is_empty() || !self.are_traits_known(id.0, &item.attrs) {
             return;
         }
-        let (name, impls) = (ident_text(&item.ident), self.impls());
+        let (name, impls) = (ident_text(&item.ident), self.impls(id.0));
         // Any manual implementation could be `Display` under another name.
         if !impls.macro_words.contains(&name)
             && impls.traits.range((id, String::new())..).next().is_none_or(|(of, _)| *of != id)
@@ -123,23 +122,47 @@ impl Types<'_> {
         self.error_items.iter().map(|error| takers.contains(error)).collect()
     }
 
+    /// Returns the names of the derived traits, as they are before any `use … as …`.
+    pub(super) fn derived_traits(&mut self, module: ModuleId, attrs: &[Attribute]) -> Vec<String> {
+        let name = |path: &syn::Path| match self.modules.resolve(module, &segments_of(path)) {
+            Some(Resolved::Extern(mut full)) => full.pop().unwrap_or_default(),
+            _ => last_name(path),
+        };
+        derive_paths(attrs).iter().map(name).collect()
+    }
+
+    /// Whether a type's crate has an `impl Validate` for it.
+    pub(super) fn validates_by_hand(&mut self, id: TypeId) -> bool {
+        let item = self.origins[id.0].item;
+        self.modules.is_validated_by_hand(item.0, &self.origins[id.0].name)
+            || self.impls(item.0).traits.contains(&(item, "Validate".to_owned()))
+    }
+
     /// Returns whether a type's wire format follows from serde's own derives, and reports it if not.
     pub(super) fn check_derives(&mut self, id: ItemId, ident: &Ident, attrs: &[Attribute]) -> bool {
         let name = ident_text(ident);
-        let conditional = attrs.iter().filter(|attribute| attribute.path().is_ident("cfg_attr"));
-        let derived: Vec<String> = derives(attrs)
-            .chain(conditional.flat_map(words))
-            .filter(|derive| SERDE.iter().any(|name| derive.starts_with(name)))
-            .collect();
+        let mut derived = self.derived_traits(id.0, attrs);
+        derived.retain(|derive| SERDE.iter().any(|name| derive.starts_with(name)));
         let mut is_manual = self.modules.is_by_hand(id.0, &name);
-        let was_refused = is_manual || derives(attrs).any(|derive| derive.ends_with("_repr"));
+        let was_refused = is_manual
+            || !cfg::is_conditional(attrs)
+                && derives(attrs).any(|derive| derive.ends_with("_repr"));
         for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|it| it == name)) {
-            is_manual = is_manual || self.impls().traits.contains(&(id, missing.to_owned()));
+            is_manual = is_manual || self.impls(id.0).traits.contains(&(id, missing.to_owned()));
         }
         let (cause, kind) = match derived.iter().find(|derive| !SERDE.contains(&derive.as_str())) {
             Some(derive) if derive.ends_with("_repr") => (format!("derives `{derive}`"), "integer"),
-            Some(derive) => (format!("derives `{derive}`"), "string"),
-            None if is_manual => ("implements serde's traits by hand".to_owned(), "string"),
+            Some(derive) if derive.ends_with("Display") || derive.ends_with("FromStr") => {
+                (format!("derives `{derive}`"), "string")
+            }
+            Some(derive) => (format!("derives `{derive}`"), "any"),
+            None if is_manual => ("implements serde's traits by hand".to_owned(), "any"),
+            None if derived.is_empty()
+                && (!has_only_known_derives(attrs)
+                    || self.impls(id.0).macro_words.contains(&name)) =>
+            {
+                ("doesn't derive serde's traits".to_owned(), "any")
+            }
             None => return true,
         };
         let path = self.modules.path_to(id.0, &name);
@@ -202,18 +225,17 @@ impl Types<'_> {
         if attrs.flat_map(words).any(|word| traits.contains(&&*word)) {
             return true;
         }
-        let impls = self.impls();
+        let impls = self.impls(id.0);
         impls.macro_words.contains(name)
             || traits.iter().any(|name| impls.traits.contains(&(id, (*name).to_owned())))
     }
 
-    /// Returns the crate's trait implementations. The first call loads every module.
-    fn impls(&mut self) -> &Impls {
+    /// Returns the trait implementations of a module's crate. The first call loads all of that crate.
+    fn impls(&mut self, module: ModuleId) -> &Impls {
         let modules = &mut self.modules;
-        self.impls.get_or_insert_with(|| {
-            modules.load_all();
+        self.impls.entry(modules.root_of(module)).or_insert_with_key(|root| {
             let mut impls = Impls::default();
-            for module in modules.ids() {
+            for module in modules.load_crate(*root) {
                 for at in 0..modules.items(module).len() {
                     match &*modules.item((module, at)) {
                         Item::Macro(item) => {
@@ -268,10 +290,4 @@ pub(super) fn has_only_known_derives(attrs: &[Attribute]) -> bool {
     let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
     let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
     names.all(is_known)
-}
-
-/// Returns the identifiers that occur in a piece of syntax.
-fn words(syntax: &impl ToTokens) -> BTreeSet<String> {
-    let text = syntax.to_token_stream().to_string();
-    text.split(|c: char| !c.is_alphanumeric() && c != '_').map(str::to_owned).collect()
 }

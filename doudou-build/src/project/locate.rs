@@ -6,7 +6,7 @@ use super::files;
 use super::manifest::Manifest;
 use crate::error::Error;
 use crate::model::identifiers::escape;
-use crate::parse::cfg::Cfg;
+use crate::parse::cfg::{Cfg, Features};
 use crate::parse::modules::{ModuleId, Modules, encoding};
 use crate::source::{Sources, Unreadable, same_file};
 
@@ -148,7 +148,8 @@ impl Locator<'_> {
         let mut tree = Modules::new(Sources::new(&self.manifest.dir), crate_dir);
         let constant = package.constant_cfgs().into_iter().map(|option| (option, true));
         let options = constant.chain(self.cfg.options.clone()).collect();
-        tree.cfg = Some(Cfg { options, foreign });
+        let features = if foreign { Features::Unknown } else { Features::Reported };
+        tree.crates = package.crates(tree.cfg.insert(Cfg { options, features, for_tables: false }));
         tree.runtime = package.runtime_alias();
         tree.library =
             package.library_at(&package.library()).filter(|_| package.library().is_file());

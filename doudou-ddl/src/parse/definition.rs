@@ -18,7 +18,7 @@ use super::types::{self, EnumType, TypeSyntax};
 pub(super) struct Definition {
     pub(super) ident: String,
     pub(super) kind: Kind,
-    /// The paths of the derives that are named `Table`.
+    /// The paths of the derives that may be `Table`, also under another name.
     pub(super) table_derives: Vec<Vec<String>>,
     /// The contents of a struct, until its names are resolved.
     pub(super) body: Option<Box<Body>>,
@@ -93,7 +93,8 @@ fn table_derives(attributes: &[Attribute]) -> Vec<Vec<String>> {
         _ => Vec::new(),
     });
     let paths = derives.map(|piece| piece.iter().filter_map(name_of).collect::<Vec<_>>());
-    paths.filter(|path| path.last().is_some_and(|last| last == "Table")).collect()
+    let common = ["Clone", "Debug", "Default", "Deserialize", "FromRow", "PartialEq", "Serialize"];
+    paths.filter(|path| path.last().is_some_and(|last| !common.contains(&&**last))).collect()
 }
 
 fn name_of(token: &TokenTree) -> Option<String> {

@@ -51,6 +51,7 @@ pub(super) fn read(
     }
     let place = Location::of(&whole);
     let mut modules = Modules::new(Sources::new(&place.package), &place.crate_dir);
+    modules.configure_for_tables(&place.package);
     let files = folder.map_or(Ok(Vec::new()), |folder| rust_files(folder))?;
     let prefetched = parallel::map(&files, |file| modules.sources.prefetch(file));
     modules.sources.add_prefetched(prefetched.into_iter().flatten());

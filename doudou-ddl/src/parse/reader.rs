@@ -99,16 +99,18 @@ impl Reader {
         self.structure(id).filter(|structure| !structure.settings.skip)
     }
 
-    /// Whether a derive named `Table` is the one of doudou-ddl.
+    /// Whether a derive is the `Table` of doudou-ddl.
     fn is_ours(&mut self, module: ModuleId, path: &[String]) -> bool {
+        let is_table = |path: &[String]| path.last().is_some_and(|last| last == "Table");
         match self.modules.resolve(module, path) {
+            Some(Resolved::Extern(full)) if !is_table(&full) => false,
             Some(Resolved::Extern(full)) => {
                 full.len() == 1
                     || full.first().is_some_and(|name| {
                         name.starts_with("doudou") || self.derive_crates.contains(name)
                     })
             }
-            _ => true,
+            _ => is_table(path),
         }
     }
 

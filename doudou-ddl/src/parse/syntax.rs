@@ -234,7 +234,8 @@ impl Item {
     }
 }
 
-/// Returns the attributes, including those in `cfg_attr`, whose condition is assumed to be true.
+/// Returns the attributes. The module tree has evaluated each `cfg_attr`; in a file that is parsed
+/// only for editing, its condition counts as true.
 pub(super) fn metas(attributes: &[Attribute]) -> Vec<Cow<'_, Meta>> {
     let mut metas = Vec::with_capacity(attributes.len());
     for attribute in attributes {

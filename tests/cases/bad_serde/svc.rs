@@ -13,7 +13,7 @@ pub struct User {
     pub key: String,
     #[serde(rename(serialize = "a", deserialize = "b"))]
     pub two: u8,
-    #[cfg_attr(feature = "x", serde(rename = "c"))]
+    #[cfg_attr(unheard_of, serde(rename = "c"))]
     pub hidden: u8,
 }
 

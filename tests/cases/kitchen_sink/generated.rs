@@ -507,13 +507,12 @@ where
                 return subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?);
             }
             operation::POST_PAYMENT => {
-                let payment = ::doudou_rt::codec::from_json(&bytes)?;
+                let payment = decode_post_payment(bytes)?;
                 let result = service.post_payment(payment).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
             operation::POST_SHAPES => {
-                let shapes =
-                    ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
+                let shapes = decode_post_shapes(bytes)?;
                 let result = service.post_shapes(shapes).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
@@ -631,6 +630,17 @@ fn decode_get_good(
         "currency",
         ::doudou_rt::codec::cookie(&parts.headers, "currency")?,
     )?;
+    ::doudou_rt::if_validated! {
+        currency =>
+        let mut findings = ::doudou_rt::codec::Findings::new();
+        findings.parameter(
+            ::doudou_rt::codec::Place::Cookie,
+            "currency",
+            ::doudou_rt::codec::Checkable(&currency).get(),
+            ::doudou_rt::codec::Names::EMPTY,
+        );
+        findings.finish()?;
+    }
     Ok((id, language, currency))
 }
 
@@ -820,6 +830,50 @@ fn decode_watch(
     );
     findings.finish()?;
     Ok(count)
+}
+
+/// Decodes the arguments of `POST /payment`.
+#[allow(deprecated)]
+fn decode_post_payment(
+    bytes: ::doudou_rt::codec::Bytes,
+) -> ::core::result::Result<
+    crate::cases::kitchen_sink::svc::catalog::Payment,
+    ::doudou_rt::codec::Rejection,
+> {
+    let payment: crate::cases::kitchen_sink::svc::catalog::Payment =
+        ::doudou_rt::codec::from_json(&bytes)?;
+    ::doudou_rt::if_validated! {
+        payment =>
+        let mut findings = ::doudou_rt::codec::Findings::new();
+        findings.body(
+            ::doudou_rt::codec::Checkable(&payment).get(),
+            ::doudou_rt::codec::Names::EMPTY,
+        );
+        findings.finish()?;
+    }
+    Ok(payment)
+}
+
+/// Decodes the arguments of `POST /shapes`.
+#[allow(deprecated)]
+fn decode_post_shapes(
+    bytes: ::doudou_rt::codec::Bytes,
+) -> ::core::result::Result<
+    Vec<crate::cases::kitchen_sink::svc::catalog::Shape>,
+    ::doudou_rt::codec::Rejection,
+> {
+    let shapes: Vec<crate::cases::kitchen_sink::svc::catalog::Shape> =
+        ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
+    ::doudou_rt::if_validated! {
+        shapes =>
+        let mut findings = ::doudou_rt::codec::Findings::new();
+        findings.body(
+            ::doudou_rt::codec::Checkable(&shapes).get(),
+            ::doudou_rt::codec::Names::EMPTY,
+        );
+        findings.finish()?;
+    }
+    Ok(shapes)
 }
 
 impl ::doudou_rt::ProblemType for crate::cases::kitchen_sink::svc::ShopError {

@@ -96,7 +96,7 @@ fn a_type_needs_the_derives_of_the_sides_that_are_generated() {
         (RESPONSE, "Serialize", true, true, false),
         (RESPONSE, "Serialize", true, false, true),
         (RESPONSE, "Debug", true, false, false),
-        (RESPONSE, "SomeOtherMacro", true, true, true),
+        (RESPONSE, "Serialize, SomeOtherMacro", true, true, true),
     ] {
         let item = format!("#[derive({derive})] pub struct S {{}}");
         let source = format!("#[doudou_rt::service] pub trait T {{ {method} }} {item}");

@@ -77,7 +77,7 @@ fn missing_impls_and_private_validators_are_reported() {
         ("(&self, #[garde(custom(crate::svc::f))] a: u8) -> Result<()>", "@ fn f() {}", "pub"),
         (
             "(&self) -> Result<std::collections::BTreeSet<S>>",
-            "pub struct S {} @",
+            "#[derive(Serialize, Deserialize)] pub struct S {} @",
             "const _: () = { impl Ord for S {} };",
         ),
     ] {

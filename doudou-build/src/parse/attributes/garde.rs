@@ -69,7 +69,11 @@ pub(crate) fn context(attributes: &[Attribute]) -> Option<syn::Path> {
 pub(crate) fn options(attributes: &[Attribute]) -> GardeOptions {
     let options = written_options(attributes);
     let has = |name: &str| options.iter().any(|option| option.name == name);
-    GardeOptions { transparent: has("transparent"), has_rules: has("custom") }
+    GardeOptions {
+        transparent: has("transparent"),
+        has_rules: has("custom"),
+        ..GardeOptions::default()
+    }
 }
 
 /// Whether garde applies a field's rules as they are written, under its name and with the context

@@ -193,17 +193,6 @@ pub(crate) fn read(
 ) -> SerdeAttributes {
     let mut read = SerdeAttributes::default();
     for attribute in attributes {
-        let hidden = attribute.path().is_ident("cfg_attr") && mentions_serde(attribute);
-        if hidden {
-            findings.push(
-                Finding::new(
-                    attribute.span(),
-                    "serde attributes inside `cfg_attr` aren't supported",
-                    "",
-                )
-                .with_help("write the attribute without a condition"),
-            );
-        }
         if !attribute.path().is_ident("serde") {
             read_extension(attribute, on, &mut read, findings);
             continue;

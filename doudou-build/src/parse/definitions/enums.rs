@@ -2,6 +2,7 @@
 
 use syn::spanned::Spanned;
 
+use crate::diagnostics::Diagnostic;
 use crate::model::{Data, Enum, Tagging, TypeId, TypeKind, Variant, ident_text};
 use crate::parse::attributes::serde::{On, SerdeAttributes};
 use crate::parse::cfg;
@@ -106,7 +107,8 @@ impl Types<'_> {
             let message = "a rule on the value of a variant can't be described";
             let help =
                 "name the value, `Variant { value: … }`, or give it a type that has the rule";
-            self.report(rule.span, message, help);
+            let error = Diagnostic::error(message, rule.span, "").with_help(help);
+            self.modules.diagnostics.push(error.tolerated_if(cfg::is_conditional(&field.attrs)));
         }
         if rules.dive {
             self.dives.insert(value.span);

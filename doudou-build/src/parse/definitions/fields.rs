@@ -369,7 +369,7 @@ impl Types<'_> {
                 Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
                 _ => {
                     let message = "the schema of a field with a custom serializer is unknown";
-                    let mut help = "declare it on the field: `#[schema(as = \"String\")]`, with `#[derive(doudou_rt::Schema)]` on the type".to_owned();
+                    let mut help = "on the field, name a type with the same JSON, such as `#[schema(as = \"String\")]` for a string, with `#[derive(doudou_rt::Schema)]` on the type".to_owned();
                     if self.optional_layers(module, ty).len() == 2 {
                         help = format!("{}; or {help}", super::presence::PATCH);
                     }
@@ -390,8 +390,8 @@ impl Types<'_> {
     /// Returns the full path of the module in `with`, if it is in another crate.
     fn serde_module(&mut self, module: ModuleId, serde: &SerdeAttributes) -> Option<String> {
         let path = serde.with.as_ref()?.split("::").map(|part| part.trim().to_owned());
-        match self.modules.resolve(module, &path.collect::<Vec<_>>())? {
-            Resolved::Extern(full) => Some(full.join("::")),
+        match self.modules.resolve_across(module, &path.collect::<Vec<_>>())? {
+            Resolved::Extern(full) => Some(self.modules.original(&full).join("::")),
             Resolved::Item(_) => None,
         }
     }

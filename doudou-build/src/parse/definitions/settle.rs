@@ -54,12 +54,31 @@ impl Types<'_> {
         self.unbuffered = self.spread(unbuffered, |types, def| {
             def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
         });
-        self.ruled = self.spread(ruled, |_, def| def.garde.has_rules || has_own_rules(def));
+        self.ruled = self.spread(ruled, |types, def| {
+            def.garde.has_rules || has_own_rules(def) || types.dives_into_unread(def)
+        });
         let field_ruled = std::mem::take(&mut self.field_ruled);
-        self.field_ruled = self.spread(field_ruled, |_, def| has_own_rules(def));
+        self.field_ruled =
+            self.spread(field_ruled, |_, def| has_own_rules(def) && !def.garde.is_conditional);
         for number in new {
             self.check_buffered(TypeId(number));
         }
+    }
+
+    /// Whether a `dive` leads to a type whose rules aren't in the model.
+    fn dives_into_unread(&self, def: &TypeDef) -> bool {
+        let is_newtype_dive = matches!(&def.kind, TypeKind::Newtype(_, rules) if rules.dive);
+        let values = def
+            .kind
+            .parts()
+            .into_iter()
+            .filter(|part| is_newtype_dive || self.dives.contains(&part.span));
+        let fields = def.kind.fields().into_iter().filter(|field| field.rules.dive);
+        values.chain(fields.map(|field| &field.ty)).any(|part| {
+            let mut is_read = false;
+            part.ty.each_named(&mut |id| is_read = self.defs[id.0].validates);
+            part.is_declared || !is_read
+        })
     }
 
     /// Reports a cycle of newtypes and breaks it so that later passes terminate.

@@ -1,4 +1,4 @@
-//! Lets other threads parse the files that declare no modules.
+//! Lets other threads parse the files of tables that declare no modules.
 //!
 //! Syntax trees can't move between threads, so such a module gets its names but no items.
 
@@ -8,6 +8,7 @@ use std::rc::Rc;
 use syn::Item;
 
 use super::load::parse_file;
+use super::macros;
 use super::syntax::Visibility;
 use super::tree::{Binding, Module, ModuleId, Modules};
 use crate::diagnostics::Diagnostic;
@@ -30,6 +31,7 @@ pub struct Outline {
     bindings: BTreeMap<String, Vec<(Binding, Visibility)>>,
     globs: Vec<(Vec<String>, Visibility)>,
     error: Option<Box<Diagnostic>>,
+    warnings: Vec<Diagnostic>,
 }
 
 impl DeferredFile<'_> {
@@ -40,10 +42,12 @@ impl DeferredFile<'_> {
             Ok(file) => (file.items, None),
             Err(error) => (Vec::new(), Some(error)),
         };
+        let warnings =
+            items.iter().filter_map(|item| macros::unread(item, self.file, true)).collect();
         let mut tree = Modules::default();
         let id = tree.add(Module { path: self.path.to_vec(), ..Module::default() }, items);
         let Module { bindings, pending_globs: globs, items, .. } = tree.modules.swap_remove(id.0);
-        (Outline { module: self.module, bindings, globs, error }, items)
+        (Outline { module: self.module, bindings, globs, error, warnings }, items)
     }
 }
 
@@ -66,7 +70,8 @@ impl Modules {
     /// Adds the names and syntax errors of the deferred files.
     pub fn complete(&mut self, outlines: Vec<Outline>) {
         self.deferred = None;
-        for Outline { module, bindings, globs, error } in outlines {
+        for Outline { module, bindings, globs, error, warnings } in outlines {
+            self.diagnostics.extend(warnings);
             bindings.keys().for_each(|name| self.index_name(module, name));
             globs.into_iter().for_each(|(path, vis)| self.declare_glob(module, path, vis));
             self.modules[module.0].bindings = bindings;
@@ -76,8 +81,13 @@ impl Modules {
     }
 }
 
+/// Whether a file needs nothing from the tree: no other files and no `cfg` options.
+pub(super) fn can_defer(text: &str) -> bool {
+    !(may_declare_modules(text) || text.contains("cfg") || text.contains("[doc"))
+}
+
 /// Whether a text has the word `mod`, possibly in a comment or string.
-pub(super) fn may_declare_modules(text: &str) -> bool {
+fn may_declare_modules(text: &str) -> bool {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let is_alone = |(at, _)| !text[..at].ends_with(is_word) && !text[at + 3..].starts_with(is_word);
     text.contains("mod") && text.match_indices("mod").any(is_alone)

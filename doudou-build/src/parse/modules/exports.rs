@@ -1,5 +1,5 @@
-//! The types that a glob import from another crate supplies. The sources of other crates are not
-//! read, so this lists the types that the service language knows.
+//! The types that a glob import supplies from a crate whose source isn't read: those
+//! that the service language knows.
 
 /// Modules that can be imported with `*`, and their types. The first module is the canonical one.
 const EXPORTS: &[(&[&str], &str)] = &[
@@ -30,13 +30,15 @@ const EXPORTS: &[(&[&str], &str)] = &[
     (&["uuid"], "Uuid"),
 ];
 
-/// Lists the full paths of the known types of `module`. `configured` has the paths that the build
-/// script passed to `extern_type`.
-pub(super) fn of(module: &str, configured: &[String]) -> Vec<String> {
+/// Lists the full paths of the known types of `module`, which is `original` in a renamed crate.
+/// `configured` has the paths that the build script passed to `extern_type`.
+pub(super) fn of(module: &str, original: &str, configured: &[String]) -> Vec<String> {
     let in_module = |path: &&String| path.rsplit_once("::").is_some_and(|(of, _)| of == module);
-    let rows = EXPORTS.iter().filter(|(modules, _)| modules.contains(&module));
+    let rows = EXPORTS.iter().filter(|(modules, _)| modules.contains(&original));
+    let krate = module.split("::").next().unwrap_or(module);
     let known = rows.flat_map(|(modules, names)| {
-        names.split(' ').map(|name| format!("{}::{name}", modules[0]))
+        let inner = modules[0].find("::").map_or("", |at| &modules[0][at..]);
+        names.split(' ').map(move |name| format!("{krate}{inner}::{name}"))
     });
     configured.iter().filter(in_module).cloned().chain(known).collect()
 }

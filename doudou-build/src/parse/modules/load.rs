@@ -6,7 +6,8 @@ use std::rc::Rc;
 use syn::spanned::Spanned;
 use syn::{Item, ItemMod, UseTree};
 
-use super::deferred::may_declare_modules;
+use super::deferred::can_defer;
+use super::macros;
 use super::syntax::{self, Visibility};
 use super::tree::{Binding, Dirs, Module, ModuleId, Modules, Namespace};
 use crate::diagnostics::{Diagnostic, Reporter};
@@ -26,7 +27,7 @@ impl Modules {
         let is_root = path.len() == 1;
         let id = self.read_file(file, path, parent, is_root)?;
         self.enter(id);
-        Ok((id, self.docs(id).to_owned()))
+        Ok((id, inspect::docs(&self.modules[id.0].attributes)))
     }
 
     /// Reads the root file of the crate, but none of its children.
@@ -56,7 +57,7 @@ impl Modules {
     }
 
     /// Reads one file. With `owns_dir`, its children are next to it, as they are for `mod.rs`.
-    fn read_file(
+    pub(super) fn read_file(
         &mut self,
         file: &Path,
         path: Vec<String>,
@@ -70,28 +71,64 @@ impl Modules {
         let dirs = Dirs { children, base };
         let module = Module { path, file: Some(number), parent, dirs, ..Module::default() };
         if let Some(deferred) = &mut self.deferred
-            && !may_declare_modules(self.sources.text(number))
+            && can_defer(self.sources.text(number))
         {
             deferred.push(ModuleId(self.modules.len()));
             return Ok(self.insert(module));
         }
         Ok(match parse_file(self.sources.text(number), number) {
-            Ok(file) => {
-                self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
-                self.add(Module { docs: inspect::docs(&file.attrs), ..module }, file.items)
-            }
+            Ok(file) => self.add_file(module, file, number),
             Err(error) => self.insert(Module { error: Some(*error), ..module }),
         })
+    }
+
+    fn add_file(&mut self, mut module: Module, mut file: syn::File, number: usize) -> ModuleId {
+        let mut warnings = Vec::new();
+        if let Some(cfg) = self.cfg_at(&module.path) {
+            warnings = cfg.apply_to_file(&mut file.attrs, number);
+            // A service in a file with `#![cfg(test)]` still needs its code.
+            if cfg.for_tables && !cfg::hold(&file.attrs) {
+                file.items.clear();
+            }
+        }
+        if module.path[0] == "crate" {
+            self.forbidden.extend(syntax::forbidden_lints(&file.attrs));
+        }
+        module.warnings.insert(String::new(), warnings);
+        self.add(Module { attributes: file.attrs, ..module }, file.items)
+    }
+
+    /// Returns the inner documentation of a module's file.
+    pub(crate) fn docs(&mut self, module: ModuleId) -> String {
+        let mut attributes = self.modules[module.0].attributes.clone();
+        let warnings = self.expand_docs(&mut attributes, self.file(module));
+        self.diagnostics.extend(warnings);
+        inspect::docs(&attributes)
+    }
+
+    /// Evaluates the conditions and the documentation of an item. Returns warnings for what is unknown.
+    fn prepare(&mut self, module: ModuleId, item: &mut Item) -> Vec<Diagnostic> {
+        let file = self.file(module);
+        let Some(cfg) = self.cfg_at(self.path(module)) else { return Vec::new() };
+        let mut warnings = cfg.apply(item, file);
+        if cfg::attributes_of(item).is_some_and(|attributes| cfg::hold(attributes)) {
+            warnings.extend(macros::unread(item, file, cfg.for_tables));
+            if matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Type(_) | Item::Trait(_)) {
+                for list in cfg::all_attributes(item) {
+                    warnings.extend(self.expand_docs(list, file));
+                }
+            }
+        }
+        warnings
     }
 
     pub(super) fn add(&mut self, module: Module, items: Vec<Item>) -> ModuleId {
         let id = self.insert(module);
         for mut item in items {
             let name = syntax::declaration(&item).map(|(name, _)| name).unwrap_or_default();
-            if let Some(cfg) = &self.cfg {
-                for warning in cfg.apply(&mut item, self.file(id)) {
-                    self.modules[id.0].warnings.entry(name.clone()).or_default().push(warning);
-                }
+            let warnings = self.prepare(id, &mut item);
+            if !warnings.is_empty() {
+                self.modules[id.0].warnings.entry(name.clone()).or_default().extend(warnings);
             }
             if cfg::attributes_of(&mut item).is_none_or(|attributes| cfg::hold(attributes)) {
                 self.declare(id, &item);
@@ -117,6 +154,7 @@ impl Modules {
         match item {
             Item::Impl(item) => {
                 self.modules[module.0].by_hand.extend(syntax::implements_serde(item));
+                self.modules[module.0].validated_by_hand.extend(syntax::implements_validate(item));
             }
             Item::Use(item) => {
                 let path = item.leading_colon.iter().map(|_| String::new()).collect();

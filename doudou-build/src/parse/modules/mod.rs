@@ -3,9 +3,11 @@
 //! The entry module (svc.rs, or a domain) and its descendants are read at once. Other modules of
 //! the crate are read only when a path leads through them.
 
+mod crates;
 mod deferred;
 mod exports;
 mod load;
+mod macros;
 mod reach;
 mod reexports;
 mod resolve;
@@ -13,6 +15,7 @@ mod search;
 mod syntax;
 mod tree;
 
+pub(crate) use crates::{Crates, LocalCrate};
 pub use deferred::{DeferredFile, Outline};
 pub use syntax::{encoding, segments_of};
 pub use tree::{ItemId, ModuleId, Modules, Resolved};

@@ -36,10 +36,17 @@ impl Modules {
     }
 
     fn visible_path(&mut self, target: &Target, viewer: &[String], depth: usize) -> Option<String> {
+        if let Some(route) = self.routes.get(target) {
+            return Some(route.clone());
+        }
         let (home, name) = match *target {
             Target::Item(id) => (id.0, declaration(&self.item(id))?.0),
             Target::Module(module) => match self.modules[module.0].parent {
                 Some(parent) => (parent, self.path(module).last()?.clone()),
+                None if self.dependency(module).is_some() => {
+                    let is_direct = self.crates.direct.contains_key(&self.path(module)[0]);
+                    return is_direct.then(|| format!("::{}", self.rust_path(module)));
+                }
                 // The root, or a module whose declaration is unknown.
                 None => return Some(self.rust_path(module)),
             },

@@ -11,7 +11,6 @@ use syn::Item;
 use super::exports;
 use super::syntax::Visibility;
 use super::tree::{Binding, Module, ModuleId, Modules, Namespace, Resolved, Target};
-use crate::model::identifiers::escape;
 
 /// Maximum length of a chain of re-exports by name. Protects the stack.
 const MAX_DEPTH: usize = 100;
@@ -30,23 +29,17 @@ pub(super) struct Query<'a> {
 impl Modules {
     /// Resolves a type path that is written in `module`.
     pub fn resolve(&mut self, module: ModuleId, path: &[String]) -> Option<Resolved> {
-        match self.resolve_path(module, path, Namespace::Types, 0)? {
-            Target::Item(id) => Some(Resolved::Item(id)),
-            Target::Extern(path) => {
-                Some(Resolved::Extern(path.iter().map(|name| escape(name)).collect()))
-            }
-            // A primitive type wins over a module of the same name.
-            Target::Module(_) => (path.len() == 1).then(|| Resolved::Extern(path.to_vec())),
-        }
+        self.resolve_path(module, path, Namespace::Types, 0)?.resolved(path)
     }
 
-    /// Resolves the path of a constant or a function of the user's crate.
+    /// Resolves the path of a constant or a function, also in a path dependency.
     pub(crate) fn resolve_value(
         &mut self,
         module: ModuleId,
         path: &[String],
     ) -> Option<(ModuleId, Rc<Item>)> {
-        match self.resolve_path(module, path, Namespace::Values, 0)? {
+        let target = self.resolve_path(module, path, Namespace::Values, 0)?;
+        match self.follow(target, Namespace::Values) {
             Target::Item(id) => Some((id.0, self.item(id))),
             _ => None,
         }
@@ -67,9 +60,9 @@ impl Modules {
             let query = Query { name, namespace, viewer: &viewer, depth };
             target = match (target, &**name) {
                 (Target::Item(_), _) => return None,
-                (Target::Extern(outer), _) => self.extern_path(outer, name),
+                (Target::Extern(outer), _) => self.extern_path(module, outer, name),
                 (_, "") => Target::Extern(Vec::new()),
-                (_, "crate") => Target::Module(self.root()),
+                (_, "crate") => Target::Module(self.root_of(module)),
                 (target, "self") => target,
                 (Target::Module(inner), "super") => self.parent(inner, depth)?,
                 (Target::Module(_), _) if index == 0 => {
@@ -82,7 +75,9 @@ impl Modules {
     }
 
     /// Appends a segment to a path in another crate. The runtime gets its original name back.
-    fn extern_path(&self, mut outer: Vec<String>, name: &str) -> Target {
+    fn extern_path(&self, module: ModuleId, mut outer: Vec<String>, name: &str) -> Target {
+        let local = self.dependency(module).filter(|_| outer.is_empty());
+        let name = local.and_then(|local| local.names.get(name)).map_or(name, String::as_str);
         let is_runtime = outer.is_empty() && self.runtime.as_deref() == Some(name);
         outer.push(if is_runtime { "doudou_rt" } else { name }.to_owned());
         Target::Extern(outer)
@@ -93,7 +88,7 @@ impl Modules {
             return Some(Target::Module(parent));
         }
         let (_, outer) = self.path(module).split_last().filter(|(_, outer)| !outer.is_empty())?;
-        let outer = outer.to_vec();
+        let outer = [&["crate".to_owned()], &outer[1..]].concat();
         self.resolve_path(module, &outer, Namespace::Types, depth)
     }
 
@@ -108,6 +103,11 @@ impl Modules {
         match self.lookup(module, query) {
             // `use uuid::uuid` imports a macro, so `uuid::Uuid` still starts at the crate.
             Some(Target::Extern(path)) if path.first().is_some_and(|name| name == query.name) => {}
+            // The same, where a path dependency has another name for that crate.
+            Some(Target::Extern(path))
+                if path.len() > 1
+                    && self.extern_path(module, Vec::new(), query.name)
+                        == Target::Extern(path[..1].to_vec()) => {}
             Some(target) => return Some(target),
             // The name is imported, but the import is broken.
             None if is_last
@@ -118,7 +118,7 @@ impl Modules {
             }
             None => {}
         }
-        Some(self.extern_path(Vec::new(), query.name))
+        Some(self.extern_path(module, Vec::new(), query.name))
     }
 
     /// Resolves a segment that follows a module.
@@ -254,6 +254,7 @@ impl Modules {
         let Module { bindings, warnings, has_globs, .. } = &self.modules[module.0];
         path.first().is_some_and(|first| {
             !(*has_globs
+                || self.dependency(module).is_some()
                 || matches!(&**first, "" | "crate" | "self" | "super")
                 || bindings.contains_key(first)
                 || warnings.contains_key(first)
@@ -265,7 +266,7 @@ impl Modules {
     ///
     /// The path of one glob can depend on another glob. So this repeats until nothing changes, and
     /// only then takes the remaining paths for those of other crates.
-    fn resolve_globs(&mut self, module: ModuleId) {
+    pub(super) fn resolve_globs(&mut self, module: ModuleId) {
         if self.modules[module.0].pending_globs.is_empty() {
             return;
         }
@@ -302,12 +303,12 @@ impl Modules {
             }
             pending = unresolved;
         }
+        self.imports = imports;
+        self.glob_queue = None;
         for (module, path, visibility) in externs {
             let source = self.extern_module(&path);
             self.add_glob(module, source, visibility);
         }
-        self.imports = imports;
-        self.glob_queue = None;
     }
 
     fn add_glob(&mut self, module: ModuleId, source: ModuleId, visibility: Visibility) {
@@ -319,13 +320,17 @@ impl Modules {
     }
 
     /// Returns a stand-in for a module of another crate, with the types that it is known to export.
-    fn extern_module(&mut self, path: &[String]) -> ModuleId {
+    pub(super) fn extern_module(&mut self, path: &[String]) -> ModuleId {
         let key = [&[String::new()], path].concat();
         if let Some(known) = self.by_path.get(&key) {
             return *known;
         }
         let module = self.insert(Module { path: key, ..Module::default() });
-        for export in exports::of(&path.join("::"), &self.extern_types) {
+        let written = path.join("::");
+        let mut exports =
+            exports::of(&written, &self.original(path).join("::"), &self.extern_types);
+        exports.extend(self.exported_names(path).iter().map(|name| format!("{written}::{name}")));
+        for export in exports {
             let path: Vec<String> = format!("::{export}").split("::").map(str::to_owned).collect();
             let name = path.last().cloned().unwrap_or_default();
             self.bind(module, name, Binding::Import(path), 0);

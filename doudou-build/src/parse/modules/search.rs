@@ -20,7 +20,9 @@ impl Modules {
     /// `#[path]` or are named like a part of the file's path are read.
     pub(crate) fn find_file(&mut self, file: &Path, exhaustive: bool) -> Option<ModuleId> {
         let stem = file.with_extension("");
+        let root = self.root();
         self.search(
+            root,
             |tree, parent, item| {
                 let name = ident_text(&item.ident);
                 exhaustive
@@ -57,7 +59,8 @@ impl Modules {
         let has_inclusion = |tree: &Self, module| {
             tree.items(module).iter().any(|item| is_inclusion(tree, module, item))
         };
-        let found = self.search(|_, _, _| true, has_inclusion).is_some();
+        let root = self.root();
+        let found = self.search(root, |_, _, _| true, has_inclusion).is_some();
         *self.included.entry(output.to_owned()).or_insert(found)
     }
 
@@ -77,16 +80,23 @@ impl Modules {
 
     /// Reads every module of the crate. Files that can't be read are skipped without an error.
     pub(crate) fn load_all(&mut self) {
-        self.search(|_, _, _| true, |_, _| false);
+        let root = self.root();
+        self.load_crate(root);
+    }
+
+    /// Like [`load_all`](Self::load_all), for the crate of `root`. Returns its modules.
+    pub(crate) fn load_crate(&mut self, root: ModuleId) -> Vec<ModuleId> {
+        self.search(root, |_, _, _| true, |_, _| false);
+        self.ids().filter(|module| self.path(*module)[0] == self.path(root)[0]).collect()
     }
 
     /// Searches the crate breadth first. Reads only the modules that `descend` accepts.
     fn search(
         &mut self,
+        root: ModuleId,
         descend: impl Fn(&Self, ModuleId, &syn::ItemMod) -> bool,
         is_match: impl Fn(&Self, ModuleId) -> bool,
     ) -> Option<ModuleId> {
-        let root = self.root();
         if is_match(self, root) {
             return Some(root);
         }

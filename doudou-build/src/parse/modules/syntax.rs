@@ -111,3 +111,11 @@ pub(super) fn implements_serde(item: &syn::ItemImpl) -> Option<String> {
     let ours = name == "Serialize" || name == "Deserialize";
     ty.path.segments.last().filter(|_| ours).map(|segment| ident_text(&segment.ident))
 }
+
+/// Returns the name of the type if this is an `impl` of garde's `Validate`, under any name.
+pub(super) fn implements_validate(item: &syn::ItemImpl) -> Option<String> {
+    let syn::Type::Path(ty) = &*item.self_ty else { return None };
+    let is_method = |member: &_| matches!(member, syn::ImplItem::Fn(method) if method.sig.ident == "validate_into");
+    (item.trait_.is_some() && item.items.iter().any(is_method))
+        .then(|| segments_of(&ty.path).pop())?
+}

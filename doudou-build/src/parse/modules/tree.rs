@@ -7,6 +7,7 @@ use std::rc::Rc;
 use proc_macro2::Span as SynSpan;
 use syn::Item;
 
+use super::crates::Crates;
 use super::reexports::Reexports;
 use super::syntax::{Visibility, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
@@ -26,7 +27,7 @@ pub type ItemId = (ModuleId, usize);
 /// The target of a path.
 #[derive(Debug)]
 pub enum Resolved {
-    /// An item of the user's crate.
+    /// An item whose source was read.
     Item(ItemId),
     /// A path that begins with the name of another crate, or a name of the prelude.
     Extern(Vec<String>),
@@ -38,6 +39,20 @@ pub(super) enum Target {
     Module(ModuleId),
     Item(ItemId),
     Extern(Vec<String>),
+}
+
+impl Target {
+    /// Converts the target of the type path `written`.
+    pub(super) fn resolved(self, written: &[String]) -> Option<Resolved> {
+        match self {
+            Self::Item(id) => Some(Resolved::Item(id)),
+            Self::Extern(path) => {
+                Some(Resolved::Extern(path.iter().map(|name| escape(name)).collect()))
+            }
+            // A primitive type wins over a module of the same name.
+            Self::Module(_) => (written.len() == 1).then(|| Resolved::Extern(written.to_vec())),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -73,13 +88,13 @@ pub(super) struct Module {
     /// The segments of the module's path without `r#`, such as `["crate", "svc", "vo"]`.
     pub(super) path: Vec<String>,
     /// The index of the module's source file. `None` for a plain directory and for a module of
-    /// another crate.
+    /// a crate that isn't read.
     pub(super) file: Option<usize>,
     /// The module whose `mod` item declares this one, if that item was seen.
     pub(super) parent: Option<ModuleId>,
     pub(super) dirs: Dirs,
-    /// The inner doc comment of the file.
-    pub(super) docs: String,
+    /// The inner attributes of the file.
+    pub(super) attributes: Vec<syn::Attribute>,
     pub(super) items: Vec<Rc<Item>>,
     pub(super) bindings: BTreeMap<String, Vec<(Binding, Visibility)>>,
     /// Glob imports that are not resolved yet.
@@ -91,11 +106,13 @@ pub(super) struct Module {
     pub(super) exported_by: Vec<ModuleId>,
     /// Types that implement serde's traits without the derives.
     pub(super) by_hand: BTreeSet<String>,
+    /// Types that implement garde's `Validate` without the derive.
+    pub(super) validated_by_hand: BTreeSet<String>,
     /// Names of the children and functions that a `cfg` disables.
     pub(super) disabled: BTreeSet<String>,
     /// The parse error of the file. Reported only if the module turns out to be needed.
     pub(super) error: Option<Diagnostic>,
-    /// Warnings about unknown `cfg`s by item name. Reported only if the name is looked up.
+    /// Warnings about unknown `cfg`s and macros by item name. Reported only if the name is looked up.
     pub(super) warnings: BTreeMap<String, Vec<Diagnostic>>,
 }
 
@@ -110,6 +127,9 @@ pub struct Modules {
     pub broken: bool,
     /// Overrides the environment when `#[cfg]` is evaluated.
     pub(crate) cfg: Option<Cfg>,
+    pub(crate) crates: Crates,
+    /// Paths through direct dependencies, as Rust code, by the target that they were followed to.
+    pub(super) routes: BTreeMap<Target, String>,
     /// The name of `doudou_rt` in this crate, if Cargo.toml renames it.
     pub(crate) runtime: Option<String>,
     /// Paths of extern types that the build script describes. Glob imports can supply them.
@@ -196,11 +216,6 @@ impl Modules {
         Rc::clone(&self.modules[module.0].items[index])
     }
 
-    /// Returns the inner doc comment of a module's file.
-    pub(crate) fn docs(&self, module: ModuleId) -> &str {
-        &self.modules[module.0].docs
-    }
-
     /// Returns the path at which an item is declared, such as `crate::svc::r#type::User`.
     pub(crate) fn path_to(&self, module: ModuleId, name: &str) -> String {
         format!("{}::{}", self.rust_path(module), escape(name))
@@ -208,7 +223,10 @@ impl Modules {
 
     /// Returns the path of a module as Rust code.
     pub(crate) fn rust_path(&self, module: ModuleId) -> String {
-        let root = self.crate_name.as_deref().unwrap_or("crate").to_owned();
+        let root = match self.dependency(module) {
+            Some(_) => escape(&self.path(module)[0]),
+            None => self.crate_name.as_deref().unwrap_or("crate").to_owned(),
+        };
         self.path(module).iter().skip(1).fold(root, |path, name| path + "::" + &escape(name))
     }
 
@@ -226,6 +244,11 @@ impl Modules {
     /// Whether a type implements serde's traits without the derives.
     pub(crate) fn is_by_hand(&self, module: ModuleId, name: &str) -> bool {
         self.modules[module.0].by_hand.contains(name)
+    }
+
+    /// Whether a type's own module implements `Validate` for it.
+    pub(crate) fn is_validated_by_hand(&self, module: ModuleId, name: &str) -> bool {
+        self.modules[module.0].validated_by_hand.contains(name)
     }
 
     /// Returns the segments of a module's path, such as `["crate", "svc", "vo"]`.

@@ -50,7 +50,7 @@ impl Types<'_> {
 
     /// Reports rules that garde never reaches for lack of `Validate` or `dive`.
     fn check_dives(&mut self, id: TypeId) {
-        if !self.ruled[id.0] {
+        if !self.ruled[id.0] || !self.defs[id.0].validates && self.validates_by_hand(id) {
             return;
         }
         let def = &self.defs[id.0];

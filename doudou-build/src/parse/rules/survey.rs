@@ -11,6 +11,7 @@ use crate::model::{
     Method, OpenField, Openings, Rules, Type, TypeId, TypeKind, TypeRef, graph, ident_text,
 };
 use crate::parse::attributes::garde;
+use crate::parse::cfg;
 use crate::parse::inspect::has;
 use crate::parse::modules::ItemId;
 use crate::parse::state::Types;
@@ -58,13 +59,20 @@ impl Types<'_> {
             }
             _ => return None,
         };
+        let is_foreign =
+            self.modules.crate_name.is_some() || self.modules.dependency(origin.0).is_some();
+        let is_public = |visibility: &Visibility| match visibility {
+            Visibility::Public(_) => true,
+            Visibility::Restricted(scope) => scope.path.is_ident("crate") && !is_foreign,
+            Visibility::Inherited => false,
+        };
         let mut parts = self.parts_with_rules(id);
         let mut fields = Vec::new();
         for (variant, group) in groups {
             for (index, field) in group.iter().enumerate() {
                 let span = self.modules.span(origin.0, field.ty.span());
                 let Some((ty, rules)) = parts.remove(&span) else { continue };
-                if (variant.is_some() || self.is_public(&field.vis))
+                if (variant.is_some() || is_public(&field.vis))
                     && (rules.dive || !rules.all.is_empty())
                     && !ty.is_declared
                     && !is_conditional(&field.attrs)
@@ -79,7 +87,7 @@ impl Types<'_> {
             }
         }
         let is_refutable = matches!(&*item, Item::Enum(item) if item.variants.len() > 1
-            || self.modules.crate_name.is_some() && has(&item.attrs, "non_exhaustive"));
+            || is_foreign && has(&item.attrs, "non_exhaustive"));
         Some(Openings { path: (!is_generic).then_some(path), fields, is_refutable })
     }
 
@@ -96,16 +104,6 @@ impl Types<'_> {
         let fields = kind.fields().into_iter().map(|field| (field.ty.clone(), field.rules.clone()));
         // The entry of a named field replaces the one that `parts` gave.
         values.chain(fields).map(|part| (part.0.span, part)).collect()
-    }
-
-    fn is_public(&self, visibility: &Visibility) -> bool {
-        match visibility {
-            Visibility::Public(_) => true,
-            Visibility::Restricted(it) => {
-                it.path.is_ident("crate") && self.modules.crate_name.is_none()
-            }
-            Visibility::Inherited => false,
-        }
     }
 
     /// Whether generated code may hold a value of the type, which rustc forbids for a private one.
@@ -129,5 +127,5 @@ impl Types<'_> {
 
 /// Whether an item may be absent, or have other rules, in the build that compiles it.
 fn is_conditional(attrs: &[Attribute]) -> bool {
-    has(attrs, "cfg") || has(attrs, "cfg_attr")
+    has(attrs, "cfg") || cfg::is_uncertain(attrs)
 }

@@ -74,7 +74,8 @@ impl Types<'_> {
     /// Whether the type is an enum that derives `Problem` but not `Serialize`.
     fn is_error_enum(&mut self, module: ModuleId, ty: &syn::Type) -> bool {
         if let syn::Type::Path(ty) = ty
-            && let Some(Resolved::Item(id)) = self.modules.resolve(module, &segments_of(&ty.path))
+            && let Some(Resolved::Item(id)) =
+                self.modules.resolve_across(module, &segments_of(&ty.path))
             && let syn::Item::Enum(item) = &*self.modules.item(id)
         {
             let has = |name: &str| derives(&item.attrs).any(|derive| derive == name);

@@ -52,7 +52,19 @@ impl Types<'_> {
             return Err(());
         };
         let segments = segments_of(&path.path);
-        match self.modules.resolve(module, &segments) {
+        match self.modules.resolve_across(module, &segments) {
+            // Only the crate of an enum can implement `ProblemType` for it.
+            Some(Resolved::Item(id))
+                if self.modules.dependency(id.0).is_some_and(|local| !local.has_script)
+                    && matches!(*self.modules.item(id), Item::Enum(_)) =>
+            {
+                let message = format!(
+                    "the crate of `{}` doesn't generate its responses",
+                    last_name(&path.path)
+                );
+                let help = "move the enum here, or give that crate a build script and a service that returns it";
+                self.refuse(module, ty.span(), message, Some(help.into())).ok_or(())
+            }
             Some(Resolved::Extern(full)) if full == ["doudou_rt", "Error"] => Ok(None),
             Some(Resolved::Item(id)) => match &*self.modules.item(id) {
                 Item::Enum(item) if item.generics.params.is_empty() => {

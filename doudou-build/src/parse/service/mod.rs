@@ -88,13 +88,27 @@ pub(crate) fn read_methods(
         TraitItem::Fn(function) if cfg::hold(&function.attrs) => Some(function),
         _ => None,
     });
-    let mut methods: Vec<Method> = functions
-        .filter_map(|function| contract::read_method(function, &inherited).ok())
-        .filter_map(|mut syntax| {
-            syntax.params.retain(|param| cfg::hold(param.attrs));
-            read_method(types, module, &ident_text(&item.ident), &syntax, options)
-        })
-        .collect();
+    let mut methods = Vec::new();
+    for function in functions {
+        match contract::read_method(function, &inherited) {
+            Ok(mut syntax) => {
+                syntax.params.retain(|param| cfg::hold(param.attrs));
+                methods.extend(read_method(
+                    types,
+                    module,
+                    &ident_text(&item.ident),
+                    &syntax,
+                    options,
+                ));
+            }
+            Err(findings) if contract::is_conditional(function) => {
+                for finding in findings {
+                    types.modules.found(module, finding, Reporter::Build);
+                }
+            }
+            Err(_) => {}
+        }
+    }
     unify_paths(&mut methods);
     methods
 }
@@ -154,7 +168,13 @@ fn read_method(
     for (param, ty) in types_of_params {
         params.push((param, ty?));
     }
-    let params = place_params(types, module, verb, &path, &params, options)?;
+    let mut params = place_params(types, module, verb, &path, &params, options)?;
+    for param in &mut params {
+        param
+            .ty
+            .ty
+            .each_named(&mut |id| param.is_checkable &= !types.defs[id.0].garde.is_uncertain);
+    }
     let context = context.ok()?;
     let path = path.renamed(|name| {
         let is_it = |(syntax, param): &(&ParamSyntax<'_>, &Param)| {
@@ -265,7 +285,7 @@ fn principal<'t>(
 ) -> Option<Option<&'t syn::Type>> {
     let syn::Type::Path(path) = ty else { return None };
     let segments = segments_of(&path.path);
-    let found = types.modules.resolve(module, &segments)?;
+    let found = types.modules.resolve_across(module, &segments)?;
     let is_context = matches!(found, Resolved::Extern(full) if full == ["doudou_rt", "Context"]);
     is_context.then(|| arguments(&path.path).next())
 }
@@ -322,13 +342,22 @@ fn read_error(
     let syn::ReturnType::Type(_, result) = &syntax.function.sig.output else { return Ok(None) };
     let syn::Type::Path(path) = &**result else { return Ok(None) };
     let segments = segments_of(&path.path);
-    let Some(Resolved::Item(id)) = types.modules.resolve(module, &segments) else {
+    let Some(Resolved::Item(id)) = types.modules.resolve_across(module, &segments) else {
         return Ok(None);
     };
     let Item::Type(alias) = &*types.modules.item(id) else { return Ok(None) };
     let default = alias.generics.type_params().find_map(|param| param.default.clone());
     let default = default.map(|(_, ty)| ty);
     match default.or_else(|| second_argument(&alias.ty)) {
+        // A release didn't read the aliases of other crates.
+        Some(error) if types.modules.dependency(id.0).is_some() => {
+            let known = types.modules.diagnostics.len();
+            types.read_error(id.0, &error).or_else(|()| {
+                let found = types.modules.diagnostics.split_off(known);
+                types.modules.diagnostics.extend(found.into_iter().map(Diagnostic::tolerated));
+                Ok(None)
+            })
+        }
         Some(error) => types.read_error(id.0, &error),
         None => Ok(None),
     }

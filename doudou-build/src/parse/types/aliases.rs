@@ -40,7 +40,8 @@ impl Types<'_> {
         let Resolved::Item(next) = self.modules.resolve(id.0, &path)? else { return None };
         let name = ident_text(&plain_alias(&self.modules.item(next))?.ident);
         let declared = self.modules.path_to(next.0, &name);
-        let is_extern = self.options.externs.contains_key(&declared);
+        let is_extern = self.options.externs.contains_key(&declared)
+            || self.modules.described_as(next).is_some();
         self.seen_paths.insert(declared);
         (!is_extern).then_some(next)
     }

@@ -74,7 +74,7 @@ impl Types<'_> {
     ) -> Option<TypeRef> {
         let made = |ty, rust: String| Some(TypeRef::new(ty, rust, span));
         let last = full.last().cloned().unwrap_or_default();
-        let name = canonical(full);
+        let name = canonical(&self.modules.original(full));
         // `extern_type` may use the written path or the canonical one.
         let rust = full.join("::");
         let declared = self.options.externs.get(&rust).or_else(|| self.options.externs.get(&name));
@@ -83,7 +83,7 @@ impl Types<'_> {
         if let Some(declared) = declared.cloned().or_else(built_in) {
             let arguments = self.spell_arguments(module, path)?;
             let ty = self.extern_type(module, path, &declared, &last)?;
-            return made(ty, format!("::{rust}{arguments}"));
+            return made(ty, self.modules.foreign_path(full) + &arguments);
         }
         if let Some(scalar) = scalar(&name) {
             let rust = if full.len() == 1 { last } else { format!("::{rust}") };
@@ -96,7 +96,7 @@ impl Types<'_> {
             _ => None,
         };
         if let Some(whole) = whole {
-            return made(whole, format!("::{rust}"));
+            return made(whole, self.modules.foreign_path(full));
         }
         let rust = if full.len() == 1 { rust } else { format!("::{rust}") };
         let holder = match &*name {
@@ -161,9 +161,11 @@ impl Types<'_> {
                 TypeRef::new(Type::List(Box::new(item.ty), None), rust, span)
                     .wrapping(Wrapper::Slice, item.wrappers)
             }
-            (true, syn::Type::Path(held)) if self.is_raw_value(module, &held.path) => {
+            (true, syn::Type::Path(held))
+                if let Some(rust) = self.raw_value(module, &held.path) =>
+            {
                 let ty = ExternType { name: "RawValue".into(), ..ExternType::any() };
-                TypeRef::new(Type::Extern(ty), "::serde_json::value::RawValue".into(), span)
+                TypeRef::new(Type::Extern(ty), rust, span)
             }
             // `Upload` may be nested in these two containers, and a binary body may be optional.
             (false, _) => {
@@ -190,11 +192,14 @@ impl Types<'_> {
         Some(TypeRef::new(ty, rust, span).wrapping(holder, inner.wrappers))
     }
 
-    fn is_raw_value(&mut self, module: ModuleId, path: &syn::Path) -> bool {
-        matches!(
-            self.modules.resolve(module, &segments_of(path)),
-            Some(Resolved::Extern(full)) if full == ["serde_json", "value", "RawValue"]
-        )
+    /// Returns the path for generated code if the type is `RawValue`.
+    fn raw_value(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
+        let Resolved::Extern(full) = self.modules.resolve_across(module, &segments_of(path))?
+        else {
+            return None;
+        };
+        (self.modules.original(&full) == ["serde_json", "value", "RawValue"])
+            .then(|| self.modules.foreign_path(&full))
     }
 
     fn read_map(

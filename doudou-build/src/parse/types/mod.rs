@@ -14,10 +14,10 @@ use syn::Item;
 use syn::spanned::Spanned;
 
 use super::attributes::garde;
-use super::defaults;
-use super::inspect::{self, derives, last_name};
+use super::inspect::{self, last_name};
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::{Origin, Pending, Types};
+use super::{cfg, defaults};
 use crate::diagnostics::Span;
 use crate::model::{Fields, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text};
 use generics::Arguments;
@@ -174,7 +174,7 @@ impl Types<'_> {
         if let Some(bound) = path.get_ident().and_then(|name| self.bound.get(&ident_text(name))) {
             return Some(TypeRef { span, ..bound.clone() });
         }
-        match self.modules.resolve(module, &segments_of(path)) {
+        match self.modules.resolve_across(module, &segments_of(path)) {
             Some(Resolved::Item(item)) => self.read_item(module, item, path, span),
             Some(Resolved::Extern(full)) => self.read_extern(module, &full, path, span),
             None => self.unknown(module, path),
@@ -217,7 +217,8 @@ impl Types<'_> {
             }
         };
         let rust = rust + &arguments.text();
-        let declared = self.modules.path_to(id.0, &ident_text(name));
+        let declared = self.modules.described_as(id);
+        let declared = declared.unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)));
         self.seen_paths.insert(declared.clone());
         if let Some(declared) = self.options.externs.get(&declared).cloned() {
             let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
@@ -274,6 +275,11 @@ impl Types<'_> {
             true => TypeKind::Reply(Box::default()),
             false => TypeKind::Struct(Fields::default()),
         };
+        let validates = self.derived_traits(id.0, attrs).iter().any(|name| name == "Validate");
+        let mut garde = garde::options(attrs);
+        garde.has_rules |= self.modules.is_validated_by_hand(id.0, &name);
+        garde.is_conditional = inspect::any_attributes(item, cfg::is_conditional);
+        garde.is_uncertain = inspect::any_attributes(item, cfg::is_uncertain);
         self.known.insert(key, number);
         self.defs.push(TypeDef {
             name: self.instance_name(&name, &types),
@@ -287,8 +293,8 @@ impl Types<'_> {
             skipped_rc: None,
             openings: None,
             is_opaque: false,
-            garde: garde::options(attrs),
-            validates: derives(attrs).any(|name| name == "Validate"),
+            garde,
+            validates,
             kind,
         });
         self.origins.push(Origin {

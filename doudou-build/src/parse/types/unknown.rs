@@ -23,6 +23,19 @@ const IMPORTS: [(&str, &[&str]); 13] = [
     ("uuid", &["Uuid"]),
 ];
 
+/// Common types without a built-in schema, and the `ExternType` that matches serde's output.
+const SCHEMAS: [(&[&str], &str); 3] = [
+    (
+        &["std::net::SocketAddr", "std::path::PathBuf", "chrono::Month", "chrono::Weekday"],
+        "string()",
+    ),
+    (&["std::time::SystemTime"], "object()"),
+    (
+        &["chrono::Duration", "chrono::TimeDelta"],
+        r##"schema(r#"{"type": "array", "items": {"type": "integer"}}"#)"##,
+    ),
+];
+
 impl Types<'_> {
     /// Reports a type name that does not resolve.
     pub(crate) fn unknown<T>(&mut self, module: ModuleId, path: &syn::Path) -> Option<T> {
@@ -88,17 +101,33 @@ impl Types<'_> {
             _ => {
                 let message =
                     format!("`{name}` is declared in another crate: its schema is unknown");
-                let declare = match self.in_signature {
-                    true => "wrap it in a newtype with `#[schema(as = \"String\")]`",
-                    false => "put `#[schema(as = \"String\")]` on the field",
-                };
-                let help = format!(
-                    "{declare}, or give its schema in build.rs: \
-                     `.extern_type(\"{name}\", ExternType::string())`"
-                );
-                return self.refuse(module, path.span(), message, Some(help));
+                return self.refuse(module, path.span(), message, Some(self.advice(name)));
             }
         };
         self.refuse(module, path.span(), message, Some(help.to_owned()))
+    }
+
+    /// Suggests an `extern_type` that is true of a foreign type.
+    fn advice(&self, name: &str) -> String {
+        let call =
+            |schema| format!("in build.rs, add `.extern_type(\"{name}\", ExternType::{schema})`");
+        if let Some((_, schema)) = SCHEMAS.iter().find(|(names, _)| names.contains(&name)) {
+            return call(*schema);
+        }
+        let reason = match self
+            .modules
+            .crates
+            .local
+            .contains_key(name.split("::").next().unwrap_or(name))
+        {
+            true => {
+                "its source doesn't declare it, unless by a macro or under a feature that is off"
+            }
+            false => "only path dependencies are read",
+        };
+        format!(
+            "{reason}: {}, or describe the JSON that serde writes for it with `ExternType::schema`",
+            call("any()")
+        )
     }
 }

@@ -11,6 +11,11 @@ use garde::Validate;
 pub struct Checkable<'a, T>(pub &'a T);
 
 impl<T: Validate<Context: Default>> Checkable<'_, T> {
+    /// Returns `true`: the value can be validated.
+    pub fn has_rules(&self) -> bool {
+        true
+    }
+
     /// Returns the value.
     pub fn get(&self) -> &T {
         self.0
@@ -30,7 +35,14 @@ impl<T> Deref for Checkable<'_, T> {
 pub struct Unchecked;
 
 impl Unchecked {
+    /// Returns `false`, so that the optimiser removes the checks.
+    #[inline]
+    pub fn has_rules(&self) -> bool {
+        false
+    }
+
     /// Returns a value without rules.
+    #[inline]
     pub fn get(&self) -> &() {
         &()
     }

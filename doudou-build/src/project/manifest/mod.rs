@@ -1,5 +1,8 @@
 //! Reads the settings in Cargo.toml that cargo doesn't pass to a build script.
 
+mod dependencies;
+mod tables;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

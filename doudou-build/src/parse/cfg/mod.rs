@@ -1,14 +1,14 @@
-//! Evaluates `#[cfg(…)]` from the variables that cargo gives a build script.
+//! Evaluates `#[cfg]` and `#[cfg_attr]` from the variables that cargo gives a build script.
+
+mod apply;
 
 use std::collections::BTreeMap;
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use quote::ToTokens;
-use syn::spanned::Spanned;
-use syn::{Attribute, Item, LitStr, Meta, TraitItem};
+use syn::{Attribute, Item, LitStr, Meta};
 
-use crate::diagnostics::Diagnostic;
-use crate::source::Span;
+pub(crate) use apply::{all_attributes, is_conditional, is_uncertain, wrapped};
 
 /// Options, besides `target_*`, that are known to be off when cargo doesn't report them. Code is
 /// generated for the crate itself, never for its tests or docs alone.
@@ -30,45 +30,29 @@ pub fn hold(attributes: &[Attribute]) -> bool {
 pub(crate) struct Cfg {
     /// Whether each option is set, keyed by its text as normalised by [`canonical`].
     pub(crate) options: BTreeMap<String, bool>,
-    /// Whether the source belongs to another package, whose features are unknown.
-    pub(crate) foreign: bool,
+    pub(crate) features: Features,
+    /// Whether the source is read for its tables.
+    pub(crate) for_tables: bool,
+}
+
+/// The source of the features that are not among the options.
+#[derive(Debug, Clone, Default)]
+pub(crate) enum Features {
+    /// Cargo reports all of them.
+    #[default]
+    Reported,
+    /// No build runs. The user may set cargo's variable of a feature to 1 or 0.
+    Variables,
+    /// They belong to another package, and are unknown.
+    Unknown,
+    /// They belong to this path dependency. The options name them as `package/feature`.
+    Dependency(String),
 }
 
 impl Cfg {
-    /// Replaces the predicate of each `cfg` on an item and its members with `true` or `false`, for
-    /// [`hold`] to read. Returns a warning for each option whose value had to be guessed.
-    pub(crate) fn apply(&self, item: &mut Item, file: usize) -> Vec<Diagnostic> {
-        let mut warnings = Vec::new();
-        let mut apply = |attributes: &mut Vec<Attribute>| {
-            for attribute in attributes.iter_mut().filter(|it| it.path().is_ident("cfg")) {
-                let span = Span::new(file, attribute.span().byte_range());
-                let Meta::List(list) = &mut attribute.meta else { continue };
-                let mut unknown = Vec::new();
-                list.tokens = self.evaluate_first(&list.tokens, &mut unknown).to_token_stream();
-                warnings.extend(unknown.iter().map(|option| warning(option, span)));
-            }
-        };
-        attributes_of(item).into_iter().for_each(&mut apply);
-        match item {
-            Item::Struct(item) => item.fields.iter_mut().for_each(|field| apply(&mut field.attrs)),
-            Item::Enum(item) => {
-                for variant in &mut item.variants {
-                    apply(&mut variant.attrs);
-                    variant.fields.iter_mut().for_each(|field| apply(&mut field.attrs));
-                }
-            }
-            Item::Trait(item) => {
-                for member in &mut item.items {
-                    if let TraitItem::Fn(function) = member {
-                        apply(&mut function.attrs);
-                    }
-                }
-            }
-            // These rarely affect the API.
-            Item::Fn(_) | Item::Impl(_) | Item::Macro(_) => warnings.clear(),
-            _ => {}
-        }
-        warnings
+    /// Evaluates a predicate such as `feature = "a"`. Unknown options count as off.
+    pub(crate) fn holds(&self, predicate: &str) -> bool {
+        predicate.parse().is_ok_and(|tokens| self.evaluate_first(&tokens, &mut Vec::new()))
     }
 
     /// Returns the value of `#[path = "…"]` or of an active `#[cfg_attr(…, path = "…")]`.
@@ -106,7 +90,12 @@ impl Cfg {
         }
         // rustc reports a malformed predicate.
         let Some((name, value)) = option(predicate) else { return true };
-        let text = spell(&name, value.as_deref());
+        let text = match (&self.features, &value) {
+            (Features::Dependency(package), Some(value)) if name == "feature" => {
+                feature(&format!("{package}/{value}"))
+            }
+            _ => spell(&name, value.as_deref()),
+        };
         let known = self.options.get(&text).copied();
         known.or_else(|| self.reported(&name, value.as_deref())).unwrap_or_else(|| {
             unknown.push(text);
@@ -116,14 +105,15 @@ impl Cfg {
 
     /// Returns the value of an option according to cargo, or `None` if cargo can't know it.
     fn reported(&self, name: &str, value: Option<&str>) -> Option<bool> {
-        let variable = |kind: &str, name: &str| {
-            std::env::var(format!("CARGO_{kind}_{}", name.to_uppercase().replace('-', "_"))).ok()
-        };
+        let variable = |kind, name| std::env::var(variable(kind, name)).ok();
         match (name, value) {
             ("true", None) => Some(true),
             ("false" | "test" | "doctest", None) => Some(false),
-            ("feature", Some(_)) if self.foreign => None,
-            ("feature", Some(feature)) => Some(variable("FEATURE", feature).is_some()),
+            ("feature", Some(feature)) => match self.features {
+                Features::Reported => Some(variable("FEATURE", feature).is_some()),
+                Features::Variables => variable("FEATURE", feature).map(|value| value != "0"),
+                Features::Unknown | Features::Dependency(_) => None,
+            },
             _ => match variable("CFG", name) {
                 Some(set) => Some(value.is_none_or(|value| set.split(',').any(|it| it == value))),
                 None => (name.starts_with("target_") || WELL_KNOWN.split(' ').any(|it| it == name))
@@ -137,6 +127,16 @@ impl Cfg {
 pub(crate) fn canonical(text: &str) -> Option<String> {
     let tokens: Vec<TokenTree> = text.parse::<TokenStream>().ok()?.into_iter().collect();
     option(&tokens).map(|(name, value)| spell(&name, value.as_deref()))
+}
+
+/// Returns the option of a feature.
+pub(crate) fn feature(name: &str) -> String {
+    spell("feature", Some(name))
+}
+
+/// Returns the name of cargo's variable for a `FEATURE` or a `CFG`.
+pub(crate) fn variable(kind: &str, name: &str) -> String {
+    format!("CARGO_{kind}_{}", name.to_uppercase().replace('-', "_"))
 }
 
 fn spell(name: &str, value: Option<&str>) -> String {
@@ -160,13 +160,6 @@ fn split(list: &TokenStream) -> Vec<Vec<TokenTree>> {
     let tokens: Vec<TokenTree> = list.clone().into_iter().collect();
     let parts = tokens.split(|token| matches!(token, TokenTree::Punct(it) if it.as_char() == ','));
     parts.filter(|part| !part.is_empty()).map(<[_]>::to_vec).collect()
-}
-
-fn warning(option: &str, span: Span) -> Diagnostic {
-    let message =
-        format!("the generator can't know whether `cfg({option})` is set, and assumes it isn't");
-    let help = format!("in build.rs, add `.cfg({option:?}, true)` or `.cfg({option:?}, false)`");
-    Diagnostic::warning(message, span, "").with_help(help)
 }
 
 /// Returns the attributes of an item, if it is of a kind that the generator reads.

@@ -1,0 +1,214 @@
+//! Rewrites the conditional attributes of an item, so that the parsers see what rustc sees.
+//!
+//! A `cfg` gets the predicate `true` or `false`. A `cfg_attr` is replaced with its active attributes.
+//! In a type or trait it leaves a mark: `cfg_attr(certain)` or `cfg_attr(uncertain)`.
+
+use proc_macro2::TokenTree;
+use quote::{ToTokens, quote};
+use syn::spanned::Spanned;
+use syn::{Attribute, Fields, FnArg, Item, Meta, TraitItem};
+
+use super::{Cfg, Features, attributes_of, hold, split, variable};
+use crate::diagnostics::Diagnostic;
+use crate::parse::inspect::{any_attributes, derives, has, words};
+use crate::source::Span;
+
+/// Words in the attributes that can change a service's types.
+const WIRE_WORDS: &str = "Deserialize Deserialize_repr Serialize Serialize_repr Validate body cfg \
+                          garde header path repr schema serde serde_as skip_serializing_none status";
+
+/// Words in the attributes that can change a table.
+const TABLE_WORDS: &str = "Table cfg dd path repr sqlx";
+
+impl Cfg {
+    /// Evaluates the conditions on an item and its members. Returns a warning for each option whose
+    /// value had to be guessed.
+    pub(crate) fn apply(&self, item: &mut Item, file: usize) -> Vec<Diagnostic> {
+        let mut pass = Pass::new(self, file);
+        let for_table = attributes_of(item).and_then(|own| pass.with_table_features(own));
+        pass.cfg = for_table.as_ref().unwrap_or(self);
+        pass.is_trait = matches!(item, Item::Trait(_)) && !self.for_tables;
+        pass.marks = matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Trait(_));
+        all_attributes(item).into_iter().for_each(|list| pass.expand(list));
+        match item {
+            Item::Struct(item) => drop_disabled(&mut item.fields),
+            Item::Enum(item) => {
+                item.variants.iter_mut().for_each(|variant| drop_disabled(&mut variant.fields));
+            }
+            // These rarely affect the API.
+            Item::Fn(_) | Item::Impl(_) | Item::Macro(_) => pass.warnings.clear(),
+            _ => {}
+        }
+        // utoipa has an attribute `schema` too, with other keys.
+        if (any_attributes(item, is_conditional)
+            || matches!(self.features, Features::Dependency(_)))
+            && let Some(own) = attributes_of(item)
+            && derives(own).filter(|name| name == "Schema" || name == "ToSchema").eq(["ToSchema"])
+        {
+            for list in all_attributes(item) {
+                list.retain(|attribute| !attribute.path().is_ident("schema"));
+            }
+        }
+        pass.warnings
+    }
+
+    /// Like [`apply`](Self::apply), for the inner attributes of a file.
+    pub(crate) fn apply_to_file(&self, list: &mut Vec<Attribute>, file: usize) -> Vec<Diagnostic> {
+        let mut pass = Pass::new(self, file);
+        pass.expand(list);
+        pass.warnings
+    }
+}
+
+/// The rewriting of one item.
+struct Pass<'a> {
+    cfg: &'a Cfg,
+    file: usize,
+    /// Whether the item may be a service, in which any attribute matters.
+    is_trait: bool,
+    /// Whether a `cfg_attr` that matters leaves a mark.
+    marks: bool,
+    warnings: Vec<Diagnostic>,
+}
+
+impl<'a> Pass<'a> {
+    fn new(cfg: &'a Cfg, file: usize) -> Self {
+        Self { cfg, file, is_trait: false, marks: false, warnings: Vec::new() }
+    }
+
+    fn expand(&mut self, list: &mut Vec<Attribute>) {
+        if has(list, "cfg") || has(list, "cfg_attr") {
+            std::mem::take(list).into_iter().for_each(|attribute| self.push(attribute, list));
+        }
+    }
+
+    fn push(&mut self, mut attribute: Attribute, out: &mut Vec<Attribute>) {
+        let is_cfg = attribute.path().is_ident("cfg");
+        if !is_cfg && !attribute.path().is_ident("cfg_attr") {
+            return out.push(attribute);
+        }
+        let span = Span::new(self.file, attribute.span().byte_range());
+        let inner = wrapped(&attribute);
+        // rustc reports a malformed attribute.
+        let Meta::List(list) = &mut attribute.meta else { return };
+        let mut unknown = Vec::new();
+        let is_active = self.cfg.evaluate_first(&list.tokens, &mut unknown);
+        let relevant = if self.cfg.for_tables { TABLE_WORDS } else { WIRE_WORDS };
+        if is_cfg || self.is_trait || mentions(&inner, relevant) {
+            unknown.iter().for_each(|option| self.warn(option, span));
+            list.tokens = match unknown.is_empty() && !words(&list.tokens).contains("test") {
+                _ if is_cfg => is_active.to_token_stream(),
+                true => quote!(certain),
+                false => quote!(uncertain),
+            };
+            out.extend((is_cfg || self.marks).then_some(attribute));
+        }
+        inner.into_iter().filter(|_| is_active).for_each(|attribute| self.push(attribute, out));
+    }
+
+    fn warn(&mut self, option: &str, span: Span) {
+        let message = format!(
+            "the generator can't know whether `cfg({option})` is set, and assumes it isn't"
+        );
+        let help = match (self.cfg.for_tables, option.strip_prefix("feature = ")) {
+            (false, _) => {
+                format!("in build.rs, add `.cfg({option:?}, true)` or `.cfg({option:?}, false)`")
+            }
+            (true, Some(name)) => {
+                format!("set {} to 1 or 0", variable("FEATURE", name.trim_matches('"')))
+            }
+            (true, None) => "use a feature of the package as the condition".to_owned(),
+        };
+        self.warnings.push(Diagnostic::warning(message, span, "").with_help(help));
+    }
+
+    /// Turns on the features that guard a type's database derives, if they are off. Such a feature
+    /// makes a dependency optional, and a table that vanished with it could be pruned.
+    fn with_table_features(&mut self, own: &[Attribute]) -> Option<Cfg> {
+        let is_guard = |attribute: &&Attribute| mentions(&wrapped(attribute), "Table Type FromRow");
+        let guard = own.iter().filter(|_| self.cfg.for_tables).find(is_guard)?;
+        let tokens = &guard.meta.require_list().ok()?.tokens;
+        let mut cfg = Cfg { features: Features::Unknown, ..self.cfg.clone() };
+        let mut features = Vec::new();
+        cfg.evaluate_first(tokens, &mut features);
+        cfg.features = self.cfg.features.clone();
+        cfg.options.extend(features.into_iter().map(|option| (option, true)));
+        if [self.cfg, &cfg].map(|cfg| cfg.evaluate_first(tokens, &mut Vec::new())) != [false, true]
+        {
+            return None;
+        }
+        let message = "this condition counts as true, so that the tables don't depend on the build";
+        let warning =
+            Diagnostic::warning(message, Span::new(self.file, guard.span().byte_range()), "");
+        self.warnings
+            .push(warning.with_help("enable the feature, or put `#[cfg]` on the whole type"));
+        Some(cfg)
+    }
+}
+
+/// Returns the attributes inside a `cfg_attr`, or none for another attribute.
+pub(crate) fn wrapped(attribute: &Attribute) -> Vec<Attribute> {
+    let parts = match &attribute.meta {
+        Meta::List(list) if list.path.is_ident("cfg_attr") => {
+            split(&list.tokens).into_iter().skip(1)
+        }
+        _ => return Vec::new(),
+    };
+    let parse = |part: Vec<TokenTree>| syn::parse2(part.into_iter().collect()).ok();
+    parts.filter_map(parse).map(|meta| Attribute { meta, ..attribute.clone() }).collect()
+}
+
+/// Whether a `cfg_attr` that matters was among the attributes.
+pub(crate) fn is_conditional(attributes: &[Attribute]) -> bool {
+    has(attributes, "cfg_attr")
+}
+
+/// Whether a `cfg_attr` may have another value in a build that compiles the generated code.
+pub(crate) fn is_uncertain(attributes: &[Attribute]) -> bool {
+    let mut marks = attributes.iter().filter(|attribute| attribute.path().is_ident("cfg_attr"));
+    marks.any(|mark| words(mark).contains("uncertain"))
+}
+
+fn mentions(attributes: &[Attribute], wanted: &str) -> bool {
+    let code = attributes.iter().filter(|attribute| !attribute.path().is_ident("doc"));
+    code.flat_map(words).any(|word| wanted.split(' ').any(|wanted| wanted == word))
+}
+
+/// Removes disabled unnamed fields, because the number of the others decides the wire format.
+fn drop_disabled(fields: &mut Fields) {
+    if let Fields::Unnamed(fields) = fields {
+        let all = std::mem::take(&mut fields.unnamed).into_iter();
+        fields.unnamed = all.filter(|field| hold(&field.attrs)).collect();
+    }
+}
+
+/// Lists the attributes of an item, and of each of its fields, variants, methods and parameters.
+pub(crate) fn all_attributes(item: &mut Item) -> Vec<&mut Vec<Attribute>> {
+    let mut lists = Vec::new();
+    match item {
+        Item::Struct(item) => {
+            lists.push(&mut item.attrs);
+            lists.extend(item.fields.iter_mut().map(|field| &mut field.attrs));
+        }
+        Item::Enum(item) => {
+            lists.push(&mut item.attrs);
+            for variant in &mut item.variants {
+                lists.push(&mut variant.attrs);
+                lists.extend(variant.fields.iter_mut().map(|field| &mut field.attrs));
+            }
+        }
+        Item::Trait(item) => {
+            lists.push(&mut item.attrs);
+            for member in &mut item.items {
+                let TraitItem::Fn(function) = member else { continue };
+                lists.push(&mut function.attrs);
+                for input in &mut function.sig.inputs {
+                    let FnArg::Typed(param) = input else { continue };
+                    lists.push(&mut param.attrs);
+                }
+            }
+        }
+        other => lists.extend(attributes_of(other)),
+    }
+    lists
+}

@@ -1,0 +1,102 @@
+//! Expands the macros in documentation, and warns of the macros whose effect is unknown.
+
+use syn::punctuated::Punctuated;
+use syn::spanned::Spanned;
+use syn::{Attribute, Expr, ExprLit, Item, Lit, LitStr, Meta, Token};
+
+use super::tree::Modules;
+use crate::diagnostics::Diagnostic;
+use crate::parse::inspect::{attribute_macro, last_name, words};
+use crate::source::Span;
+
+impl Modules {
+    /// Replaces each macro in `#[doc = …]` with its text. Returns warnings for the unknown ones.
+    pub(super) fn expand_docs(&mut self, list: &mut [Attribute], file: usize) -> Vec<Diagnostic> {
+        let mut warnings = Vec::new();
+        for attribute in list {
+            let Meta::NameValue(pair) = &mut attribute.meta else { continue };
+            if !matches!(pair.value, Expr::Macro(_)) || !pair.path.is_ident("doc") {
+                continue;
+            }
+            let span = pair.value.span();
+            if let Some(text) = self.text_of(&pair.value, file) {
+                let lit = Lit::Str(LitStr::new(text.trim_end(), span));
+                pair.value = Expr::Lit(ExprLit { attrs: Vec::new(), lit });
+            } else {
+                let message = "the generator can't read this documentation, and leaves it out";
+                let warning = Diagnostic::warning(message, Span::new(file, span.byte_range()), "");
+                warnings.push(
+                    warning.with_help("write a comment, or `include_str!` of an existing file"),
+                );
+            }
+        }
+        warnings
+    }
+
+    fn text_of(&mut self, expression: &Expr, file: usize) -> Option<String> {
+        let call = match expression {
+            Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => return Some(text.value()),
+            Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => {
+                return Some(number.base10_digits().into());
+            }
+            Expr::Macro(call) => &call.mac,
+            _ => return None,
+        };
+        let name = last_name(&call.path);
+        if name == "stringify" {
+            return call.tokens.span().source_text();
+        }
+        let arguments =
+            call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated).ok()?;
+        let text: String =
+            arguments.iter().map(|part| self.text_of(part, file)).collect::<Option<_>>()?;
+        let folder = std::path::absolute(self.sources.path(file)?).ok()?.parent()?.to_owned();
+        let package = folder.ancestors().find(|folder| folder.join("Cargo.toml").is_file());
+        match &*name {
+            "concat" => Some(text),
+            "env" if text == "CARGO_MANIFEST_DIR" => package?.to_str().map(str::to_owned),
+            "env"
+                if text.starts_with("CARGO_PKG_")
+                    && std::env::var_os("CARGO_MANIFEST_DIR")? == package?.as_os_str() =>
+            {
+                std::env::var(text).ok()
+            }
+            "include_str" => {
+                let path = folder.join(text);
+                self.sources.watch(&path);
+                Some(std::fs::read_to_string(path).ok()?.trim_start_matches('\u{feff}').to_owned())
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Warns of a macro that may change a serialized type, or declare or change a table.
+pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Option<Diagnostic> {
+    let derives: &[&str] = if for_tables { &["Table"] } else { &["Serialize", "Deserialize"] };
+    let has_derive = |tokens| words(&tokens).iter().any(|word| derives.contains(&&**word));
+    let path = match item {
+        Item::Struct(syn::ItemStruct { attrs, .. }) | Item::Enum(syn::ItemEnum { attrs, .. }) => {
+            attribute_macro(attrs).filter(|_| has_derive(quote::quote!(#(#attrs)*)))?.path()
+        }
+        Item::Macro(item)
+            if for_tables
+                && (item.mac.path.is_ident("include") || has_derive(item.mac.tokens.clone())) =>
+        {
+            &item.mac.path
+        }
+        _ => return None,
+    };
+    let subject = if for_tables { "tables" } else { "wire format" };
+    let message = format!(
+        "macros aren't expanded: the effect of `{}` on the {subject} is unknown",
+        last_name(path)
+    );
+    let help = match item {
+        Item::Macro(_) => "write the structs of tables without a macro",
+        _ => "write its result in its place; if it changes no field, move it below the derives",
+    };
+    Some(
+        Diagnostic::warning(message, Span::new(file, path.span().byte_range()), "").with_help(help),
+    )
+}

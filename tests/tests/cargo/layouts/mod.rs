@@ -1,5 +1,10 @@
 //! Builds the workspace `tests/layouts` with warnings denied.
 
+mod rewrites;
+mod rewritten;
+mod shared;
+mod unread;
+
 use std::process::Command;
 
 use super::{Package, root};

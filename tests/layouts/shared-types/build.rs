@@ -1,0 +1,3 @@
+fn main() {
+    doudou_build::configure().mock(true).compile("svc.rs");
+}

@@ -1,0 +1,2 @@
+pub mod svc;
+doudou_rt::include_service!(pub mod outlet, "svc");

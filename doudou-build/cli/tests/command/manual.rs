@@ -90,8 +90,9 @@ impl Reader {
             let running = self.running.insert(self.folder.start(&line));
             parts.iter().for_each(|part| _ = running.wait_for(part));
             // The reader takes a moment to open a second terminal.
-            for (port, other) in [(self.port, "stock-"), (self.port + 1, "orders-")] {
-                wait_until(|| get(port, "/go-doudou/registry").unwrap().contains(other));
+            for (port, other) in [(self.port, self.port + 1), (self.port + 1, self.port)] {
+                let node = format!("-{other}-");
+                wait_until(|| get(port, "/go-doudou/registry").unwrap().contains(&node));
             }
         } else {
             if command.starts_with("curl ") && self.running.is_none() && self.jobs.is_empty() {
@@ -236,6 +237,25 @@ fn the_guide_on_several_services_works() {
     assert_has(&folder.run(101, build), &["uses `serde_json`", "`doudou generate -p stock`"]);
     folder.expect(0, "doudou generate -p stock", &["Wrote stock/client/Cargo.toml"]);
     folder.run(0, build);
+}
+
+#[test]
+fn the_guide_on_shared_types_works() {
+    let port = free_ports(16_500);
+    let mut reader =
+        Reader { folder: Folder::empty(), name: "bookshop", port, running: None, jobs: Vec::new() };
+    reader.follow("guides/shared-types.md");
+    let running = reader.running.as_mut().unwrap();
+    assert!(!running.log.contains("warning"), "{}", running.log);
+
+    let folder = &reader.folder;
+    folder.run(0, "git add -A && git -c user.name=a -c user.email=a@example.com commit -m first");
+    folder.replace("units/src/lib.rs", "max = 30000", "max = 20000");
+    running.wait_for("reloaded ");
+    wait_until(|| get(port, "/go-doudou/openapi.json").is_ok_and(|text| text.contains("20000")));
+    folder.expect(1, "doudou diff -p depot HEAD", &["20000", "units/src/lib.rs"]);
+    folder.run(0, "doudou generate -p depot --doc depot.json");
+    assert_has(&folder.read("depot.json"), &["The weight in grams.", "20000"]);
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::Kind;
+use crate::declared::reading::reads_zero;
 use crate::declared::{Column, Table, Type};
 use crate::plan::{Object, Plan, Sign};
 
@@ -45,28 +46,16 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     fills
 }
 
-/// Whether the field's type shows that it can read the zero of its column. Only the compiled field
-/// can tell more: `serde_json::Value` reads `null`, and most `Json<T>` don't.
-pub(crate) fn reads_zero(field: &Column, kind: Kind) -> bool {
-    match field.ty {
-        _ if is_parsed_text(field) => false,
-        Type::Date | Type::DateTime | Type::Instant => !kind.has_zero_dates(),
-        Type::List(_) => kind.has_arrays(),
-        Type::Json | Type::Address => false,
-        _ => true,
+impl Fill<'_> {
+    /// Whether the field's type shows that it can read the value.
+    #[must_use]
+    pub fn is_readable(&self, kind: Kind) -> bool {
+        match self.column.ty {
+            Type::Date | Type::DateTime | Type::Instant if kind.has_zero_dates() => false,
+            Type::List(_) if kind.has_arrays() => true,
+            _ => reads_zero(self.column),
+        }
     }
-}
-
-/// A regular expression for the texts that a `Uuid` reads.
-pub(crate) const UUID: &str = "[0-9a-fA-F]{32}|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
-
-/// Whether a field parses its value from a text column, so that it can't read an empty or a cut text.
-pub(crate) fn is_parsed_text(field: &Column) -> bool {
-    let sql_type = field.sql_type.as_deref().unwrap_or_default().to_lowercase();
-    let name = sql_type.split('(').next().unwrap_or_default();
-    let is_text = (name.contains("char") || name.contains("text")) && !sql_type.ends_with(']');
-    is_text && !matches!(field.ty, Type::Text | Type::Char | Type::Bytes | Type::Native)
-        || field.ty == Type::Address
 }
 
 impl fmt::Display for Fill<'_> {

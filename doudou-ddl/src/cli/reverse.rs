@@ -11,7 +11,7 @@ use doudou_schema::reverse::{self, Reversed};
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{domain, edits, output, text};
+use super::{domain, edits, output, selection, text};
 
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
@@ -26,12 +26,14 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         parsed.declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
     let scope = if names.all(|name| name.starts_with(prefix)) { prefix } else { "" };
     let describe = async |connection: &mut Connection| -> Result<_, Failure> {
-        let stored = connection.describe(&[], scope, mapping).await?;
+        let mut stored = connection.describe(&[], scope, mapping).await?;
+        selection::leave_out(session, &parsed.declared, &mut stored);
         if !parsed.declared.is_empty() {
             // The next description repeats those that matter.
             connection.take_warnings();
         }
-        let reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
+        let mut reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
+        selection::leave_out(session, &parsed.declared, &mut reversed.described);
         output::warn(connection.take_warnings());
         let fresh = match arguments.overwrite {
             true => {

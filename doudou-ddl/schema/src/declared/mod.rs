@@ -10,6 +10,7 @@ mod described;
 mod finding;
 mod keys;
 pub mod names;
+pub(crate) mod reading;
 
 use std::fmt;
 

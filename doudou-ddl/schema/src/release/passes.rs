@@ -9,7 +9,7 @@ use super::survey::Survey;
 use super::{Release, store};
 use crate::Connection;
 use crate::declared::names::same_name;
-use crate::fills::{Fill, fills, reads_zero};
+use crate::fills::{Fill, fills};
 use crate::plan::wording::NO_VALUE;
 use crate::plan::{
     Allow, ApplyOptions, AtStake, Change, Error, Object, Options, Plan, Progress, RefusedChange,
@@ -261,8 +261,8 @@ impl Release {
 
 /// Blocks each new column that would give existing rows a zero that its field may not read.
 async fn refuse_zeros(connection: &mut Connection, pass: &mut Pass) -> Result<(), Error> {
-    for Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
-        if reads_zero(column, connection.kind()) {
+    for fill @ Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
+        if fill.is_readable(connection.kind()) {
             continue;
         }
         let mut name = table.full_name();

@@ -11,7 +11,7 @@ use super::tokens::{identifier, string};
 use super::undeclared::Comparison;
 use super::violations::{Outlook, Parents};
 use super::{indexes, write};
-use crate::fills::reads_zero;
+use crate::declared::reading::reads_zero;
 use crate::mysql::model::{Column, Table};
 use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
 
@@ -142,7 +142,7 @@ impl<'a> Columns<'a> {
         let mut referring = table.foreign_keys.iter().flat_map(|key| &key.columns);
         let replaces_null = !column.nullable
             && !column.auto_increment
-            && field.is_none_or(|field| reads_zero(field, crate::Kind::Sqlite))
+            && field.is_none_or(reads_zero)
             && old.rule(&stored.key, Kind::NotNull).is_none()
             && old.rowid_column() != Some(&stored.key)
             && !referring.any(|it| it.eq_ignore_ascii_case(&column.name));

@@ -1,8 +1,8 @@
 //! Converts stored values when a column changes its type.
 
 use super::write::{fits, literal, storage, zone};
+use crate::declared::reading::is_parsed_text;
 use crate::declared::{Column, Type};
-use crate::fills::is_parsed_text;
 use crate::mysql::model::ColumnType;
 
 /// SQL expressions over a row of the old table.

@@ -3,7 +3,7 @@
 use super::conversion::{self, Effect, shown};
 use super::counts::{self, Rows};
 use super::table::Pair;
-use crate::fills::is_parsed_text;
+use crate::declared::reading::is_parsed_text;
 use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
 };

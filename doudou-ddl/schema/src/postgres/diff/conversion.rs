@@ -4,8 +4,8 @@
 //! which needs no knowledge of the two types.
 
 use super::Diff;
+use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
-use crate::fills::{UUID, is_parsed_text};
 use crate::postgres::model::Type;
 use crate::postgres::names::string;
 use crate::postgres::types::{Spelling, rust_type};

@@ -2,9 +2,8 @@
 
 use super::text::{is_not_like, list, utf8};
 use super::{Family, Source, family};
-use crate::Kind;
 use crate::declared::Type;
-use crate::fills::UUID;
+use crate::declared::reading::{self, UUID};
 use crate::mysql::diff::table::Pair;
 use crate::mysql::model::{Column, ColumnType};
 
@@ -12,7 +11,7 @@ use crate::mysql::model::{Column, ColumnType};
 pub(in crate::mysql::diff) fn reads_zero(pair: &Pair<'_>, column: &Column) -> bool {
     use ColumnType::{Date, DateTime, Enum, Geometry, Json, Timestamp};
     !matches!(column.ty, Date | DateTime(_) | Timestamp(_) | Enum(_) | Json | Geometry(_))
-        && pair.field(column).is_none_or(|field| crate::fills::reads_zero(field, Kind::MySql))
+        && pair.field(column).is_none_or(reading::reads_zero)
 }
 
 /// Returns the condition under which the field of `to` can't read a converted value.

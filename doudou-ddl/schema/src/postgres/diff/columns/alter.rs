@@ -1,7 +1,7 @@
 //! Changes the type, the default and the nullability of a column.
 
 use super::{Alter, alter_column};
-use crate::fills::is_parsed_text;
+use crate::declared::reading::is_parsed_text;
 use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, TableLock, Work, wording};
 use crate::postgres::diff::Diff;
 use crate::postgres::diff::conversion::Conversion;

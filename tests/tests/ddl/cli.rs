@@ -468,3 +468,16 @@ async fn run_code_blocks(readme: &str, project: &Project) {
     }
     project.run("--pre check").ended(0);
 }
+
+#[tokio::test]
+async fn no_table_is_dropped_without_the_prefix_that_the_service_uses() {
+    let project = Project::with(&servers()[0], "CREATE TABLE shop_old (id int)", "").await;
+    project.write(DEPT);
+    let variables = [("DATABASE_URL", &*project.database.url), ("DB_PREFIX", "shop_")];
+    for arguments in ["sync --prune --allow-drop", "plan --prune", "sync --drop-table shop_old"] {
+        project.run_with(arguments, &variables).ended(2).prints("add `--pre`");
+    }
+    assert_eq!(project.database.column("SHOW TABLES").await, ["shop_old"]);
+    project.run_with("--pre= sync --prune --allow-drop", &variables).ended(0);
+    assert_eq!(project.database.column("SHOW TABLES").await, ["dept"]);
+}

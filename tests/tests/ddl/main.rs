@@ -19,6 +19,7 @@ mod postgres_server;
 mod properties;
 mod proxy;
 mod random;
+mod rebuilds;
 mod schemas;
 mod server;
 mod spelling;

@@ -81,6 +81,13 @@ fn cast(old: &str, ty: &ColumnType) -> (String, String, String) {
             .map(|class| format!("WHEN '{class}' THEN CAST({value} AS {class})"));
         format!("CASE typeof({old}) {} END <> {old} COLLATE BINARY", back.join(" "))
     };
+    // The way back would limit 2^63 to the largest integer.
+    let rounds = |float: &str| {
+        format!(
+            "{} OR typeof({old}) = 'integer' AND abs({float}) >= 9223372036854775808.0",
+            differs(float)
+        )
+    };
     let pad = |fraction: &str, digits: u8| match digits {
         0 => String::new(),
         _ => {
@@ -146,14 +153,14 @@ fn cast(old: &str, ty: &ColumnType) -> (String, String, String) {
         }
         ColumnType::Float { double: false, .. } => {
             let value = single(&cast);
-            let lossy = differs(&value);
+            let lossy = rounds(&value);
             let range =
                 format!("BETWEEN {:e} AND {:e}", f64::from(f32::MIN_POSITIVE), f64::from(f32::MAX));
             (value, lossy, format!("{no_number} OR {cast} <> 0 AND abs({cast}) NOT {range}"))
         }
         ColumnType::Float { .. } => {
             let overflows = format!("typeof({old}) = 'text' AND abs({cast}) > {:e}", f64::MAX);
-            (cast.clone(), differs(&cast), format!("{no_number} OR {overflows}"))
+            (cast.clone(), rounds(&cast), format!("{no_number} OR {overflows}"))
         }
         ColumnType::Time(digits) => {
             let value = format!("({cast} - {cast} % 1e{})", 6_u8.saturating_sub(*digits));

@@ -2,9 +2,11 @@
 //!
 //! `DOUDOU_SOAK` is the number of random edits on each database, and `DOUDOU_SEED` the first seed.
 
+mod consent;
 mod examples;
 mod package;
 mod project;
+mod selection;
 mod trial;
 
 use package::Package;

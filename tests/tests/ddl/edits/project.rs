@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
@@ -72,6 +74,10 @@ impl Project {
         Self { letter, url, log: String::new(), client, folder, _database: Box::new(database) }
     }
 
+    pub(super) fn root(&self) -> &Path {
+        self.folder.path()
+    }
+
     fn domain(&self) -> PathBuf {
         self.folder.path().join("src/domain")
     }
@@ -97,12 +103,35 @@ impl Project {
         doudou_ddl::parse::declare(&self.domain(), PREFIX, Kind::Postgres).unwrap().declared
     }
 
-    /// Runs the program, with [`PREFIX`] unless the arguments have another.
-    pub(super) fn run(&mut self, arguments: &str) -> Run {
+    /// Returns the program, with [`PREFIX`] unless the arguments have another.
+    fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(executable());
         command.args((!arguments.contains("--pre=")).then(|| format!("--pre={PREFIX}")));
-        command.args(arguments.split(' ')).current_dir(self.folder.path());
-        let run = Run::from(command.env_clear().env("DATABASE_URL", &self.url).output().unwrap());
+        command.args(arguments.split(' ')).current_dir(self.root());
+        command.env_clear().env("DATABASE_URL", &self.url).stdin(Stdio::null());
+        command
+    }
+
+    /// Starts a sync. Returns when it has printed its plan and, on a server, waits for a table.
+    pub(super) async fn start_blocked(&mut self, arguments: &str) -> Child {
+        let mut sync =
+            self.command(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        sync.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        let waiting = match self.letter {
+            's' => "SELECT 'planned'",
+            'p' => "SELECT 1 FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
+            _ => {
+                "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND state LIKE 'Waiting for table%'"
+            }
+        };
+        while self.query(waiting).await.unwrap().is_empty() && sync.try_wait().unwrap().is_none() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        sync
+    }
+
+    pub(super) fn run(&mut self, arguments: &str) -> Run {
+        let run = Run::from(self.command(arguments).output().unwrap());
         self.log += &format!("$ {arguments}\n{}{}", run.out, run.err);
         run
     }

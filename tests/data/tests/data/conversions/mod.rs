@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use doudou_db::{Backend, Bound, BoxError, Cell, Db, Value};
 use doudou_schema::Connection;
 use doudou_schema::declared::{Column, Generated, Table, Type};
-use doudou_schema::plan::{Allow, ApplyOptions, AtStake, Error, Options};
+use doudou_schema::plan::{Allow, ApplyOptions, AtStake, Error, Options, Plan, refused};
 use doudou_schema::target::Target;
 use sqlx::{Connection as _, Executor as _, MySqlConnection};
 
@@ -65,6 +65,7 @@ async fn every_pair(database: &str, url: &str) {
         } else {
             None
         },
+        created: None,
         reads: 0,
         totals: BTreeMap::new(),
     };
@@ -72,19 +73,20 @@ async fn every_pair(database: &str, url: &str) {
     subjects.retain(|subject| subject.is_on(database));
     let part = std::env::var("DOUDOU_CASE").unwrap_or_default();
     let takes_all = std::env::var_os("DOUDOU_SOAK").is_some() || !part.is_empty();
-    let pairs = subjects.iter().flat_map(|from| subjects.iter().map(move |to| (from, to)));
-    let mut failures = Vec::new();
+    let pairs = subjects.iter().rev().flat_map(|from| subjects.iter().map(move |to| (from, to)));
+    let mut failures = 0;
     for (from, to) in pairs.step_by(if takes_all { 1 } else { SAMPLE }) {
         let name = format!("{} → {}", from.name(), to.name());
         if from.column != to.column
             && name.contains(&part)
             && let Err(error) = bench.change(from, to).await
         {
-            failures.push(format!("{database}: {name}: {error}"));
+            eprintln!("{database}: {name}: {error}");
+            failures += 1;
         }
     }
     eprintln!("{database}: {:?}", bench.totals);
-    assert!(failures.is_empty(), "{}\n{} failures", failures.join("\n"), failures.len());
+    assert_eq!(failures, 0);
 }
 
 thread_local! {
@@ -110,6 +112,8 @@ struct Bench {
     db: Db,
     /// On MySQL and MariaDB, the connection of a program that uses the server's time zone.
     east: Option<MySqlConnection>,
+    /// The latest table, with the statement that creates it.
+    created: Option<(Table, String)>,
     reads: usize,
     totals: BTreeMap<&'static str, usize>,
 }
@@ -152,7 +156,15 @@ impl Bench {
 
     async fn fill(&mut self, subject: &Subject, tables: &[Table]) -> Result<(), BoxError> {
         self.db.execute("DROP TABLE IF EXISTS pair", ()).await?;
-        self.sync(tables, &[]).await?;
+        match &self.created {
+            // The same statement again is quicker than a sync.
+            Some((table, sql)) if *table == tables[0] => drop(self.db.execute(sql, ()).await?),
+            _ => {
+                let sql = self.plan(tables).await?.statements.remove(0).sql;
+                self.created = self.is_mysql().then(|| (tables[0].clone(), sql));
+                self.sync(tables, &[]).await?;
+            }
+        }
         let rows = subject
             .literals(self.db.backend())
             .enumerate()
@@ -212,16 +224,19 @@ impl Bench {
         Ok(found)
     }
 
+    async fn plan(&mut self, tables: &[Table]) -> Result<Plan, Error> {
+        let mut options = Options::default();
+        options.shows_values = true;
+        self.connection.plan(tables, &options).await
+    }
+
     /// Returns the rows of the plan's changes that this permission allows, or that none does.
     async fn at_stake(
-        &mut self,
-        tables: &[Table],
+        &self,
+        plan: &Plan,
         allow: Option<Allow>,
         rows: &Rows,
     ) -> Result<BTreeMap<i64, String>, BoxError> {
-        let mut options = Options::default();
-        options.shows_values = true;
-        let plan = self.connection.plan(tables, &options).await?;
         let stakes = plan
             .changes()
             .filter(|change| change.allow == allow)
@@ -236,34 +251,29 @@ impl Bench {
         Ok(found)
     }
 
-    async fn require_refusal(&mut self, tables: &[Table], allow: &[Allow]) -> Result<(), BoxError> {
-        match self.sync(tables, allow).await {
-            Err(Error::Refused(_)) => Ok(()),
-            other => Err(format!("not refused with {allow:?}: {other:?}").into()),
-        }
-    }
-
     async fn change(&mut self, from: &Subject, to: &Subject) -> Result<(), BoxError> {
         let instants = [from, to].map(|subject| subject.column.ty == Type::Instant);
         let [old, new] = [from, to].map(|subject| self.table(subject, !instants.contains(&true)));
         self.fill(from, &old).await?;
         let mut before = self.read(from).await?;
 
-        let blocking = self.at_stake(&new, None, &before).await?;
+        let mut plan = self.plan(&new).await?;
+        let blocking = self.at_stake(&plan, None, &before).await?;
         if !blocking.is_empty() {
-            self.require_refusal(&new, &[Allow::DataLoss]).await?;
+            assert_ne!(refused(&plan, &[Allow::DataLoss]), []);
             let ids = Vec::from_iter(blocking.keys().map(i64::to_string)).join(", ");
             self.db.execute(&format!("DELETE FROM pair WHERE id IN ({ids})"), ()).await?;
             before.retain(|id, _| !blocking.contains_key(id));
+            plan = self.plan(&new).await?;
         }
         let is_usual = from.column.ty == to.column.ty && from.column.ty != Type::Uuid
             || from.is_number() && to.column.ty == Type::Double;
         if before.len() < 1 + usize::from(is_usual) {
             return Err("every value is refused".into());
         }
-        let counted = self.at_stake(&new, Some(Allow::DataLoss), &before).await?;
+        let counted = self.at_stake(&plan, Some(Allow::DataLoss), &before).await?;
         if !counted.is_empty() {
-            self.require_refusal(&new, &[]).await?;
+            assert_ne!(refused(&plan, &[]), []);
         }
         self.sync(&new, &[Allow::DataLoss]).await?;
         if let Some(left) =
@@ -275,6 +285,9 @@ impl Bench {
 
         // Sessions in +08:00 read such a column at another time.
         let moves = instants[0] != instants[1] && self.db.backend() != Backend::Sqlite;
+        let gains_digits = matches!(to.column.ty, Type::Float | Type::Double)
+            && from.column.ty == to.column.ty
+            && to.column.sql_type.is_some();
         let mut wrong = Vec::new();
         for (id, (was, others)) in &before {
             let (is, others_now) = &after[id];
@@ -283,6 +296,8 @@ impl Bench {
                 (None, None, None) => Ok("kept"),
                 (Some(was), Some(is), None) if was.means(is) && !moves => Ok("kept"),
                 (_, _, None) => Err("not counted"),
+                // The server may round these only when it next copies the table.
+                _ if gains_digits && was == is => Ok("counted for its form"),
                 (Some(was), Some(is), Some(_))
                     if was.means(is) && !was.is_respelt(is) && !moves =>
                 {

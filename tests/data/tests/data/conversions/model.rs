@@ -69,7 +69,12 @@ impl Seen {
             {
                 true
             }
-            (Self::Bytes(_), _) => new.is_spelt(&self.text()),
+            (Self::Bytes(word), Self::Number(number)) if word == b"true" => number == "1",
+            // A float may be written with more digits than identify it.
+            (Self::Number(number), Self::Bytes(_) | Self::Json(_)) if new.text().contains('e') => {
+                number.parse::<f64>() == new.text().parse()
+            }
+            (Self::Bytes(_), _) | (Self::Json(_), Self::Number(_)) => new.is_spelt(&self.text()),
             (Self::Json(_), Self::Bytes(_)) => self.text() == new.text(),
             _ => self.is_spelt(&new.text()),
         }
@@ -90,6 +95,9 @@ impl Seen {
                     .is_ok_and(|number| number.normalized().to_plain_string() == short)
             }
             (Self::Bytes(_), Self::Time(time)) => !time.starts_with(&text),
+            (Self::Bytes(_), Self::Uuid(_)) => text.len() == 32,
+            // The part that was cut off had only zeros.
+            (Self::Time(_), Self::Bytes(cut)) => cut.len() < 8,
             _ => false,
         }
     }

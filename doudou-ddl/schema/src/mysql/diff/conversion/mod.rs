@@ -199,7 +199,8 @@ pub(super) fn shown(pair: &Pair<'_>, value: &str, ty: &ColumnType) -> String {
     let text = match ty {
         _ if value == "NULL" => string(value),
         ColumnType::Float { .. } => number::shortest(value, ty),
-        ColumnType::Bit(_) => format!("{value} + 0"),
+        // The server reserves too few characters for a decimal such as -0.99.
+        ColumnType::Bit(_) | ColumnType::Decimal { .. } => format!("{value} + 0"),
         ColumnType::Timestamp(_) => time::local(value, &pair.time_zone()),
         ColumnType::Geometry(_) => format!("ST_AsText({value})"),
         _ if family(ty) == Family::Bytes => format!("CONCAT('0x', HEX({value}))"),

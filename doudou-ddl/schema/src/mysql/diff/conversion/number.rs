@@ -21,6 +21,7 @@ pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion
             Some(match source.column.ty {
                 // The server takes the highest of 64 bits for a sign.
                 ColumnType::Bit(64) => conversion.invalid_if(format!("{name} >> 63")),
+                ColumnType::Decimal { .. } => within_signed(conversion, name, ty),
                 _ => conversion,
             })
         }
@@ -33,6 +34,16 @@ pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion
         (Family::Text, _) => from_text(name, ty),
         // An enum would become the position of its member.
         _ => None,
+    }
+}
+
+/// Rejects the upper half of 64 unsigned bits. The server converts through a signed integer.
+fn within_signed(conversion: Conversion, number: &str, ty: &ColumnType) -> Conversion {
+    match whole_range(ty) {
+        Some((0, most)) if most == u64::MAX.into() => {
+            conversion.invalid_if(format!("{number} > {}", i64::MAX))
+        }
+        _ => conversion,
     }
 }
 
@@ -71,6 +82,9 @@ fn from_float(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion> {
     let conversion =
         Conversion::new(&value).changes_if(format!("{} <> {read}", shortest(&value, ty)));
     Some(match ty {
+        ColumnType::Decimal { scale, .. } => {
+            conversion.changes_if(format!("CAST({read} AS DECIMAL(65,{scale})) <> {value}"))
+        }
         // No cast shows the digits that such an integer gets.
         ColumnType::Integer { .. } => conversion.invalid_if(format!("ABS({exact}) > POW(2, 53)")),
         _ => conversion,
@@ -79,7 +93,12 @@ fn from_float(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion> {
 
 fn from_text(name: &str, ty: &ColumnType) -> Option<Conversion> {
     let text = utf8(name);
-    let conversion = from_exact(&format!("CAST({text} AS DECIMAL(65,30))"), 30, ty)?;
+    let number = format!("CAST({text} AS DECIMAL(65,30))");
+    let mut conversion = within_signed(from_exact(&number, 30, ty)?, &number, ty);
+    // One server rounds a fraction, and the other cuts it off.
+    if matches!(ty, ColumnType::Integer { .. }) {
+        conversion = conversion.invalid_if(format!("{number} % 1 <> 0"));
+    }
     let mut malformed = is_not_like(name, NUMBER);
     // An empty text becomes zero, except in a decimal.
     if !matches!(ty, ColumnType::Decimal { .. }) {
@@ -123,12 +142,8 @@ fn single(double: &str) -> String {
 /// fewest digits that identifies it: 19.99, not 19.989999771118164.
 pub(super) fn shortest(value: &str, ty: &ColumnType) -> String {
     let exact = format!("({value} + 0e0)");
-    match ty {
-        ColumnType::Float { double: false, .. } => {}
-        ColumnType::Float { digits: Some((_, scale)), .. } => {
-            return format!("(ROUND({exact}, {scale}) + 0e0)");
-        }
-        _ => return exact,
+    if !matches!(ty, ColumnType::Float { double: false, .. }) {
+        return exact;
     }
     let with_digits =
         |digits: u8| format!("(ROUND({exact}, {} - FLOOR(LOG10(ABS({exact})))) + 0e0)", digits - 1);

@@ -54,6 +54,11 @@ pub(super) fn convert(source: &Source<'_>, to: &Column) -> Option<Conversion> {
         }
         _ => return None,
     };
+    // The start of a number is another number.
+    if source.family == Family::Exact {
+        let is_cut = format!("CHAR_LENGTH({}) < CHAR_LENGTH({name})", conversion.value);
+        conversion = conversion.invalid_if(is_cut);
+    }
     if source.family == Family::Float {
         let read = number::shortest(name, &source.column.ty);
         // Where there is no room, the server chooses another notation.

@@ -1,0 +1,127 @@
+//! What a change on MySQL and MariaDB must leave as it is: generated values, texts in expressions,
+//! and foreign keys.
+
+use std::fs;
+
+use crate::cli::Project;
+use crate::server::{TestServer, private, servers};
+
+/// Creates tables, and their structs with the reverse.
+async fn adopt(server: &'static TestServer, sql: &str) -> Project {
+    let project = Project::with(server, sql, "").await;
+    project.run("sync --reverse").ended(0);
+    project
+}
+
+/// Replaces a text in all structs.
+fn edit(project: &Project, old: &str, new: &str) {
+    for entry in fs::read_dir(project.path().join("src/domain")).unwrap() {
+        let file = entry.unwrap().path();
+        fs::write(&file, fs::read_to_string(&file).unwrap().replace(old, new)).unwrap();
+    }
+}
+
+const SALE: &str =
+    "CREATE TABLE sale (cents int, at timestamp NULL, day date AS (date(at)) STORED);
+    SET time_zone = '+08:00'; INSERT INTO sale (at) VALUES ('2025-06-10 07:30:00');";
+
+#[tokio::test]
+async fn values_from_another_time_zone_need_that_zone() {
+    for server in servers() {
+        let project =
+            adopt(server, &SALE.replace("+08:00", "+13:00").replace("07:30", "00:10")).await;
+        edit(&project, "i32", "i64");
+        project
+            .run("sync")
+            .ended(1)
+            .prints(r#"another time zone: 1, such as "2025-06-10" → "2025-06-09""#);
+        let script = project.run("plan --format sql --time-zone +13:00").ended(0).out;
+        assert!(script.ends_with("SET time_zone = '+00:00';\n"), "{script}");
+        project.run("sync --time-zone +13:00").ended(0);
+        assert_eq!(project.database.column("SELECT day FROM sale").await, ["2025-06-10"]);
+    }
+}
+
+#[tokio::test]
+async fn an_index_on_a_local_day_is_built_only_in_a_named_zone() {
+    let server = Box::leak(Box::new(private("-east", &["--default-time-zone=+08:00"], &[])));
+    let project = adopt(server, &SALE.replace("STORED", "VIRTUAL")).await;
+    edit(&project, "pub day", "#[dd(index)] pub day");
+    project.run("sync").ended(2).prints("--time-zone");
+    project.run("sync --time-zone +08:00").ended(0);
+    let query = "SET time_zone = DEFAULT; SELECT count(*) FROM sale FORCE INDEX (day_idx) WHERE day = '2025-06-10'";
+    assert_eq!(project.database.column(query).await, ["1"]);
+}
+
+#[tokio::test]
+async fn a_generated_value_that_follows_a_wider_column_is_counted() {
+    for server in servers() {
+        let sql =
+            "CREATE TABLE a (price decimal(7,1), tag varchar(20) AS (concat('$', price)) STORED);
+            INSERT INTO a (price) VALUES (1.5), (NULL)";
+        let project = adopt(server, sql).await;
+        edit(&project, "decimal(7,1)", "decimal(9,3)");
+        project.run("sync").ended(1).prints(r#": 1, such as "$1.5" → "$1.500""#);
+        project.run("sync --allow-data-loss").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn texts_in_expressions_are_read_in_their_charset() {
+    for server in servers() {
+        // In GBK, 誠 ends with a backslash, and 模 is valid UTF-8.
+        for (charset, text) in
+            [("gbk", "加急"), ("gbk", "誠"), ("gbk", "模"), ("latin1", "é"), ("sjis", "表")]
+        {
+            let sql = format!(
+                "CREATE TABLE a (speed varchar(9), fee int AS (if(speed = '{text}', 20, 8)) STORED,
+                    CONSTRAINT c CHECK (speed <> '{text}!')) CHARSET {charset};
+                ALTER TABLE a FORCE; INSERT INTO a (speed) VALUES ('{text}')"
+            );
+            let project = adopt(server, &sql).await;
+            project
+                .run("inspect --format rust")
+                .prints(&format!("'{text}'"))
+                .prints(&format!("'{text}!'"));
+            edit(&project, "pub fee", "/// In cents.\npub fee");
+            project.run("sync").ended(0);
+            edit(&project, &format!("'{text}'"), &format!("_{charset}'??'"));
+            project.run("sync").ended(2).prints("would be garbled");
+            assert_eq!(project.database.column("SELECT fee FROM a").await, ["20"]);
+        }
+    }
+}
+
+const SHELVES: &str = "CREATE TABLE shelf (id int PRIMARY KEY);
+    CREATE TABLE book (id int PRIMARY KEY, shelf_id int, FOREIGN KEY (shelf_id) REFERENCES shelf (id));
+    INSERT INTO shelf VALUES (1); INSERT INTO book VALUES (1, 1)";
+
+#[tokio::test]
+async fn a_foreign_key_outlives_a_sync_that_cannot_finish() {
+    for server in servers() {
+        let project = adopt(server, SHELVES).await;
+        edit(&project, "i32", "i64");
+        let before = project.database.dump().await;
+        // MariaDB asks for no REFERENCES.
+        let name = &project.database.name;
+        let tables = if server.mariadb { "book" } else { "*" };
+        let grants =
+            format!("GRANT SELECT ON {name}.* TO {{}}; GRANT ALTER ON {name}.{tables} TO {{}}");
+        let account = project.database.account(&grants).await;
+        project.run_at(&account.url, "sync").ended(2).prints("could not be added again");
+        assert_eq!(project.database.dump().await, before);
+
+        project.run("sync --algorithm inplace").ended(2).prints("was added again");
+        project.database.run("INSERT INTO book VALUES (2, 99)").await.unwrap_err();
+    }
+}
+
+#[tokio::test]
+async fn the_index_of_a_foreign_key_keeps_its_name() {
+    for server in servers() {
+        let project = adopt(server, SHELVES).await;
+        edit(&project, "i32", "i64");
+        project.run("sync").ended(0);
+        project.assert_in_sync("");
+    }
+}

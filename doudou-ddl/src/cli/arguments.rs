@@ -258,7 +258,7 @@ pub(crate) struct Compare {
     #[arg(long)]
     pub(crate) prune: bool,
     /// Drop this table, whose struct is gone, and no other. The prefix may be left out.
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", conflicts_with = "prune")]
     pub(crate) drop_table: Vec<String>,
     /// MySQL, MariaDB: the time zone of the sessions that use the tables, such as +08:00.
     ///

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use doudou_ddl::parse::ignored_tables;
 use doudou_schema::declared::{Described, Table};
-use doudou_schema::matching::{Fate, Scope};
+use doudou_schema::matching::{Fate, Name, Scope};
 use doudou_schema::plan::{Effect, Kept, Options};
 use doudou_schema::release::Pass;
 
@@ -86,7 +86,11 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
             })
     };
     let copies = described.tables.iter().filter(is_copy).map(|table| &*table.name);
-    let scope = Scope::new(&options, declared.iter().map(|table| &*table.name), copies);
+    let scope = Scope::new(
+        &options,
+        declared.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref())),
+        copies,
+    );
     let fate = |name: &str, full_name: &str| match own.contains_key(&name.to_lowercase()) {
         true => Fate::Kept,
         false => scope.fate(full_name),

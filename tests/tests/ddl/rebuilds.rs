@@ -37,7 +37,10 @@ async fn values_from_another_time_zone_need_that_zone() {
             .prints(r#"another time zone: 1, such as "2025-06-10" → "2025-06-09""#);
         let script = project.run("plan --format sql --time-zone +13:00").ended(0).out;
         assert!(script.ends_with("SET time_zone = '+00:00';\n"), "{script}");
+        project.run("sync --time-zone Nowhere").ended(2).prints("time zone");
         project.run("sync --time-zone +13:00").ended(0);
+        edit(&project, "pub cents: Option<i64>", "#[dd(fill = \"7\")] pub cents: i64");
+        project.run("sync --time-zone +13:00").ended(2).prints("updates its rows in UTC");
         assert_eq!(project.database.column("SELECT day FROM sale").await, ["2025-06-10"]);
     }
 }
@@ -111,8 +114,54 @@ async fn a_foreign_key_outlives_a_sync_that_cannot_finish() {
         project.run_at(&account.url, "sync").ended(2).prints("could not be added again");
         assert_eq!(project.database.dump().await, before);
 
-        project.run("sync --algorithm inplace").ended(2).prints("was added again");
-        project.database.run("INSERT INTO book VALUES (2, 99)").await.unwrap_err();
+        for option in ["--algorithm inplace", "--lock none"] {
+            project.run(&format!("sync {option}")).ended(2).prints("could not be added again");
+        }
+        assert_eq!(project.database.dump().await, before);
+    }
+}
+
+#[tokio::test]
+async fn a_foreign_key_is_added_again_after_a_failure() {
+    // Only MariaDB stores a row that violates a check, and no count foresees that.
+    let invalid =
+        "SET check_constraint_checks = 0; ALTER TABLE shelf ADD n int DEFAULT 0, ADD CHECK (n > 0)";
+    let project = adopt(&servers()[0], &format!("{SHELVES}; {invalid}")).await;
+    edit(&project, "i32", "i64");
+    project.run("sync").ended(2).prints("was added again");
+    project.database.run("INSERT INTO book VALUES (2, 99)").await.unwrap_err();
+}
+
+#[tokio::test]
+async fn no_generated_value_changes_unseen() {
+    for server in servers() {
+        for (columns, value, [old, new], refusal) in [
+            (
+                "v datetime, g timestamp AS (v) STORED, n int",
+                "'2025-06-10'",
+                ["i32", "i64"],
+                "another time zone: 1",
+            ),
+            (
+                "v int(5) zerofill, g varchar(9) AS (concat('N', v)) STORED",
+                "9",
+                ["int(5)", "bigint(7)"],
+                "\"N0000009\"",
+            ),
+            (
+                "v varchar(9), g enum('ab') AS (v) STORED",
+                "'ab'",
+                ["varchar(9)", "varchar(1)"],
+                "doesn't fit: 1",
+            ),
+        ] {
+            let sql = format!(
+                "CREATE TABLE a ({columns}); SET time_zone = '+13:00'; INSERT INTO a (v) VALUES ({value})"
+            );
+            let project = adopt(server, &sql).await;
+            edit(&project, old, new);
+            project.run("sync").ended(1).prints(refusal);
+        }
     }
 }
 
@@ -123,5 +172,20 @@ async fn the_index_of_a_foreign_key_keeps_its_name() {
         edit(&project, "i32", "i64");
         project.run("sync").ended(0);
         project.assert_in_sync("");
+    }
+}
+
+#[tokio::test]
+async fn an_invalid_date_beside_a_cut_value_stays() {
+    for server in servers() {
+        let sql = "CREATE TABLE a (name varchar(9), day date);
+            SET sql_mode = 'ALLOW_INVALID_DATES'; INSERT INTO a VALUES ('long', '2020-02-31')";
+        let project = adopt(server, sql).await;
+        edit(&project, "varchar(9)", "varchar(1)");
+        project.run("sync --allow-data-loss").ended(0);
+        assert_eq!(
+            project.database.column("SELECT concat(name, day) FROM a").await,
+            ["l2020-02-31"]
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::names::Name;
 use crate::plan::Options;
 
 /// What a sync does with a table that has the prefix, but no struct.
@@ -32,12 +33,16 @@ impl<'a> Scope<'a> {
     /// one is not, unless it is the only one: `order_item` is no copy of `item`.
     pub fn new<'n>(
         options: &'a Options,
-        declared: impl IntoIterator<Item = &'n str>,
+        declared: impl IntoIterator<Item = Name<'n>>,
         undeclared: impl IntoIterator<Item = &'n str>,
     ) -> Self {
         let prefix = options.prefix.to_lowercase();
         let bare = |name: &str| Some(local(name).to_lowercase().strip_prefix(&prefix)?.to_owned());
-        let declared: BTreeSet<String> = declared.into_iter().filter_map(bare).collect();
+        let tables =
+            Vec::from_iter(declared.into_iter().filter(|table| bare(table.name).is_some()));
+        let names =
+            tables.iter().flat_map(|table| table.renamed_from.into_iter().chain([table.name]));
+        let declared: BTreeSet<String> = names.filter_map(bare).collect();
         let is_separated = prefix.is_empty() || prefix.ends_with('_');
         let mut copies = BTreeMap::<String, usize>::new();
         for name in undeclared.into_iter().filter_map(bare) {
@@ -47,7 +52,7 @@ impl<'a> Scope<'a> {
                 }
             }
         }
-        let enough = declared.len().div_ceil(2).max(declared.len().min(2));
+        let enough = tables.len().div_ceil(2).max(tables.len().min(2));
         copies.retain(|_, count| *count >= enough);
         Self { options, others: copies.keys().map(|extra| format!("{prefix}{extra}")).collect() }
     }
@@ -104,7 +109,7 @@ mod tests {
     #[test]
     fn half_of_the_tables_make_another_installation() {
         let options = Options { prefix: "a_".to_owned(), prune: true, ..Options::default() };
-        let declared = ["a_item", "a_tag", "a_user", "a_new"];
+        let declared = ["a_item", "a_tag", "a_user", "a_new"].map(|name| Name::new(name, None));
         let scope = Scope::new(&options, declared, ["a_eu_item", "a_eu_tag", "a_order_item"]);
         assert_eq!(scope.fate("a_eu_old"), Fate::Foreign("a_eu_"));
         assert_eq!(scope.fate("a_order_item"), Fate::Dropped);

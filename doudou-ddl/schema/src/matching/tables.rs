@@ -14,8 +14,8 @@ pub struct Tables {
     pub sources: Vec<Option<usize>>,
     /// The pending renames, in execution order.
     pub renames: Vec<Rename>,
-    /// The present names of the declared tables.
-    declared: Vec<String>,
+    /// The name and the `rename_from` of each declared table.
+    declared: Vec<(String, Option<String>)>,
     undeclared: Vec<Undeclared>,
     /// The declared tables whose `rename_from` names form cycles.
     swapped: BTreeSet<String>,
@@ -47,10 +47,9 @@ impl Tables {
                 new_name: new_names.get(&position).map(|name| (*name).to_owned()),
             });
         let swapped = cycles(declared, case).into_iter().flatten();
-        let present = declared.iter().zip(&pairing.sources);
-        let present = present.map(|(table, source)| source.map_or(table.name, |at| existing[at]));
+        let own = |table: &Name<'_>| (table.name.to_owned(), table.renamed_from.map(str::to_owned));
         Self {
-            declared: present.map(str::to_owned).collect(),
+            declared: declared.iter().map(own).collect(),
             renames: renames.collect(),
             undeclared: undeclared.collect(),
             swapped: swapped.map(|at| declared[at].name.to_owned()).collect(),
@@ -71,7 +70,11 @@ impl Tables {
     ) -> Vec<usize> {
         let mut dropped = Vec::new();
         let names = self.undeclared.iter().map(|table| &*table.name);
-        let scope = Scope::new(options, self.declared.iter().map(String::as_str), names);
+        let scope = Scope::new(
+            options,
+            self.declared.iter().map(|(name, old)| Name::new(name, old.as_ref())),
+            names,
+        );
         for undeclared in
             self.undeclared.iter().filter(|it| is_managed(it.position) && !is_ours(&it.name))
         {

@@ -28,6 +28,8 @@ pub struct Options {
     /// MySQL and MariaDB: the time zone of the sessions that use the tables, such as `+08:00`.
     /// Default: UTC or the server's zone, as the rows show.
     pub time_zone: Option<String>,
+    /// The tables whose rows are updated after the plan has run.
+    pub(crate) updated_tables: Vec<String>,
     /// The fields that may read less than their columns hold, by table and column.
     pub(crate) fields: BTreeMap<(String, String), Column>,
 }

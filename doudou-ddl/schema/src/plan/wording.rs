@@ -135,9 +135,6 @@ pub(crate) const INCONVERTIBLE: &str = "rows that can't be converted";
 /// [`AtStake::what`] for the rows that would get a zero that their field can't read.
 pub(crate) const NO_VALUE: &str = "rows that would get a value that the field may not read";
 
-/// [`Change::reason`] of a foreign key that is restored after its columns have changed.
-pub(crate) const ADDED_AGAIN: &str = "added again";
-
 /// Separates a value before and after its change, in the second column of [`AtStake::query`].
 pub(crate) const ARROW: &str = "\u{1f}";
 

@@ -51,6 +51,12 @@ impl Release {
         options.keep_undeclared |= survey.bridge.keeps_undeclared;
         // Services add columns at the end, and moving one would rebuild a table that is in use.
         options.ignore_order |= survey.records.has_versions;
+        let updates = survey
+            .bridge
+            .tasks
+            .iter()
+            .filter(|task| matches!(task.action, Action::Fill(_) | Action::Copy));
+        options.updated_tables = updates.map(|task| task.table.name.clone()).collect();
         if survey.bridge.keeps_tables {
             options.prune = false;
             options.dropped_tables.clear();
@@ -162,6 +168,12 @@ impl Release {
     ) -> Result<(Report, Pass), Error> {
         let mut report = Report::default();
         let mut cautions: BTreeSet<_> = pass.survey.cautions().collect();
+        // No later pass may drop a table that the reviewed plan keeps.
+        if self.options.prune {
+            self.options
+                .ignored_tables
+                .extend(pass.plan.kept.iter().map(|kept| kept.table.clone()));
+        }
         for _ in 0..MAX_PASSES {
             if pass.is_empty() || pass.is_refused() {
                 return Ok((report, pass));

@@ -12,7 +12,7 @@ use super::version::Version;
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::Table;
-use crate::matching::{Fate, Scope};
+use crate::matching::{Fate, Name, Scope};
 use crate::plan::Error;
 
 /// The name of the version that used a table before any was recorded.
@@ -204,7 +204,8 @@ impl Release {
             let key = |table: &Table| table.full_name().to_string().to_lowercase();
             let names: BTreeSet<_> = named.iter().map(key).collect();
             let others = tables.iter().filter(|table| !names.contains(&key(table)));
-            let own = wanted.iter().map(|table| &*table.name);
+            let own =
+                wanted.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
             let scope = Scope::new(&self.options, own, others.map(|table| &*table.name));
             let is_dropped =
                 |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;

@@ -43,8 +43,12 @@ pub(super) fn convert(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> 
         true => (old.to_owned(), "0".to_owned(), "0".to_owned()),
         false => {
             let is_single = |ty: &ColumnType| matches!(ty, ColumnType::Float { double: false, .. });
-            let read =
-                if from.is_some_and(is_single) && !is_single(ty) { &shortest(old) } else { old };
+            let read = if from.is_some_and(is_single) && !is_single(ty) && storage(ty) != "INTEGER"
+            {
+                &shortest(old)
+            } else {
+                old
+            };
             let (value, lossy, malformed) = cast(read, ty);
             (value, lossy, format!("{malformed} OR {}", garbled(old, from, ty)))
         }

@@ -67,3 +67,16 @@ async fn a_row_that_is_committed_after_the_count_is_not_cut() {
         assert_eq!(names[1].as_deref(), Some("late"), "{run:?}");
     }
 }
+
+#[tokio::test]
+async fn postgres_counts_the_generated_values_that_a_new_type_changes() {
+    for mut project in Project::on("p").await {
+        let half = "#[dd(generated = \"v / 2\", stored)] half: Option<f64>";
+        declare(&project, &format!("v: i32, {half}"));
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item (id, v) VALUES (1, 3), (2, 4)").await.unwrap();
+        declare(&project, &format!("v: f64, {half}"));
+        project.run("sync").ended(1).prints(r#": 1, such as "1" → "1.5""#);
+        project.run("sync --allow-data-loss").ended(0);
+    }
+}

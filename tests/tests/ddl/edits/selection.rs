@@ -63,5 +63,16 @@ async fn an_installation_under_a_longer_prefix_is_left_alone() {
         let expected = "north_book north_eu_book north_eu_old north_eu_shelf north_shelf";
         assert_eq!(tables(&mut project).await, expected);
         project.run("sync --reverse").ended(0).prints("nothing to do");
+
+        // This takes several plans, and leaves the other installation behind.
+        let renamed =
+            "#[dd(rename_from = \"book\")] pub struct Work { #[dd(fill = \"id\")] pub n: i32,";
+        project.write("mod.rs", &STRUCTS.replace("pub struct Book {", renamed));
+        for _ in 0..2 {
+            project.run("sync --prune --allow-drop").ended(0);
+            assert!(
+                tables(&mut project).await.starts_with("north_eu_book north_eu_old north_eu_shelf")
+            );
+        }
     }
 }

@@ -6,7 +6,6 @@ use std::time::Instant;
 use super::monitor::Monitor;
 use super::{Connection, Planned, lock, plan, rights, scratch, statement};
 use crate::mysql::model::Schema;
-use crate::plan::wording::ADDED_AGAIN;
 use crate::plan::{
     ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
     Statement, admit,
@@ -49,7 +48,7 @@ pub async fn apply_without_lock(
 ) -> Result<Report, Error> {
     let Planned { plan, .. } = plan(connection, desired, options).await?;
     admit(&plan, apply)?;
-    rights::check(connection, &plan).await?;
+    rights::check(connection, &plan, apply).await?;
     scratch::validate(connection, &plan, desired).await?;
     let adds_keys = plan.changes().any(|change| {
         change.sign != Sign::Remove
@@ -137,12 +136,14 @@ async fn restore_keys(connection: &mut Connection, report: &mut Report) {
     let missing = missing_keys(report);
     let restores = |statement: &Statement| {
         missing.iter().any(|(table, _)| *table == statement.table)
-            && statement.changes.iter().any(|change| change.reason == ADDED_AGAIN)
+            && statement
+                .changes
+                .iter()
+                .all(|change| matches!(Object::of(change), Object::ForeignKey(_)))
     };
     let mut restored = BTreeSet::new();
-    let pending = report.failed.iter().map(|failed| &failed.statement).chain(&report.not_tried);
+    let pending = report.not_tried.iter();
     for statement in pending.filter(|statement| restores(statement)) {
-        // The chosen algorithm may be what has failed.
         if statement::run(connection, statement, None, &ApplyOptions::default()).await.is_ok() {
             let keys = statement.changes.iter().map(|change| change.object.to_lowercase());
             restored.extend(keys.map(|key| (statement.table.clone(), key)));

@@ -56,6 +56,15 @@ pub(super) fn foreign_charset(sql: &[u8]) -> Option<&str> {
     literals(sql).find(Literal::is_foreign)?.charset
 }
 
+/// Returns the charset of the first foreign literal in `declared` whose text `actual` lacks. A
+/// question mark that both have is a real one.
+pub(super) fn garbled_charset<'a>(declared: &'a str, actual: &str) -> Option<&'a str> {
+    let is_real = |own: &Literal<'_>| {
+        own.bytes.is_ascii() && literals(actual.as_bytes()).any(|other| other.bytes == own.bytes)
+    };
+    literals(declared.as_bytes()).find(|literal| literal.is_foreign() && !is_real(literal))?.charset
+}
+
 /// Lets the server convert the foreign literals of an unconverted definition to UTF-8. One that
 /// doesn't convert back to the same bytes stays as it is.
 pub(super) async fn decode(connection: &mut Connection, sql: &[u8]) -> Result<Vec<u8>, Error> {

@@ -41,6 +41,7 @@ pub async fn plan(
     if !unreadable.is_empty() {
         return Err(Error::Unreadable(unreadable));
     }
+    zone::check(connection, desired, &inspected.schema, options).await?;
     let completed = complete(desired, &inspected.schema, &server);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
     let compare = |respelled: &[Table]| {

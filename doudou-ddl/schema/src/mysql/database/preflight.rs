@@ -47,11 +47,10 @@ pub(super) fn check(
     });
     let existing = inspected.schema.matcher(server);
 
-    let is_altered = |table: &&Table| {
-        changed.contains_key(&server.table_key(&table.name)) && existing(table).is_some()
-    };
+    let is_altered = |table: &&Table| changed.contains_key(&server.table_key(&table.name));
     let altered = declared.tables.iter().filter(is_altered);
-    let mut conflicts = Vec::from_iter(altered.filter_map(|table| garbled_text(table, server)));
+    let mut conflicts =
+        Vec::from_iter(altered.filter_map(|table| garbled_text(table, existing(table)?, server)));
     for (name, table) in &tables {
         let mut report = |message| conflicts.push(Conflict { table: name.clone(), message });
         let is_new = changes(name, Object::Table);
@@ -127,9 +126,9 @@ pub(super) fn check(
 }
 
 /// Finds a text such as `_gbk'??'`. A struct is UTF-8, so the server would store another text.
-fn garbled_text(table: &Table, server: &Server) -> Option<Conflict> {
+fn garbled_text(table: &Table, old: &Table, server: &Server) -> Option<Conflict> {
     let create = create_table(table, false, server);
-    let charset = literals::foreign_charset(create.as_bytes())?;
+    let charset = literals::garbled_charset(&create, &create_table(old, false, server))?;
     let message = format!(
         "the text after `_{charset}` in an expression would be garbled: write the right text \
          without `_{charset}`, or read it from the table with `sync --reverse`"

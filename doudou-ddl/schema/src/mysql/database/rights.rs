@@ -4,14 +4,18 @@
 //! each statement with a mistake that it finds only after it has checked the rights.
 
 use super::{Connection, Error, Refusal, error, zone};
-use crate::plan::{Object, Plan, Sign, Statement};
+use crate::plan::{Algorithm, ApplyOptions, Lock, Object, Plan, Sign, Statement};
 
 /// The errors for a missing right on a database, a table, a column or the server.
 const DENIED: [u16; 4] = [1044, 1142, 1143, 1227];
 
 /// Fails if the account lacks a right for a statement between the drop of a foreign key and the
-/// addition of one.
-pub(super) async fn check(connection: &mut Connection, plan: &Plan) -> Result<(), Error> {
+/// addition of one, or if the options forbid that addition.
+pub(super) async fn check(
+    connection: &mut Connection,
+    plan: &Plan,
+    apply: &ApplyOptions,
+) -> Result<(), Error> {
     let has_key = |statement: &Statement, except: Sign| {
         let mut changes = statement.changes.iter().filter(|change| change.sign != except);
         changes.any(|change| matches!(Object::of(change), Object::ForeignKey(_)))
@@ -19,6 +23,16 @@ pub(super) async fn check(connection: &mut Connection, plan: &Plan) -> Result<()
     let first = plan.statements.iter().position(|statement| has_key(statement, Sign::Add));
     let last = plan.statements.iter().rposition(|statement| has_key(statement, Sign::Remove));
     let between = first.zip(last).and_then(|(first, last)| plan.statements.get(first + 1..=last));
+    let may_copy = matches!(apply.algorithm, None | Some(Algorithm::Default | Algorithm::Copy));
+    if between.and_then(<[_]>::last).is_some_and(|last| last.alter)
+        && (!may_copy || apply.lock == Some(Lock::None))
+    {
+        return Err(Error::Options(
+            "a dropped foreign key could not be added again: that copies its table and blocks \
+             writes, so leave out the algorithm and the lock"
+                .to_owned(),
+        ));
+    }
     let probes = between
         .unwrap_or_default()
         .iter()

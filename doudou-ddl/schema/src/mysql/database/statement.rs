@@ -51,7 +51,8 @@ async fn run_lossy(
         }
         count_again(connection, statement, table).await?;
     }
-    let loose = STRICT.replace("STRICT_ALL_TABLES,", "");
+    // Otherwise MySQL would zero the invalid dates of other columns.
+    let loose = STRICT.replace("STRICT_ALL_TABLES", "ALLOW_INVALID_DATES");
     execute(connection, format!("SET sql_mode = '{loose}'")).await?;
     run_with_options(connection, statement, apply).await
 }

@@ -4,8 +4,8 @@
 //! session. Ours is UTC, but other programs may have written the rows in the server's zone.
 
 use super::{Connection, Error};
-use crate::mysql::diff::{differ, follows_zone, rounded, sessions_zone};
-use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Table, same_name};
+use crate::mysql::diff::{differ, follows_zone, is_local, rounded, sessions_zone};
+use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Schema, Table, same_name};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql::identifier;
 use crate::plan::wording::{ARROW, example};
@@ -29,6 +29,43 @@ struct Outcome {
     changed: u64,
     /// A checksum of each expression that is stored where no query can read it.
     hidden: Vec<Option<String>>,
+}
+
+/// Fails if the server doesn't know the named zone, or if updating the rows of a table would change
+/// its generated values.
+pub(super) async fn check(
+    connection: &mut Connection,
+    desired: &Schema,
+    actual: &Schema,
+    options: &Options,
+) -> Result<(), Error> {
+    if options.time_zone.is_some() {
+        let attempt = connection.query(format!("{SET}{}; {SET_UTC}", sessions_zone(options))).await;
+        attempt.complete("trying the time zone")?;
+    }
+    let server = &connection.server().clone();
+    for name in &options.updated_tables {
+        let Some(table) = desired.table(name).and_then(|table| actual.matcher(server)(table))
+        else {
+            continue;
+        };
+        let table = &canonical(table, server);
+        let stored = Vec::from_iter(
+            table.columns.iter().filter(|column| is_stored_again(column, table, table)),
+        );
+        if !stored.is_empty()
+            && let Some(change) =
+                outcome(connection, SET_UTC, table, &stored, &[], options).await?.changes.first()
+        {
+            let message = format!(
+                "a `fill` or a rename updates its rows in UTC, but the {} was computed in another \
+                 time zone; make this change in SQL, in a session of that zone",
+                change.object
+            );
+            return Err(Error::Conflicts(vec![Conflict { table: name.clone(), message }]));
+        }
+    }
+    Ok(())
 }
 
 /// Makes the statements for one table run in the zone that keeps its generated values, and adds
@@ -91,7 +128,8 @@ fn succeeds(new: &Column, old: &Column) -> bool {
 }
 
 fn is_stored_again(column: &Column, old: &Table, new: &Table) -> bool {
-    column.generated.as_ref().is_some_and(|made| made.stored && follows_zone(old, &made.expression))
+    column.generated.as_ref().is_some_and(|made| made.stored)
+        && is_local(old, column)
         && new.columns.iter().any(|kept| succeeds(kept, column) && kept.generated.is_some())
 }
 
@@ -124,14 +162,22 @@ fn hidden_expressions(old: &Table, new: &Table) -> Vec<String> {
     found
 }
 
-/// Whether a statement converts a column from or to `TIMESTAMP`, or writes a time as its default.
+/// Whether a statement converts a column from or to `TIMESTAMP`, writes a time as its default, or
+/// has counted its generated values in UTC.
 fn needs_utc(column: &Column, old: &Table, statement: &Statement) -> bool {
     let is_instant = |column: &Column| matches!(column.ty, ColumnType::Timestamp(_));
     let former = old.columns.iter().find(|former| succeeds(column, former));
     let has_time =
         matches!(&column.default, Some(DefaultValue::Literal(time)) if !time.starts_with("0000"));
-    statement.changes.iter().any(|change| Object::of(change) == Object::Column(&column.name))
-        && (is_instant(column) && has_time
+    let mut own = statement
+        .changes
+        .iter()
+        .filter(|change| Object::of(change) == Object::Column(&column.name))
+        .peekable();
+    own.peek().is_some()
+        && (own.any(|change| change.allow.is_some())
+            && former.is_some_and(|former| is_local(old, former))
+            || is_instant(column) && has_time
             || former.is_some_and(|former| is_instant(former) != is_instant(column)))
 }
 
@@ -172,7 +218,8 @@ async fn outcome(
         outcome.changes.push(Change {
             sign: Sign::Change,
             object: Object::Column(&column.name).into(),
-            reason: "computed again if the table is copied".to_owned(),
+            reason: "computed again if the table is copied; `--time-zone` sets the zone for that"
+                .to_owned(),
             risk: Risk::LosesData,
             allow: Some(Allow::DataLoss),
             at_stake: Some(AtStake { query, what, rows: Some(rows) }),

@@ -90,7 +90,7 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
         collected.note(format!("collation {before} → {after}"), Risk::Rebuild);
     }
     if desired.nullable != actual.nullable {
-        collected.nullability(desired, &c);
+        collected.nullability(desired, actual, &c);
     }
     if desired.default != actual.default {
         let (before, after) = (show(actual.default.as_ref()), show(desired.default.as_ref()));
@@ -194,7 +194,11 @@ impl Changes<'_> {
         if conversion.changed.is_some() || risk == Risk::LosesData || !conversion.may_reject() {
             let changed = conversion.changed.as_deref().unwrap_or("FALSE");
             let rows = Rows {
-                condition: conversion.choose(&name, changed, "FALSE"),
+                condition: match effect {
+                    // The default replaces `NULL` too.
+                    Effect::Replaces if desired.default.is_some() => "TRUE".to_owned(),
+                    _ => conversion.choose(&name, changed, "FALSE"),
+                },
                 what: conversion.what,
             };
             let at_stake = Some(pair.count_with(&rows, &values));
@@ -202,7 +206,7 @@ impl Changes<'_> {
         }
     }
 
-    fn nullability(&mut self, desired: &Column, c: &str) {
+    fn nullability(&mut self, desired: &Column, actual: &Column, c: &str) {
         if desired.nullable {
             return self.note("NOT NULL → NULL".to_owned(), Risk::Rebuild);
         }
@@ -211,9 +215,14 @@ impl Changes<'_> {
         // Replacing NULL in a foreign key column would create orphans.
         let refers = self.pair.desired.foreign_keys.iter().flat_map(|key| &key.columns);
         let refers = refers.into_iter().any(|name| same_name(name, &desired.name));
+        let gets_now = desired.ty == actual.ty
+            && matches!(
+                (&desired.ty, &desired.default),
+                (ColumnType::Timestamp(_), Some(DefaultValue::CurrentTimestamp(_)))
+            );
         match desired.generated.is_some() || refers {
             true => self.push(reason, Risk::MayFail, None, Some(rows)),
-            false if !conversion::reads_zero(self.pair, desired) => {
+            false if !gets_now && !conversion::reads_zero(self.pair, desired) => {
                 self.push(
                     reason,
                     Risk::MayFail,

@@ -4,7 +4,7 @@ use super::conversion::{differ, rounded, shown};
 use super::counts::{self, Rows};
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
-use crate::mysql::sql::identifier;
+use crate::mysql::sql::{identifier, string};
 use crate::plan::wording::{CHANGED, COMPUTED};
 use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
 
@@ -16,6 +16,11 @@ pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>)
         _ => {
             let value = format!("({})", evaluated_expression(pair, desired, actual)?);
             let mut condition = exceeds(&value, &desired.ty);
+            if let Some(charset) = desired.charset.as_ref().filter(|charset| *charset != "utf8mb4")
+            {
+                let stored = format!("CONVERT({value} USING {charset})");
+                condition += &format!(" OR {}", differ(&stored, &value, &desired.ty));
+            }
             if !desired.nullable {
                 condition = format!("{value} IS NULL OR {condition}");
             }
@@ -43,8 +48,9 @@ pub(super) fn recomputed(
         return None;
     }
     let mut present = identifier(pair.old_name(&actual.name));
-    // A stored value may be from another time zone. `database::zone` counts those.
-    if super::zone::follows_zone(&pair.actual, expression) {
+    // The server may have stored other digits than a query shows, or a value from another time
+    // zone, which `database::zone` counts.
+    if !is_doubtful || super::zone::is_local(&pair.actual, actual) {
         let original = pair.original.column(pair.old_name(&actual.name))?.generated.as_ref()?;
         present = rounded(&format!("({})", original.expression), &actual.ty);
     }
@@ -88,14 +94,23 @@ fn exceeds(value: &str, ty: &ColumnType) -> String {
             let (min, max) = kind.range(*unsigned);
             format!("ROUND({value} + 0) NOT BETWEEN {min} AND {max}")
         }
-        ColumnType::Decimal { precision, scale, .. } => {
+        ColumnType::Decimal { precision, scale, unsigned, .. } => {
             let zeros = "0".repeat(precision.saturating_sub(*scale).into());
-            format!("ABS(ROUND({value} + 0, {scale})) >= 1{zeros}")
+            format!("ABS(ROUND({value} + 0, {scale})) >= 1{zeros} OR {unsigned} AND {value} < 0")
         }
         ColumnType::Char(n) | ColumnType::Varchar(n) => {
             format!("CHAR_LENGTH(RTRIM({value})) > {n}")
         }
         ColumnType::Binary(n) | ColumnType::Varbinary(n) => format!("LENGTH({value}) > {n}"),
+        ColumnType::Text(size) | ColumnType::Blob(size) => {
+            format!("LENGTH({value}) > {}", size.max_bytes())
+        }
+        // A number stands for the member at that position.
+        ColumnType::Enum(members) => {
+            let positions = (1..=members.len()).map(|position| position.to_string());
+            let valid = members.iter().cloned().chain(positions).map(|member| string(&member));
+            format!("CONVERT({value} USING utf8mb4) NOT IN ({})", Vec::from_iter(valid).join(", "))
+        }
         // Never true, but the count fails if the value can't be evaluated.
         _ => format!("LENGTH({}) < 0", rounded(value, ty)),
     }

@@ -81,6 +81,17 @@ impl<'a> Projection<'a> {
                 let conversion = conversion::convert(self.pair, actual, desired);
                 collated(&conversion.choose(&stored, &conversion.value, "NULL"), desired)
             }
+            (_, ColumnType::Integer { width, zerofill, .. })
+                if changes_padding(actual, desired) =>
+            {
+                self.retyped = true;
+                match width.filter(|_| *zerofill) {
+                    Some(width) => {
+                        format!("LPAD({stored} + 0, GREATEST({width}, LENGTH({stored} + 0)), '0')")
+                    }
+                    None => format!("({stored} + 0)"),
+                }
+            }
             (Effect::Unchanged, _) | (_, ColumnType::Integer { .. }) => stored.clone(),
             // The same value may have another text: 1.5 and 1.50.
             (_, ty) => rounded(&stored, ty),
@@ -172,6 +183,13 @@ impl<'a> Projection<'a> {
             None => rows.to_owned(),
         }
     }
+}
+
+/// Whether the text of an integer may get another number of leading zeros.
+fn changes_padding(old: &Column, new: &Column) -> bool {
+    let is_padded =
+        |column: &Column| matches!(column.ty, ColumnType::Integer { zerofill: true, .. });
+    old.ty != new.ty && (is_padded(old) || is_padded(new))
 }
 
 /// Whether an expression gives each row a different value.

@@ -29,7 +29,7 @@ pub use complete::{complete, replaces_default_collation};
 pub(crate) use {
     conversion::{differ, rounded},
     table::sessions_zone,
-    zone::follows_zone,
+    zone::{follows_zone, is_local},
 };
 
 use crate::mysql::model::{Schema, Server, Table, by_name};

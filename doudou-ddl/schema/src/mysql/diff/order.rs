@@ -13,7 +13,6 @@ use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::parallel;
-use crate::plan::wording::ADDED_AGAIN;
 use crate::plan::{Change, Kept, Plan, Risk, Sign};
 
 /// The planned work for one declared table.
@@ -360,7 +359,7 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
                         let reason = "dropped temporarily while its columns change".to_owned();
                         let change = Change::safe(Sign::Change, object(old), reason);
                         moves.early.push(drop.with(change));
-                        let reason = ADDED_AGAIN.to_owned();
+                        let reason = "added again".to_owned();
                         let restored = Change { sign: Sign::Change, reason, ..counted(new) };
                         moves.late.push(add_key(&as_declared(new), Some(restored)));
                     }

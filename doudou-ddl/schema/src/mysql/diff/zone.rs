@@ -1,7 +1,14 @@
 //! Finds the expressions whose result depends on the session's time zone.
 
-use crate::mysql::model::{ColumnType, Table};
+use crate::mysql::model::{Column, ColumnType, Table};
 use crate::mysql::sql::identifier;
+
+/// Whether a column of `table` is generated, and may get another value in another time zone.
+pub(crate) fn is_local(table: &Table, column: &Column) -> bool {
+    column.generated.as_ref().is_some_and(|generated| {
+        matches!(column.ty, ColumnType::Timestamp(_)) || follows_zone(table, &generated.expression)
+    })
+}
 
 /// Whether a canonical expression of `table` may have another result in another time zone.
 pub(crate) fn follows_zone(table: &Table, expression: &str) -> bool {

@@ -190,6 +190,9 @@ impl Conversion {
                 return Some(format!("concat({value}) !~ '^({UUID})$' AND {value} NOTNULL"));
             }
             Some((_, true)) => return Some(format!("length({column}::text) > length({value})")),
+            Some((Rust::Decimal, _)) if new == Rust::BigDecimal => {
+                return Some(format!("abs({value}) >= 1e28 OR min_scale({value}) > 28"));
+            }
             // The smallest integer has 16 bits.
             Some((Rust::Int { bits: 8, unsigned: false }, _))
                 if family(&self.new) == Family::Number =>
@@ -225,6 +228,7 @@ impl Conversion {
         let back = format!("{value}{}", self.casts[1]);
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
         let array = if self.new.is_array() { "[]" } else { "" };
+        let types = [&self.old, &self.new].map(|ty| rust_type(&ty.base));
         let has_value = format!("num_nulls({column}) = 0");
         match (family(&self.old), family(&self.new)) {
             _ if self.old.is_array() != self.new.is_array() => has_value,
@@ -236,13 +240,21 @@ impl Conversion {
             | (_, Json | Bytes)
             | (Text, Bool | Moment)
             | (Bool | Moment, Text) => has_value,
+            // The text of a large float has other digits than its value.
+            _ if matches!(types, [Rust::Float | Rust::Double, Rust::Int { .. }]) => {
+                format!("{source} <> {back}")
+            }
+            _ if matches!(types, [Rust::Int { .. }, Rust::Float | Rust::Double]) => format!(
+                "CASE WHEN abs({value}) >= 2 ^ 63 THEN true ELSE {value}::bigint <> {source} \
+                 OR {value}::text::numeric <> {source} END"
+            ),
             // A rounded or cut number may have no way back.
             (Number, Number) => {
                 let [old, new] = [&source, &value]
                     .map(|number| format!("{number}::text{array}::numeric{array}"));
                 format!("{old} <> {new}")
             }
-            (Number, Text) => differ(&format!("{value}::text{array}")),
+            (Number | Family::Other, Text) => differ(&format!("{value}::text{array}")),
             (Number, _) => format!("{source} <> {back}"),
             _ => differ(&back),
         }

@@ -47,6 +47,12 @@ pub(super) fn unreadable(
         (Some(Type::Time), Family::Time) => {
             format!("TIME_TO_SEC({value}) < 0 OR HOUR({value}) > 23")
         }
+        (Some(Type::Decimal), _)
+            if matches!(to.ty, ColumnType::Decimal { precision: 29.., .. }) =>
+        {
+            let short = format!("IF({text} LIKE '%.%', TRIM(TRAILING '0' FROM {text}), {text})");
+            format!("LENGTH(REPLACE(REPLACE({short}, '.', ''), '-', '')) > 28")
+        }
         (Some(Type::Int { bits, unsigned }), Family::Exact) => {
             let count = 1_i128 << bits;
             let least = if *unsigned { 0 } else { -count / 2 };

@@ -115,7 +115,7 @@ fn to_bytes(source: &Source<'_>, to: &Column) -> Option<Conversion> {
     let name = source.name;
     let whole = bytes(name);
     let mut conversion = match to.ty {
-        ColumnType::Binary(_) => Conversion::new(rounded(name, &to.ty))
+        ColumnType::Binary(_) => Conversion::new(rounded(&whole, &to.ty))
             .named("rows that are cut or padded with zero bytes"),
         ColumnType::Varbinary(length) => Conversion::new(format!("LEFT({whole}, {length})"))
             .named(format!("rows longer than {length} bytes")),

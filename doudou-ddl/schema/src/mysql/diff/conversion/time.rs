@@ -16,7 +16,11 @@ pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion
     let is_integer = matches!(source.column.ty, ColumnType::Integer { .. });
     let is_parsed = source.family == Family::Text || is_integer && !is_clock;
     let exact = if is_parsed { rounded(&utf8(name), &finest) } else { name.to_owned() };
-    let value = rounded(&exact, ty);
+    let value = match (source.family, ty) {
+        // MySQL rounds to seconds first, which can give the next day.
+        (Family::Date, ColumnType::Date) => rounded(&rounded(name, &ColumnType::DateTime(0)), ty),
+        _ => rounded(&exact, ty),
+    };
     let mut conversion = Conversion::new(&value).changes_if(format!("{value} <> {exact}"));
     conversion = match (source.family, ty) {
         _ if is_parsed => {

@@ -1,5 +1,7 @@
 //! Changes the type, the default and the nullability of a column.
 
+use std::collections::BTreeSet;
+
 use super::{Alter, alter_column};
 use crate::declared::reading::is_parsed_text;
 use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, TableLock, Work, wording};
@@ -9,7 +11,7 @@ use crate::postgres::diff::dependents::{Needed, forbidden};
 use crate::postgres::diff::enums::label_list;
 use crate::postgres::diff::rows::count_where;
 use crate::postgres::diff::step::{Slot, Step, change};
-use crate::postgres::expression::mentions;
+use crate::postgres::expression::{self, mentions};
 use crate::postgres::model::{Column, Sql, Table, is_same_default, write};
 use crate::postgres::names::{LEFTOVER, conventional, identifier};
 
@@ -142,9 +144,7 @@ impl Diff<'_> {
         if refused.is_refused(&[]) {
             return refused;
         }
-        let [before, after] = conversion.shown(&column);
-        let example = format!(", min(concat({before}, '{}', {after}))", wording::ARROW);
-        let example = if self.options.shows_values { &example } else { "" };
+        let example = self.example(&conversion.shown(&column));
         let count = |condition: String| {
             format!("SELECT count(*){example} FROM {} WHERE {condition}", table.stored)
         };
@@ -156,6 +156,54 @@ impl Diff<'_> {
         let what =
             if conversion.zone.is_some() { wording::CHANGED_IN_ZONE } else { wording::CHANGED };
         lossy(changed, self.stake(&table.name, query, what))
+    }
+
+    /// Returns the second column of a count, for a value before and after its change.
+    fn example(&self, [before, after]: &[String; 2]) -> String {
+        match self.options.shows_values {
+            true => format!(", min(concat({before}, '{}', {after}))", wording::ARROW),
+            false => String::new(),
+        }
+    }
+
+    /// Returns `changed` with the rows in which a generated column gets another value, if its type
+    /// or that of a column which it reads changes.
+    pub(super) fn recomputed(
+        &mut self,
+        at: usize,
+        [old, new]: [&Column; 2],
+        changed: &Change,
+    ) -> Option<Change> {
+        let (wanted, table) = self.pair(at);
+        let table = table?;
+        let sql = &new.generated.as_ref()?.expression.text;
+        let names = BTreeSet::from_iter(expression::columns(sql));
+        let inputs = names.iter().filter_map(|name| wanted.column(name));
+        let inputs: Vec<_> =
+            inputs.map(|input| Some([table.column(&input.name)?, input])).collect::<Option<_>>()?;
+        let is_retyped =
+            inputs.iter().chain([&[old, new]]).any(|[old, new]| self.changes_type(old, new));
+        // No query can use such a type yet.
+        if !is_retyped || !self.unsettled_enums.is_empty() {
+            return None;
+        }
+        let mut values = format!("{} AS doudou_before", identifier(&old.stored));
+        for [old, new] in inputs {
+            let value = self.conversion(&old.ty, &new.ty).value(&identifier(&old.stored));
+            values += &format!(
+                ", {value}{} AS {}",
+                write::collate(new.collation.as_ref()),
+                identifier(&new.name)
+            );
+        }
+        let after = format!("({sql})::{}", new.ty.sql);
+        let query = format!(
+            "SELECT count(*){} FROM (SELECT {values} FROM {}) AS future \
+             WHERE to_jsonb(doudou_before) IS DISTINCT FROM to_jsonb({after})",
+            self.example(&["doudou_before".to_owned(), after.clone()]),
+            table.stored
+        );
+        Some(lossy(changed.clone(), self.stake(&table.name, query, wording::CHANGED)))
     }
 
     /// Adds the rows with `NULL` to a change to `NOT NULL`. Returns the value that replaces it.

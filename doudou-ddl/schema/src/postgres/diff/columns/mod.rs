@@ -142,6 +142,10 @@ impl Diff<'_> {
                 removed.at_stake = Some(self.stake(&table.name, query, "rows that hold a value"));
                 removed.risk = Risk::LosesData;
                 removed.allow = Some(if wanted.is_some() { Allow::DataLoss } else { Allow::Drop });
+            } else if let Some(counted) =
+                wanted.and_then(|wanted| self.recomputed(at, [column, wanted], &removed))
+            {
+                removed = counted;
             }
             alter.push(
                 format!("DROP COLUMN {}", identifier(&column.name)),

@@ -81,7 +81,7 @@ async fn constraints_are_counted_on_the_future_values() {
             (
                 "ALTER TABLE c MODIFY id ENUM('1','2','3') NOT NULL",
                 r#"struct C { #[dd(type = "enum('3')", unique)] id: String }"#,
-                one,
+                "not a member: 2",
             ),
             ("", r#"struct C { #[dd(rename_from = "id", check = "n > 1")] n: i32 }"#, one),
             (

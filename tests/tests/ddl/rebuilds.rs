@@ -189,3 +189,13 @@ async fn an_invalid_date_beside_a_cut_value_stays() {
         );
     }
 }
+
+#[tokio::test]
+async fn one_side_of_a_foreign_key_cannot_get_another_stored_form() {
+    for server in servers() {
+        let project = adopt(server, &SHELVES.replace("int", "decimal(7,1)")).await;
+        let shelf = project.path().join("src/domain/shelf.rs");
+        fs::write(&shelf, fs::read_to_string(&shelf).unwrap().replace("(7,1)", "(12,4)")).unwrap();
+        project.run("sync").ended(1).prints("until both sides have the same type: 1");
+    }
+}

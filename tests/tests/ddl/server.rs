@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow};
+use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow, MySqlSslMode};
 use sqlx::{AssertSqlSafe, Column as _, Connection as _, Row as _};
 
 /// A server under test.
@@ -178,7 +178,11 @@ fn start(
         .arg(format!("--port={port}"))
         .args(["--skip-name-resolve", "--key-buffer-size=1M", "--max-allowed-packet=16M"])
         .args(["--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"])
-        .args(["--innodb-doublewrite=0", "--innodb-buffer-pool-size=64M"])
+        .args([
+            "--innodb-doublewrite=0",
+            "--innodb-buffer-pool-size=64M",
+            "--default-time-zone=+00:00",
+        ])
         .args(options)
         .args(files.iter().map(|(option, _)| path(option, option)))
         .env("TMPDIR", &temporary)
@@ -455,7 +459,11 @@ fn quoted(name: &str) -> String {
 async fn connect(url: &str) -> Result<MySqlConnection, sqlx::Error> {
     let options = MySqlConnectOptions::from_str(url)?;
     let options = options.pipes_as_concat(false).no_engine_substitution(false);
-    MySqlConnection::connect_with(&options).await
+    // Without optimisation, a TLS handshake costs more than most tests.
+    match MySqlConnection::connect_with(&options.clone().ssl_mode(MySqlSslMode::Disabled)).await {
+        Err(_) => MySqlConnection::connect_with(&options).await,
+        plain => plain,
+    }
 }
 
 async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {

@@ -86,7 +86,7 @@ pub(crate) fn structs(case: &Case) -> Result<Schema, String> {
 }
 
 async fn open(database: &Database) -> Connection {
-    Connection::open(&database.url.parse().unwrap()).await.unwrap()
+    Connection::open(&format!("{}?tls=disabled", database.url).parse().unwrap()).await.unwrap()
 }
 
 fn statements<'a>(statements: impl IntoIterator<Item = &'a str>) -> String {

@@ -30,7 +30,7 @@ impl<'a> Scope<'a> {
     /// Looks for other installations among the `undeclared` tables.
     ///
     /// One may be a release behind or ahead, so half of the `declared` tables are enough. A single
-    /// one is not, unless it is the only one: `order_item` is no copy of `item`.
+    /// one is not, unless it is the only one and has a prefix: `order_item` is no copy of `item`.
     pub fn new<'n>(
         options: &'a Options,
         declared: impl IntoIterator<Item = Name<'n>>,
@@ -52,7 +52,8 @@ impl<'a> Scope<'a> {
                 }
             }
         }
-        let enough = tables.len().div_ceil(2).max(tables.len().min(2));
+        let least = if prefix.is_empty() { 2 } else { tables.len().min(2) };
+        let enough = tables.len().div_ceil(2).max(least);
         copies.retain(|_, count| *count >= enough);
         Self { options, others: copies.keys().map(|extra| format!("{prefix}{extra}")).collect() }
     }
@@ -63,7 +64,12 @@ impl<'a> Scope<'a> {
         let name = local(table).to_lowercase();
         let bare = name.strip_prefix(&self.options.prefix.to_lowercase());
         let spellings = [&table.to_lowercase(), &name, bare.unwrap_or(&name)];
-        let mut patterns = self.options.ignored_tables.iter().map(|pattern| pattern.to_lowercase());
+        // The tables of the connection's own schema are named without it.
+        let patterns = self.options.ignored_tables.iter().map(|pattern| pattern.to_lowercase());
+        let mut patterns = patterns.map(|pattern| match pattern.strip_prefix("public.") {
+            Some(rest) if !table.contains('.') => rest.to_owned(),
+            _ => pattern,
+        });
         if patterns.any(|pattern| spellings.iter().any(|name| matches(&pattern, name))) {
             return Fate::Ignored;
         }

@@ -3,7 +3,7 @@
 use super::conversion::{self, Effect, shown};
 use super::counts::{self, Rows};
 use super::table::Pair;
-use crate::declared::reading::is_parsed_text;
+use crate::declared::{self, reading::is_parsed_text};
 use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
 };
@@ -73,11 +73,13 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
         Changes { pair, object: Object::Column(&desired.name).to_string(), changes: Vec::new() };
     let c = identifier(pair.old_name(&actual.name));
     let recoded = desired.charset != actual.charset;
+    let reads_less =
+        |field: &declared::Column| is_parsed_text(field) || field.ty == declared::Type::Time;
     let effect = match conversion::effect(actual, desired, pair.server) {
         Effect::Unchanged if desired.ty == actual.ty => Effect::Unchanged,
         // Its values are computed, not converted.
         _ if desired.generated.is_some() => Effect::Fits,
-        Effect::Fits if pair.field(desired).is_some_and(is_parsed_text) => Effect::Inexact,
+        Effect::Fits if pair.field(desired).is_some_and(reads_less) => Effect::Inexact,
         effect => effect,
     };
     collected.conversion(desired, actual, effect);

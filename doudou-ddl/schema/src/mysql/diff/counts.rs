@@ -6,7 +6,7 @@
 use super::conversion::{self, Effect, collated, rounded};
 use super::table::Pair;
 use crate::mysql::model::{
-    Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
+    Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table,
 };
 use crate::mysql::sql::{self, identifier, string};
 use crate::plan::AtStake;
@@ -293,11 +293,41 @@ pub(super) enum Parent<'a> {
     External,
 }
 
+/// Whether a new type gives the two sides of a key other bytes for the same value. InnoDB compares
+/// those bytes, so it would find no parent although a query does.
+fn parts_sides(child: &Pair<'_>, key: &ForeignKey, parent: &Pair<'_>) -> bool {
+    use ColumnType as T;
+    let differ = |one: &Column, other: &Column| match (&one.ty, &other.ty) {
+        (T::Enum(one), T::Enum(other)) => !one.starts_with(other) && !other.starts_with(one),
+        (T::Decimal { .. } | T::DateTime(_) | T::Timestamp(_) | T::Time(_), _) => {
+            one.ty != other.ty
+        }
+        // These collations don't ignore the padding.
+        (T::Char(_), _) | (_, T::Char(_)) => {
+            let collation = one.collation.as_deref().unwrap_or_default();
+            one.ty != other.ty && (collation.contains("_0900_") || collation.contains("nopad"))
+        }
+        _ => false,
+    };
+    key.columns.iter().zip(&key.references).any(|(own, referenced)| {
+        let in_tables = |child: &Table, parent: &Table| {
+            Some(differ(child.column(own)?, parent.column(referenced)?))
+        };
+        in_tables(&child.desired, &parent.desired) == Some(true)
+            && in_tables(&child.actual, &parent.actual) == Some(false)
+    })
+}
+
 /// Counts the rows that will have no parent row.
 pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> Option<AtStake> {
     let mut projection = Projection::new(pair);
     let keys = projection.columns(&key.columns)?;
+    let mut what = format!("rows without a parent row in `{}`", key.table);
     let parents = match parent {
+        Parent::Existing(parent) if parts_sides(pair, key, parent) => {
+            what += " until both sides have the same type";
+            None
+        }
         Parent::New => None,
         Parent::Existing(parent) => {
             let mut projection = Projection::new(parent);
@@ -325,6 +355,6 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
             for_keys(keys.len(), " AND ", |n| format!("c.k{n} = p.k{n}")),
         ),
     };
-    let what = projection.describe(&format!("rows without a parent row in `{}`", key.table));
+    let what = projection.describe(&what);
     Some(AtStake { query, what, rows: None })
 }

@@ -30,7 +30,8 @@ async fn on_mysql() {
     let Some(server) = server::private_mysql("-east-mysql", &[ZONE]) else {
         return crate::skip::skip(server::NO_MYSQL);
     };
-    every_pair("mysql", &Box::leak(Box::new(server)).database("pairs").await.url).await;
+    let database = Box::leak(Box::new(server)).database("pairs").await;
+    every_pair("mysql", &format!("{}?ssl-mode=disabled", database.url)).await;
 }
 
 #[tokio::test]
@@ -73,7 +74,7 @@ async fn every_pair(database: &str, url: &str) {
     subjects.retain(|subject| subject.is_on(database));
     let part = std::env::var("DOUDOU_CASE").unwrap_or_default();
     let takes_all = std::env::var_os("DOUDOU_SOAK").is_some() || !part.is_empty();
-    let pairs = subjects.iter().rev().flat_map(|from| subjects.iter().map(move |to| (from, to)));
+    let pairs = subjects.iter().flat_map(|from| subjects.iter().map(move |to| (from, to)));
     let mut failures = 0;
     for (from, to) in pairs.step_by(if takes_all { 1 } else { SAMPLE }) {
         let name = format!("{} → {}", from.name(), to.name());

@@ -97,7 +97,9 @@ impl Seen {
             (Self::Bytes(_), Self::Time(time)) => !time.starts_with(&text),
             (Self::Bytes(_), Self::Uuid(_)) => text.len() == 32,
             // The part that was cut off had only zeros.
-            (Self::Time(_), Self::Bytes(cut)) => cut.len() < 8,
+            (Self::Time(_), Self::Bytes(cut)) => {
+                cut.len() < "07:30:00".len() || cut.len() == "2026-01-05 07:30".len()
+            }
             _ => false,
         }
     }

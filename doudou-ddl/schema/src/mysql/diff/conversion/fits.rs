@@ -35,8 +35,8 @@ pub(super) fn type_has_room(from: &Column, to: &Column, server: &Server) -> bool
         (T::Geometry(_), T::Geometry(_)) | (T::Date, T::DateTime(_)) => true,
         (_, T::Json) => family(old) == Family::Text,
         (T::Text(old), T::Text(new)) => old <= new,
-        // A `CHAR` drops final spaces, and the padding of a `BINARY` would become part of the value.
-        (T::Varchar(_) | T::Text(_), T::Char(_)) | (T::Binary(_), _) => false,
+        // A `CHAR` drops final spaces.
+        (T::Varchar(_) | T::Text(_), T::Char(_)) => false,
         (_, T::Char(length) | T::Varchar(length)) => {
             characters(old).is_some_and(|most| most <= u64::from(*length))
         }

@@ -55,6 +55,7 @@ fn replaces(old: &ColumnType, new: &ColumnType) -> bool {
         (T::Geometry(old), T::Geometry(new)) => old != "geometry" && new != "geometry",
         (T::Geometry(_), _) | (_, T::Geometry(_)) => true,
         _ if is_vector(old) || is_vector(new) => true,
+        (T::Other(old), T::Other(new)) => old == "uuid" || new == "uuid",
         (T::Other(_), other) | (other, T::Other(_)) => {
             matches!(family(other), Exact | Float | Date | Time)
         }

@@ -38,7 +38,9 @@ pub(super) fn convert(source: &Source<'_>, to: &Column) -> Option<Conversion> {
         (T::Bit(_), _) => return None,
         (_, T::Char(_) | T::Varchar(_) | T::Text(_)) => to_text(source, to),
         (T::Other(kind), T::Binary(16)) | (T::Binary(16), T::Other(kind)) if kind != "inet4" => {
-            Conversion::new(name)
+            // A `Uuid` reads both forms, but an `IpAddr` only the text.
+            Conversion::new(format!("CAST({name} AS {})", to.ty))
+                .changes_if((kind != "uuid").to_string())
         }
         (T::Other(_), _) => return None,
         (_, T::Binary(_) | T::Varbinary(_) | T::Blob(_)) => to_bytes(source, to)?,

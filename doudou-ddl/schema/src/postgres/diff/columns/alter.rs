@@ -187,7 +187,15 @@ impl Diff<'_> {
         if !is_retyped || !self.unsettled_enums.is_empty() {
             return None;
         }
-        let mut values = format!("{} AS doudou_before", identifier(&old.stored));
+        // The effect of a new expression is intended, so only that of the types counts.
+        let mut before = format!("({sql})::{}", old.ty.sql);
+        if matches!(
+            self.facts.ask(&format!("EXPLAIN SELECT {before} FROM {}", table.stored)),
+            Some(Err(_))
+        ) {
+            before = identifier(&old.stored);
+        }
+        let mut values = format!("{before} AS doudou_before");
         for [old, new] in inputs {
             let value = self.conversion(&old.ty, &new.ty).value(&identifier(&old.stored));
             values += &format!(

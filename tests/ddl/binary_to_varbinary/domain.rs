@@ -1,4 +1,4 @@
-//! binary(16) → varbinary(32), when that is allowed.
+//! binary(4) → varbinary(32) keeps the padding.
 
 use doudou_ddl::Table;
 

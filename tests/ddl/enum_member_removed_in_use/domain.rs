@@ -1,4 +1,4 @@
-//! Rows of a member that goes become empty when that is allowed.
+//! No flag removes a member that rows hold, because they would get a value that is no member.
 
 use doudou_ddl::Table;
 

@@ -1,1 +1,0 @@
-ALTER TABLE `t` MODIFY COLUMN `v` varbinary(32) NOT NULL;

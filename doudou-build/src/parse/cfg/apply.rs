@@ -3,7 +3,7 @@
 //! A `cfg` gets the predicate `true` or `false`. A `cfg_attr` is replaced with its active attributes.
 //! In a type or trait it leaves a mark: `cfg_attr(certain)` or `cfg_attr(uncertain)`.
 
-use proc_macro2::TokenTree;
+use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::spanned::Spanned;
 use syn::{Attribute, Fields, FnArg, Item, Meta, TraitItem};
@@ -20,13 +20,21 @@ const WIRE_WORDS: &str = "Deserialize Deserialize_repr Serialize Serialize_repr 
 /// Words in the attributes that can change a table.
 const TABLE_WORDS: &str = "Table cfg dd path repr sqlx";
 
+/// The derives that make a type a table, or a part of one.
+const TABLE_DERIVES: [&str; 4] = ["Table", "FromRow", "Type", "Value"];
+
+const COUNTS_AS_TRUE: &str =
+    "this condition counts as true, so that the tables don't depend on the build";
+
 impl Cfg {
     /// Evaluates the conditions on an item and its members. Returns a warning for each option whose
     /// value had to be guessed.
     pub(crate) fn apply(&self, item: &mut Item, file: usize) -> Vec<Diagnostic> {
         let mut pass = Pass::new(self, file);
-        let for_table = attributes_of(item).and_then(|own| pass.with_table_features(own));
-        pass.cfg = for_table.as_ref().unwrap_or(self);
+        if let Some(own) = attributes_of(item).filter(|own| self.for_tables && is_conditional(own))
+        {
+            TABLE_DERIVES.into_iter().for_each(|derive| pass.enable_derive(own, derive));
+        }
         pass.is_trait = matches!(item, Item::Trait(_)) && !self.for_tables;
         pass.marks = matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Trait(_));
         all_attributes(item).into_iter().for_each(|list| pass.expand(list));
@@ -56,13 +64,33 @@ impl Cfg {
     pub(crate) fn apply_to_file(&self, list: &mut Vec<Attribute>, file: usize) -> Vec<Diagnostic> {
         let mut pass = Pass::new(self, file);
         pass.expand(list);
+        // A guess must not remove the tables of a whole file.
+        if self.for_tables && !pass.warnings.is_empty() && !hold(list) {
+            list.retain(|attribute| !attribute.path().is_ident("cfg"));
+            pass.warnings.iter_mut().for_each(|warning| warning.message = COUNTS_AS_TRUE.into());
+        }
         pass.warnings
+    }
+
+    /// Returns these options and the further ones that make a condition true, if there are such.
+    fn satisfying(&self, condition: &TokenStream) -> Option<Self> {
+        let mut cfg = Self { features: Features::Unknown, ..self.clone() };
+        let mut missing = Vec::new();
+        while !cfg.evaluate_first(condition, &mut missing) && !missing.is_empty() {
+            cfg.options.extend(missing.drain(..).map(|option| (option, true)));
+        }
+        cfg.features = self.features.clone();
+        let holds = |cfg: &Self| cfg.evaluate_first(condition, &mut Vec::new());
+        (!holds(self) && holds(&cfg)).then_some(cfg)
     }
 }
 
 /// The rewriting of one item.
 struct Pass<'a> {
     cfg: &'a Cfg,
+    /// The options for `cfg_attr`, if they differ. `cfg` never uses them: generated code can name
+    /// only the types and fields that exist.
+    for_attributes: Option<Cfg>,
     file: usize,
     /// Whether the item may be a service, in which any attribute matters.
     is_trait: bool,
@@ -73,7 +101,14 @@ struct Pass<'a> {
 
 impl<'a> Pass<'a> {
     fn new(cfg: &'a Cfg, file: usize) -> Self {
-        Self { cfg, file, is_trait: false, marks: false, warnings: Vec::new() }
+        Self {
+            cfg,
+            for_attributes: None,
+            file,
+            is_trait: false,
+            marks: false,
+            warnings: Vec::new(),
+        }
     }
 
     fn expand(&mut self, list: &mut Vec<Attribute>) {
@@ -92,7 +127,8 @@ impl<'a> Pass<'a> {
         // rustc reports a malformed attribute.
         let Meta::List(list) = &mut attribute.meta else { return };
         let mut unknown = Vec::new();
-        let is_active = self.cfg.evaluate_first(&list.tokens, &mut unknown);
+        let cfg = self.for_attributes.as_ref().filter(|_| !is_cfg).unwrap_or(self.cfg);
+        let is_active = cfg.evaluate_first(&list.tokens, &mut unknown);
         let relevant = if self.cfg.for_tables { TABLE_WORDS } else { WIRE_WORDS };
         if is_cfg || self.is_trait || mentions(&inner, relevant) {
             unknown.iter().for_each(|option| self.warn(option, span));
@@ -122,27 +158,25 @@ impl<'a> Pass<'a> {
         self.warnings.push(Diagnostic::warning(message, span, "").with_help(help));
     }
 
-    /// Turns on the features that guard a type's database derives, if they are off. Such a feature
+    /// Turns on the features that guard a type's database derive, if they are off. Such a feature
     /// makes a dependency optional, and a table that vanished with it could be pruned.
-    fn with_table_features(&mut self, own: &[Attribute]) -> Option<Cfg> {
-        let is_guard = |attribute: &&Attribute| mentions(&wrapped(attribute), "Table Type FromRow");
-        let guard = own.iter().filter(|_| self.cfg.for_tables).find(is_guard)?;
-        let tokens = &guard.meta.require_list().ok()?.tokens;
-        let mut cfg = Cfg { features: Features::Unknown, ..self.cfg.clone() };
-        let mut features = Vec::new();
-        cfg.evaluate_first(tokens, &mut features);
-        cfg.features = self.cfg.features.clone();
-        cfg.options.extend(features.into_iter().map(|option| (option, true)));
-        if [self.cfg, &cfg].map(|cfg| cfg.evaluate_first(tokens, &mut Vec::new())) != [false, true]
-        {
-            return None;
+    fn enable_derive(&mut self, own: &[Attribute], derive: &str) {
+        let mut active = own.to_vec();
+        let for_attributes = self.for_attributes.clone();
+        Pass { for_attributes, ..Pass::new(self.cfg, self.file) }.expand(&mut active);
+        if !hold(&active) || derives(&active).any(|name| name == derive) {
+            return;
         }
-        let message = "this condition counts as true, so that the tables don't depend on the build";
-        let warning =
-            Diagnostic::warning(message, Span::new(self.file, guard.span().byte_range()), "");
-        self.warnings
-            .push(warning.with_help("enable the feature, or put `#[cfg]` on the whole type"));
-        Some(cfg)
+        let cfg = self.for_attributes.as_ref().unwrap_or(self.cfg);
+        let mut guards = own.iter().filter(|attribute| mentions(&wrapped(attribute), derive));
+        let found = guards.find_map(|guard| {
+            Some((guard, cfg.satisfying(&guard.meta.require_list().ok()?.tokens)?))
+        });
+        let Some((guard, cfg)) = found else { return };
+        let span = Span::new(self.file, guard.span().byte_range());
+        let help = "enable the feature, or put `#[cfg]` on the whole type";
+        self.warnings.push(Diagnostic::warning(COUNTS_AS_TRUE, span, "").with_help(help));
+        self.for_attributes = Some(cfg);
     }
 }
 

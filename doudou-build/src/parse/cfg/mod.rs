@@ -116,10 +116,19 @@ impl Cfg {
             },
             _ => match variable("CFG", name) {
                 Some(set) => Some(value.is_none_or(|value| set.split(',').any(|it| it == value))),
+                None if matches!(self.features, Features::Variables) && needs_a_build(name) => None,
                 None => (name.starts_with("target_") || WELL_KNOWN.split(' ').any(|it| it == name))
                     .then_some(false),
             },
         }
+    }
+}
+
+/// Whether an option depends on the profile, or on more of the target than a machine tells.
+fn needs_a_build(name: &str) -> bool {
+    match name.strip_prefix("target_") {
+        Some(key) => !["arch", "family", "os"].contains(&key),
+        None => ["debug_assertions", "panic"].contains(&name),
     }
 }
 

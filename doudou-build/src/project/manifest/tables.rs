@@ -19,7 +19,7 @@ impl Modules {
         if !has_target {
             let target = [("arch", ARCH), ("family", FAMILY), ("os", OS)];
             options.extend(target.map(|(key, value)| format!("target_{key} = {value:?}")));
-            options.extend([FAMILY, "debug_assertions"].map(str::to_owned));
+            options.extend([FAMILY.to_owned()]);
         }
         if !(has_target && is_set("OUT_DIR")) {
             cfg.features = Features::Variables;

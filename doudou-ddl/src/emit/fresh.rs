@@ -29,7 +29,7 @@ pub(super) struct Module {
 /// Generates a file for each table, in their order, then one for each named enum type, and `mod.rs`.
 #[must_use]
 pub fn emit_declared(prefix: &str, tables: &[Table]) -> Vec<File> {
-    files(Naming::new(prefix, Derives::Sqlx, tables), tables)
+    files(Naming::new(prefix, Derives::default(), tables), tables)
 }
 
 pub(super) fn files(mut naming: Naming<'_>, tables: &[Table]) -> Vec<File> {
@@ -56,11 +56,11 @@ pub(super) fn modules(
         let described = describe(table, naming);
         let enums = described.fields.iter().filter_map(|field| field.own_enum.as_ref());
         let types = enums.map(|it| &it.name).chain([&described.name]).cloned().collect();
-        let text = render::file(&[described], std::slice::from_ref(&name), naming.derives);
+        let text = render::file(&[described], std::slice::from_ref(&name), &naming.derives);
         modules.push(Module { name, types, text });
     }
     for (name, described) in naming.new_enums.drain(..) {
-        let text = render::of_enum(&described, naming.derives);
+        let text = render::of_enum(&described, &naming.derives);
         modules.push(Module { name, types: [described.name].into(), text });
     }
     modules

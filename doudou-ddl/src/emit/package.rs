@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::update::FileEdit;
-use crate::parse::depends_on;
+use crate::parse::{depends_on, runtime_name};
 
 /// The crates of column types, each with the arguments of `cargo add`.
 const CRATES: [(&str, &str); 5] = [
@@ -15,28 +15,29 @@ const CRATES: [(&str, &str); 5] = [
 ];
 
 /// The derives of generated types, beside `Table` and those of the standard library.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Derives {
-    /// `FromRow` and `Type`.
-    #[default]
-    Sqlx,
-    /// Only what the data layer needs.
-    DataLayer,
+#[derive(Debug, Default)]
+pub(super) struct Derives {
+    /// Whether they are only what the data layer needs, instead of `FromRow` and `Type`.
+    pub(super) lacks_sqlx: bool,
+    /// The package's name for doudou-rt, if it depends on that.
+    runtime: Option<String>,
 }
 
 impl Derives {
     /// Returns the derives for a file or folder. A service without sqlx couldn't compile sqlx's.
     pub(super) fn of(path: &Path) -> Self {
-        let lacks_sqlx = depends_on(path, "doudou-rt") && !depends_on(path, "sqlx");
-        if lacks_sqlx { Self::DataLayer } else { Self::Sqlx }
+        let runtime = runtime_name(path);
+        Self { lacks_sqlx: runtime.is_some() && !depends_on(path, "sqlx"), runtime }
+    }
+
+    /// Returns the crate that exports `Table`.
+    pub(super) fn runtime(&self) -> &str {
+        self.runtime.as_deref().unwrap_or("doudou_rt")
     }
 
     /// Returns the derive that allows `#[sqlx(…)]` on an enum.
-    pub(super) fn of_enum(self) -> &'static str {
-        match self {
-            Self::Sqlx => "sqlx::Type",
-            Self::DataLayer => "doudou_rt::db::Value",
-        }
+    pub(super) fn of_enum(&self) -> String {
+        if self.lacks_sqlx { format!("{}::db::Value", self.runtime()) } else { "sqlx::Type".into() }
     }
 }
 

@@ -11,7 +11,7 @@ use super::module;
 use super::package::Derives;
 
 /// Renders a file that contains the structs. `module` is its path from the root of the domain.
-pub(super) fn file(structs: &[Struct], module: &[String], derives: Derives) -> String {
+pub(super) fn file(structs: &[Struct], module: &[String], derives: &Derives) -> String {
     let mut text = String::new();
     for (from, names) in imports(structs, derives) {
         let _ = writeln!(text, "{}", import("", from, &names));
@@ -36,7 +36,7 @@ pub(super) fn file(structs: &[Struct], module: &[String], derives: Derives) -> S
     text
 }
 
-fn of_struct(described: &Struct, derives: Derives) -> String {
+fn of_struct(described: &Struct, derives: &Derives) -> String {
     let mut text = docs(described.doc.as_deref(), "");
     let from_row = if derives_from_row(described, derives) { "FromRow, " } else { "" };
     let _ = writeln!(text, "#[derive(Debug, Clone, PartialEq, {from_row}Table)]");
@@ -55,18 +55,21 @@ fn of_struct(described: &Struct, derives: Derives) -> String {
 }
 
 /// `FromRow` refuses a unit struct.
-fn derives_from_row(described: &Struct, derives: Derives) -> bool {
-    derives == Derives::Sqlx && !described.fields.is_empty()
+fn derives_from_row(described: &Struct, derives: &Derives) -> bool {
+    !derives.lacks_sqlx && !described.fields.is_empty()
 }
 
 /// Returns the names that the structs must import from other crates, by module.
-fn imports(structs: &[Struct], derives: Derives) -> BTreeMap<&'static str, BTreeSet<&'static str>> {
+fn imports<'a>(
+    structs: &[Struct],
+    derives: &'a Derives,
+) -> BTreeMap<&'a str, BTreeSet<&'static str>> {
     let fields = structs.iter().flat_map(|described| &described.fields);
     let of_fields = fields.flat_map(|field| field.ty.imports);
     let from_row = structs.iter().any(|described| derives_from_row(described, derives));
     let from_row = from_row.then_some(&("sqlx", "FromRow"));
-    let mut imports: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for (from, name) in of_fields.chain(from_row).chain(&[("doudou_rt", "Table")]) {
+    let mut imports = BTreeMap::from([(derives.runtime(), BTreeSet::from(["Table"]))]);
+    for (from, name) in of_fields.chain(from_row) {
         imports.entry(*from).or_default().insert(*name);
     }
     imports
@@ -121,7 +124,7 @@ pub(super) fn field(field: &Field, indent: &str) -> String {
 }
 
 /// Renders an enum with its derives.
-pub(super) fn of_enum(described: &Enum, derives: Derives) -> String {
+pub(super) fn of_enum(described: &Enum, derives: &Derives) -> String {
     let mut text = format!("#[derive(Debug, Clone, Copy, PartialEq, Eq, {})]\n", derives.of_enum());
     if let Some(name) = &described.type_name {
         let _ = writeln!(text, "{}", attribute("sqlx", &[Item::text("type_name", name)], 0));

@@ -17,6 +17,11 @@ pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
     dependency_names(&package_of(domain), &["doudou-rt", "doudou-ddl", "doudou-macros"])
 }
 
+/// Returns the name of doudou-rt in the code of a domain, if its package depends on that.
+pub(crate) fn runtime_name(domain: &Path) -> Option<String> {
+    dependency_names(&package_of(domain), &["doudou-rt"]).pop()
+}
+
 /// Whether the package of a domain, or of one of its files, depends on a crate.
 pub(crate) fn depends_on(domain: &Path, name: &str) -> bool {
     !dependency_names(&package_of(domain), &[name]).is_empty()

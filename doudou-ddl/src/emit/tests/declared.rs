@@ -334,14 +334,18 @@ fn generated_code_fits_the_dependencies_of_a_service() {
             columns.map(|(name, ty)| Column { name: name.into(), ty, ..Column::default() });
         [Table { name: "t_user".into(), columns: columns.into(), ..Table::default() }]
     };
-    for (others, derive) in [("", "doudou_rt::db::Value"), ("sqlx = '1'\nuuid = '1'", "sqlx::Type")]
-    {
+    for (runtime, others, derive) in [
+        ("doudou-rt", "", "doudou_rt::db::Value"),
+        ("my-rt", "", "my_rt::db::Value"),
+        ("doudou-rt", "sqlx = '1'\nuuid = '1'", "sqlx::Type"),
+    ] {
         let scratch = Scratch::new("dependencies");
-        let manifest = format!("[dependencies]\ndoudou-rt = '1'\n{others}");
+        let manifest = format!("[dependencies]\n{runtime}.package = 'doudou-rt'\n{others}");
         std::fs::write(scratch.0.join("Cargo.toml"), manifest).unwrap();
         let edits = update(&scratch.domain(), &tables(&["Ok"]), false);
         let text: String = edits.iter().map(|edit| &*edit.after).collect();
         assert!(text.contains(derive), "{text}");
+        assert!(text.contains(&format!("use {}::Table;", runtime.replace('-', "_"))), "{text}");
         assert_eq!(text.contains("sqlx::"), !others.is_empty(), "{text}");
         let mut changes = edits.iter().flat_map(|edit| &edit.changes);
         assert_eq!(changes.any(|line| line.contains("cargo add uuid")), others.is_empty());

@@ -228,7 +228,7 @@ fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, label: &st
 pub(super) fn append(source: &mut Source, described: &Enum) {
     source.changes.push(format!("+ enum `{}`", described.name));
     source.current().enums.push(described.name.clone());
-    let text = render::of_enum(described, Derives::of(&source.path));
+    let text = render::of_enum(described, &Derives::of(&source.path));
     if let Some(SynItem::Mod(module)) = index::item(&source.syntax, &source.module)
         && let Some((braces, _)) = &module.content
     {

@@ -294,7 +294,7 @@ impl<'a> Run<'a> {
             tables.iter().map(|table| describe(table, &mut self.naming)).collect();
         let before = std::fs::read_to_string(path)
             .map_err(|source| EmitError::Read { path: path.to_owned(), source })?;
-        let derives = self.naming.derives;
+        let derives = &self.naming.derives;
         let mut after = render::file(&structs, &root::module_path(self.domain, path), derives);
         for (ty, it) in defined.iter().filter(|(_, it)| it.file == path) {
             after.push('\n');

@@ -87,11 +87,13 @@ macro_rules! include_service {
 #[doc(hidden)]
 pub use doudou_macros::include_generated as __include_generated;
 
-/// Runs generated checks if the type of any of the variables implements `Validate`.
+/// Runs generated checks if the type of any of the variables implements `Validate`. Without
+/// variables, it keeps the code as it is.
 #[cfg(feature = "garde")]
 #[doc(hidden)]
 #[macro_export]
 macro_rules! if_validated {
+    (=> $($code:tt)*) => { $($code)* };
     ($($value:ident),+ => $($checks:tt)*) => {
         if $($crate::codec::Checkable(&$value).has_rules())||+ { $($checks)* }
     };

@@ -32,8 +32,10 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     server.push_type(products, code);
     server.push_service(products, code);
     push_body_kinds(service, code);
-    wire_names::emit(service, code);
-    survey::emit(service, code);
+    super::rules::with_garde(service, code, |code| {
+        wire_names::emit(service, code);
+        survey::emit(service, code);
+    });
     if service.methods.is_empty() {
         server.push_group(0, &[], code);
     }

@@ -67,7 +67,9 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     let Products { server, client, mock, .. } = settings.products;
     let sides = check::Sides { server, client, mock };
     let dependencies = manifest.dependencies().iter().map(|it| it.0.replace('-', "_")).collect();
-    let options = parse::Options { server, client, dependencies, ..settings.options.clone() };
+    let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
+    let options =
+        parse::Options { server, client, omits_garde, dependencies, ..settings.options.clone() };
     let (mut modules, mut service) = match module {
         Some(module) => parse::parse(modules, module, cargo::package(), &options),
         None => (modules, None),

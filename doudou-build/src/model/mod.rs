@@ -82,6 +82,8 @@ pub struct Service {
     pub(crate) method_names: OnceLock<BTreeSet<String>>,
     /// The result of [`Service::query_keys`].
     pub(crate) query_keys: OnceLock<BTreeSet<String>>,
+    /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
+    pub(crate) may_lack_garde: bool,
 }
 
 impl Service {

@@ -40,6 +40,8 @@ pub(crate) struct Options {
     pub(crate) server: bool,
     /// Whether the client is generated.
     pub(crate) client: bool,
+    /// Whether the package of a server leaves the runtime's feature `garde` off.
+    pub(crate) omits_garde: bool,
 }
 
 /// The rule that derives a route's path from a method name.
@@ -75,6 +77,7 @@ pub(crate) fn parse(
         service = Some(Service {
             rust,
             description,
+            may_lack_garde: types.check_garde_feature(&methods),
             ..assemble(&mut types, root, &item, package, methods)
         });
     }
@@ -125,6 +128,7 @@ fn assemble(
         deprecated: OnceLock::new(),
         method_names: OnceLock::new(),
         query_keys: OnceLock::new(),
+        may_lack_garde: false,
     }
 }
 

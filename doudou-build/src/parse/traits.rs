@@ -42,7 +42,10 @@ impl Types<'_> {
     /// certainly has none.
     pub(super) fn context_without_default(&mut self, id: TypeId) -> Option<(String, bool)> {
         let owner = self.origins[id.0].item;
-        let path = super::attributes::garde::context(type_attributes(&self.modules.item(owner))?)?;
+        let derived =
+            super::attributes::garde::context(type_attributes(&self.modules.item(owner))?);
+        let path =
+            derived.or_else(|| self.modules.context_by_hand(owner.0, &self.origins[id.0].name))?;
         let name = last_name(&path);
         let Some(Resolved::Item(context)) = self.modules.resolve(owner.0, &segments_of(&path))
         else {

@@ -112,10 +112,16 @@ pub(super) fn implements_serde(item: &syn::ItemImpl) -> Option<String> {
     ty.path.segments.last().filter(|_| ours).map(|segment| ident_text(&segment.ident))
 }
 
-/// Returns the name of the type if this is an `impl` of garde's `Validate`, under any name.
-pub(super) fn implements_validate(item: &syn::ItemImpl) -> Option<String> {
+/// Returns the type's name and context if this is an `impl` of garde's `Validate`, under any name.
+pub(super) fn implements_validate(item: &syn::ItemImpl) -> Option<(String, Option<syn::Path>)> {
     let syn::Type::Path(ty) = &*item.self_ty else { return None };
     let is_method = |member: &_| matches!(member, syn::ImplItem::Fn(method) if method.sig.ident == "validate_into");
+    let context = |member: &_| match member {
+        syn::ImplItem::Type(syn::ImplItemType { ty: syn::Type::Path(ty), .. }) => {
+            Some(ty.path.clone())
+        }
+        _ => None,
+    };
     (item.trait_.is_some() && item.items.iter().any(is_method))
-        .then(|| segments_of(&ty.path).pop())?
+        .then(|| Some((segments_of(&ty.path).pop()?, item.items.iter().find_map(context))))?
 }

@@ -106,8 +106,8 @@ pub(super) struct Module {
     pub(super) exported_by: Vec<ModuleId>,
     /// Types that implement serde's traits without the derives.
     pub(super) by_hand: BTreeSet<String>,
-    /// Types that implement garde's `Validate` without the derive.
-    pub(super) validated_by_hand: BTreeSet<String>,
+    /// Types that implement garde's `Validate` without the derive, each with its named context.
+    pub(super) validated_by_hand: BTreeMap<String, Option<syn::Path>>,
     /// Names of the children and functions that a `cfg` disables.
     pub(super) disabled: BTreeSet<String>,
     /// The parse error of the file. Reported only if the module turns out to be needed.
@@ -248,7 +248,12 @@ impl Modules {
 
     /// Whether a type's own module implements `Validate` for it.
     pub(crate) fn is_validated_by_hand(&self, module: ModuleId, name: &str) -> bool {
-        self.modules[module.0].validated_by_hand.contains(name)
+        self.modules[module.0].validated_by_hand.contains_key(name)
+    }
+
+    /// Returns the context with which a type's own module implements `Validate`, unless it is `()`.
+    pub(crate) fn context_by_hand(&self, module: ModuleId, name: &str) -> Option<syn::Path> {
+        self.modules[module.0].validated_by_hand.get(name)?.clone()
     }
 
     /// Returns the segments of a module's path, such as `["crate", "svc", "vo"]`.

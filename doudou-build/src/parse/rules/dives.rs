@@ -32,6 +32,20 @@ impl Types<'_> {
         }
     }
 
+    /// Warns of rules in a package that leaves the runtime's feature `garde` off. Returns whether
+    /// they must compile without it, because a release ignored them all.
+    pub(crate) fn check_garde_feature(&mut self, methods: &[Method]) -> bool {
+        let mut params = methods.iter().flat_map(|method| &method.params);
+        let first = params
+            .clone()
+            .find(|param| !param.rules.all.is_empty() || self.has_rules(&param.ty.ty));
+        let Some(first) = first.filter(|_| self.options.omits_garde) else { return false };
+        let message = "no rule is checked without doudou-rt's feature `garde`";
+        let help = "run `cargo add doudou-rt --features garde`";
+        self.modules.diagnostics.push(Diagnostic::warning(message, first.span, "").with_help(help));
+        params.all(|param| param.rules.all.is_empty() && !self.has_field_rules(&param.ty.ty))
+    }
+
     /// Reports a map whose key type has rules, because garde visits only the values.
     fn unchecked_keys(&self, outer: &TypeRef) -> Option<Diagnostic> {
         let mut ty = &outer.ty;

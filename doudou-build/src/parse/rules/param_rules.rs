@@ -57,7 +57,9 @@ impl Types<'_> {
         param.ty.each_named(&mut |id| ruled = Some(id).filter(|id| self.ruled[id.0]));
         let id = ruled.filter(|_| self.options.server)?;
         let (context, is_certain) = self.context_without_default(id)?;
-        let message = match self.field_ruled[id.0] {
+        let def = &self.defs[id.0];
+        let is_enforced = self.field_ruled[id.0] && def.validates && !def.garde.is_uncertain;
+        let message = match is_enforced {
             false => {
                 format!("the rules of this type are checked only if `{context}` has `Default`")
             }
@@ -67,7 +69,7 @@ impl Types<'_> {
             true => return None,
         };
         let help = format!("implement `Default` for `{context}`, or validate in the method");
-        Some(Diagnostic::error(message, param.span, "").with_help(help))
+        Some(Diagnostic::error(message, param.span, "").with_help(help).tolerated_if(!is_enforced))
     }
 
     fn check_rules(

@@ -81,6 +81,23 @@ impl Manifest {
         crates
     }
 
+    /// Whether this package leaves the runtime's feature `garde` off. Another one may enable it.
+    pub(crate) fn omits_garde(&self, cfg: &Cfg) -> bool {
+        let own = self.table("dependencies", cfg);
+        let runtime = own.iter().find(|(key, entry)| entry.original(key) == "doudou_rt");
+        let Some((key, runtime)) = runtime.filter(|(_, entry)| !entry.has_default) else {
+            return false;
+        };
+        let enabled = self.enabled_features(&own, &packages(&own, cfg), cfg);
+        let passed = enabled
+            .get(&PathBuf::new())
+            .into_iter()
+            .flatten()
+            .filter_map(|name| passed_to(key, name));
+        let mut features = passed.chain(runtime.features.iter().map(String::as_str));
+        !features.any(|name| name == "garde" || name == "default")
+    }
+
     /// Reads a table of dependencies, with those of the target.
     fn table(&self, table: &str, cfg: &Cfg) -> Dependencies {
         let is_target = |target: &str| match target.strip_prefix("cfg") {
@@ -160,9 +177,7 @@ impl Manifest {
                     || features.contains(key)
                     || features.contains(&format!("dep:{key}"));
                 let Some(dir) = dependency.dir.clone().filter(|_| is_used) else { continue };
-                let passed = features.iter().filter_map(|name| {
-                    name.strip_prefix(key)?.trim_start_matches('?').strip_prefix('/')
-                });
+                let passed = features.iter().filter_map(|name| passed_to(key, name));
                 let passed =
                     passed.chain(dependency.has_default.then_some("default")).map(str::to_owned);
                 pending.push((dir, passed.chain(dependency.features.clone()).collect()));
@@ -183,6 +198,11 @@ impl Dependency {
         let library = manifest.and_then(|manifest| manifest.values(&["lib", "name"]).next());
         library.filter(|_| self.renamed.is_none()).unwrap_or(key).replace('-', "_")
     }
+}
+
+/// Returns the feature that an entry such as `url?/serde` enables in the dependency `key`.
+fn passed_to<'a>(key: &str, entry: &'a str) -> Option<&'a str> {
+    entry.strip_prefix(key)?.trim_start_matches('?').strip_prefix('/')
 }
 
 fn is_known(name: &str) -> bool {

@@ -75,3 +75,33 @@ fn a_mistake_under_a_condition_fails_the_build() {
     let errors = package.check().rendered();
     assert_eq!(errors.matches("no parameter is named `nothing`").count(), 1, "{errors}");
 }
+
+#[test]
+fn conditional_rules_build_with_a_warning_without_the_feature_garde() {
+    let code = "use {doudou_rt::Result, serde::{Deserialize, Serialize}};
+        SERDE #[cfg_attr(true, derive(garde::Validate))]
+        pub struct Parcel { #[cfg_attr(true, garde(inner(range(min = 1))))] pub grams: Vec<i32> }";
+    let package = with_type("unread-feature", code);
+    let more = "[features]\nrules = [\"doudou-rt/garde\"]\n[dependencies]\n\
+        garde = { version = \"*\", default-features = false, features = [\"derive\"] }";
+    package.edit("Cargo.toml", "[dependencies]", more);
+    package.edit("Cargo.toml", "doudou-rt = {", "doudou-rt = { default-features = false,");
+    let warnings = package.check_ok().errors;
+    assert!(warnings.contains("without doudou-rt's feature `garde`"), "{warnings}");
+    assert_eq!(generate(&package, &package.builder().cfg("feature = \"rules\"", true)).1, "");
+
+    // The manifest doesn't show a feature that comes from elsewhere.
+    let check = package.run(&["check", "--features", "doudou-rt/garde"]);
+    assert!(check.success, "{}{}", check.errors, check.rendered());
+}
+
+#[test]
+fn a_handwritten_context_without_default_gets_a_warning() {
+    for derive in ["", "#[derive(Default)]"] {
+        let code = "pub struct Limits; SERDE pub struct Parcel {}
+            impl Validate for Parcel { type Context = Limits; fn validate_into() {} }";
+        let package = with_type("unread-context", &format!("{derive} {code}"));
+        let (_, warnings) = generate(&package, &package.builder());
+        assert_eq!(warnings.contains("`Limits` has `Default`"), derive.is_empty(), "{warnings}");
+    }
+}

@@ -7,7 +7,7 @@ use futures_util::StreamExt;
 use serde_json::json;
 
 use crate::generated::results::api::{ResultsClient, ResultsMock, ResultsServer};
-use crate::generated::results::svc::{Answer, Results};
+use crate::generated::results::svc::{Answer, Outcome, Results};
 
 struct Defaults;
 
@@ -21,6 +21,7 @@ fn client(service: impl Results) -> ResultsClient {
 async fn an_envelope_can_hold_the_unit_type() {
     for client in [client(Defaults), client(ResultsMock::new().unwrap())] {
         client.post_nothing(Answer { value: (), extra: None }).await.unwrap();
+        client.post_outcome(Outcome::Done(())).await.unwrap();
         client.get_flat().await.unwrap();
     }
     for (version, null) in [
@@ -33,6 +34,9 @@ async fn an_envelope_can_hold_the_unit_type() {
         let document = crate::generate(builder, include_str!("services/results.rs")).unwrap();
         let schemas = &document["components"]["schemas"];
         assert_eq!(schemas["AnswerUnit"]["properties"]["value"], null);
+        assert_eq!(schemas["AnswerUnit"]["properties"]["extra"], null);
+        assert_eq!(schemas["OutcomeUnitDone"]["required"], json!(["status"]));
+        assert_eq!(schemas["OutcomeUnitDone"]["additionalProperties"], false);
         assert_eq!(schemas["FlatUnit"]["required"], json!(["code"]));
         assert!(std::fs::read_to_string(script).unwrap().contains("  value: null;"));
     }

@@ -172,15 +172,14 @@ impl Schemas<'_> {
         let mut required = vec![Node::from(&tag.0)];
         let mut properties = vec![tag];
         let (data, needed) = match &variant.data {
-            // Serde accepts only `null` as the content of a unit variant.
-            Data::None => (null(self), false),
+            Data::None => (None, false),
             Data::Value(value) => {
                 let optional = matches!(value.ty, Type::Option(_));
-                (self.schema(&value.ty), !optional)
+                (Some(self.schema(&value.ty)), !optional)
             }
-            Data::Fields(fields) => (self.fields_schema(fields), true),
+            Data::Fields(fields) => (Some(self.fields_schema(fields)), true),
         };
-        properties.push((content.to_owned(), data));
+        properties.extend(data.map(|data| (content.to_owned(), data)));
         required.extend(needed.then(|| Node::from(content)));
         let node = object()
             .with("type", "object")

@@ -3,7 +3,7 @@
 use syn::spanned::Spanned;
 
 use crate::diagnostics::Diagnostic;
-use crate::model::{Data, Enum, Tagging, TypeId, TypeKind, Variant, ident_text};
+use crate::model::{Data, Enum, Fields, Tagging, TypeId, TypeKind, Variant, ident_text};
 use crate::parse::attributes::serde::{On, SerdeAttributes};
 use crate::parse::cfg;
 use crate::parse::inspect;
@@ -114,6 +114,10 @@ impl Types<'_> {
             self.dives.insert(value.span);
         }
         if let Tagging::Internal { tag } = tagging {
+            // Serde writes the tag alone. Unlike for a unit variant, it accepts no other key.
+            if value.ty.is_built_in("Unit") {
+                return Some(Data::Fields(Fields { closed: true, ..Fields::default() }));
+            }
             let at = self.modules.span(module, field.ty.span());
             self.deferred.push(Deferred::Tagged(value.ty.clone(), tag.clone(), at));
         }

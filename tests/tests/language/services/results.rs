@@ -8,6 +8,10 @@ pub trait Results {
         Ok(answer)
     }
 
+    async fn post_outcome(&self, outcome: Outcome<()>) -> Result<Outcome<()>> {
+        Ok(outcome)
+    }
+
     async fn get_flat(&self) -> Result<Flat> {
         Ok(Flat { code: 1, value: () })
     }
@@ -27,6 +31,7 @@ pub trait Results {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Answer<T> {
     pub value: T,
     pub extra: Option<T>,
@@ -37,4 +42,10 @@ pub struct Flat<T = ()> {
     pub code: u8,
     #[serde(flatten)]
     pub value: T,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "status")]
+pub enum Outcome<T> {
+    Done(T),
 }

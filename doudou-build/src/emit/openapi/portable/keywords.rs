@@ -36,7 +36,7 @@ pub(super) fn rewrite(components: &Components, schema: &mut Node) {
         Some("array") if !schema.has("items") && !schema.has("allOf") => {
             schema.set("items", object());
         }
-        Some("object") => remove_null_properties(schema),
+        Some("object") if !schema.has("additionalProperties") => remove_null_properties(schema),
         _ => {}
     }
     if schema.has("default") && !takes_default(components, schema) {
@@ -92,7 +92,7 @@ fn remove_bounds(schema: &mut Node, minimum: impl Into<Node>, maximum: impl Into
     }
 }
 
-/// Removes the content of a unit variant. It is never written, and Java has no type for it.
+/// Removes the optional properties of an open object that can only be `null`. Java has no type for them.
 fn remove_null_properties(schema: &mut Node) {
     let required = schema.items_of("required").to_vec();
     if let Some(Node::Object(properties)) = schema.get_mut("properties") {

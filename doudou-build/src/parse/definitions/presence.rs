@@ -1,5 +1,7 @@
 //! Checks that a field keeps "absent" and `null` apart where its type or `#[schema]` says so.
 
+use std::collections::BTreeMap;
+
 use syn::spanned::Spanned;
 
 use super::schema::Schema;
@@ -9,6 +11,9 @@ use crate::parse::attributes::serde::SerdeAttributes;
 use crate::parse::inspect::{last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
+
+/// Maximum number of aliases around an `Option`. Ends their cycles.
+const MAX_ALIASES: usize = 8;
 
 const MAYBE: &str = "write `#[serde(default, skip_serializing_if = \"Maybe::is_absent\")]`";
 pub(crate) const PATCH: &str = "write `#[serde(default, with = \"doudou_rt::patch\", \
@@ -41,19 +46,44 @@ impl Types<'_> {
     }
 
     /// Returns the `Option`s and `Maybe`s around a type that isn't parsed, outermost first.
-    pub(crate) fn optional_layers(&mut self, module: ModuleId, mut ty: &syn::Type) -> Vec<Wrapper> {
-        let mut layers = Vec::new();
-        while let syn::Type::Path(path) = ty
-            && let [inner] = types_of(&path.path)[..]
-        {
-            layers.push(match self.modules.resolve(module, &segments_of(&path.path)) {
-                Some(Resolved::Extern(full)) if full == ["doudou_rt", "Maybe"] => Wrapper::Maybe,
-                _ if last_name(&path.path) == "Option" => Wrapper::Option,
-                _ => break,
-            });
-            ty = inner;
+    pub(crate) fn optional_layers(&mut self, module: ModuleId, ty: &syn::Type) -> Vec<Wrapper> {
+        self.layers_within(module, ty, &BTreeMap::new(), 0)
+    }
+
+    /// Returns the layers of a type inside `depth` aliases. `bound` has those of its type parameters.
+    fn layers_within(
+        &mut self,
+        module: ModuleId,
+        ty: &syn::Type,
+        bound: &BTreeMap<String, Vec<Wrapper>>,
+        depth: usize,
+    ) -> Vec<Wrapper> {
+        let syn::Type::Path(syn::TypePath { path, .. }) = ty else { return Vec::new() };
+        if let Some(layers) = path.get_ident().and_then(|name| bound.get(&name.to_string())) {
+            return layers.clone();
         }
-        layers
+        let segments = segments_of(path);
+        let is_maybe = |found: &Option<Resolved>| matches!(found, Some(Resolved::Extern(full)) if *full == ["doudou_rt", "Maybe"]);
+        let is_direct = depth == 0 && is_maybe(&self.modules.resolve(module, &segments));
+        let found = self.modules.resolve_across(module, &segments);
+        let arguments = types_of(path);
+        if let [inner] = arguments[..]
+            && (is_maybe(&found) || last_name(path) == "Option")
+        {
+            // Both have the same schema. Only a `Maybe` that is written out needs its serde options.
+            let outer = if is_direct { Wrapper::Maybe } else { Wrapper::Option };
+            return [vec![outer], self.layers_within(module, inner, bound, depth)].concat();
+        }
+        if let Some(Resolved::Item(id)) = found
+            && let syn::Item::Type(alias) = &*self.modules.item(id)
+            && depth < MAX_ALIASES
+        {
+            let names = alias.generics.type_params().map(|param| param.ident.to_string());
+            let layers = arguments.iter().map(|ty| self.layers_within(module, ty, bound, depth));
+            let bound = names.zip(layers).collect();
+            return self.layers_within(id.0, &alias.ty, &bound, depth + 1);
+        }
+        Vec::new()
     }
 
     /// Reports a field with three states whose serde options merge two of them.

@@ -76,11 +76,37 @@ impl Modules {
 
     /// Appends a segment to a path in another crate. The runtime gets its original name back.
     fn extern_path(&self, module: ModuleId, mut outer: Vec<String>, name: &str) -> Target {
+        let renamed = outer.is_empty().then(|| self.renamed_crate(module, name)).flatten();
+        if let Some(target) = renamed {
+            return target;
+        }
         let local = self.dependency(module).filter(|_| outer.is_empty());
         let name = local.and_then(|local| local.names.get(name)).map_or(name, String::as_str);
         let is_runtime = outer.is_empty() && self.runtime.as_deref() == Some(name);
         outer.push(if is_runtime { "doudou_rt" } else { name }.to_owned());
         Target::Extern(outer)
+    }
+
+    /// Returns the crate that `extern crate … as name` in the root names for all modules. A crate
+    /// keeps that name if its source isn't read, or if an `extern_type` uses it.
+    fn renamed_crate(&self, module: ModuleId, name: &str) -> Option<Target> {
+        let root = *self.by_path.get(&self.path(module)[..1])?;
+        self.modules[root.0].bindings.get(name)?;
+        let original = self.items(root).iter().find_map(|item| match &**item {
+            Item::ExternCrate(item) if item.rename.as_ref()?.1 == name => {
+                Some(item.ident.to_string())
+            }
+            _ => None,
+        })?;
+        if self.extern_types.iter().any(|path| path.split("::").next() == Some(name)) {
+            return None;
+        }
+        if original == "self" {
+            return Some(Target::Module(root));
+        }
+        let in_tree = self.dependency(module).and_then(|local| local.names.get(&original));
+        let in_tree = in_tree.unwrap_or(&original);
+        self.crates.local.contains_key(in_tree).then(|| Target::Extern(vec![in_tree.clone()]))
     }
 
     fn parent(&mut self, module: ModuleId, depth: usize) -> Option<Target> {
@@ -258,6 +284,7 @@ impl Modules {
                 || matches!(&**first, "" | "crate" | "self" | "super")
                 || bindings.contains_key(first)
                 || warnings.contains_key(first)
+                || self.renamed_crate(module, first).is_some()
                 || self.runtime.as_ref() == Some(first))
         })
     }

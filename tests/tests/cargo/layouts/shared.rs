@@ -110,3 +110,35 @@ fn the_advice_for_an_unread_type_is_true() {
         assert!(is_true && error.to_string().contains(advice), "{error}");
     }
 }
+
+#[test]
+fn a_crate_that_the_root_renames_has_that_name_in_all_modules() {
+    let library = format!(
+        "extern crate self as own; {WEIGHT} pub mod mass {{ pub type Gross = ::own::Weight; }}"
+    );
+    let package = package("shared-renamed", "Gross", &library);
+    package.edit("src/lib.rs", "pub mod svc;", "extern crate units as si; pub mod svc;");
+    package.edit("src/svc.rs", "#[", "use si::mass::Gross; #[");
+    assert_eq!(generate(&package, &package.builder()).0["Weight"]["required"], json!(["grams"]));
+    let described = package.builder().extern_type("si::mass::Gross", ExternType::any());
+    let (schemas, warnings) = generate(&package, &described);
+    assert!(schemas["Weight"].is_null() && warnings.is_empty(), "{warnings}");
+}
+
+#[test]
+fn a_declared_wire_type_is_optional_behind_an_alias_or_a_reexport() {
+    let library = "pub use doudou_rt::Maybe; pub type Same<T> = T;
+        pub type Folder = Same<Option<std::path::PathBuf>>;";
+    for (ty, is_optional) in [("Folder", true), ("Maybe<char>", true), ("Same<char>", false)] {
+        let package = package("shared-optional", "Label", library);
+        let label = format!(
+            "#[derive(Serialize, Deserialize, Schema)]
+            pub struct Label {{ #[schema(as = \"String\")] pub text: units::{ty} }} #["
+        );
+        package.edit("src/svc.rs", "#[", &label);
+        package.edit("src/svc.rs", "get(&self", "put(&self, label: Label");
+        let label = &generate(&package, &package.builder()).0["Label"];
+        assert_eq!(label["properties"]["text"]["nullable"] == true, is_optional, "{ty}");
+        assert_eq!(label["required"].is_null(), is_optional, "{ty}");
+    }
+}

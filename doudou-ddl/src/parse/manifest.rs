@@ -80,6 +80,11 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
             (WIDE_COLUMNS, "true" | "false") | (IGNORE_TABLES, _) => continue,
             (WIDE_COLUMNS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
+            // After a mere warning, `--prune` would drop the tables.
+            _ if key.starts_with("ignore") && key.contains("table") => {
+                Diagnostic::error(format!("unknown setting `{key}`"), span, "")
+                    .with_help(format!("write `{IGNORE_TABLES}`"))
+            }
             _ => Diagnostic::warning(
                 format!("unknown setting `{key}`: the settings are `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
                 span,

@@ -108,6 +108,7 @@ pub(crate) async fn compare(
     options.time_zone.clone_from(&compare.time_zone);
     options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
     options.ignore_order = compare.ignore_order;
+    options.reads_zero.clone_from(&declared.reads_zero);
     options.prune = compare.prune;
     let version =
         Version::new("", "doudou-ddl sync", target.kind(), &declared.declared, Duration::ZERO);

@@ -28,7 +28,10 @@ pub(super) struct Definition {
 pub(super) enum Kind {
     /// A struct, with its inner type if it has `#[sqlx(transparent)]`.
     Struct(Option<TypeSyntax>),
-    Enum(EnumType),
+    Enum {
+        values: EnumType,
+        lacks_zero: bool,
+    },
     Alias(TypeSyntax),
     GenericAlias,
 }
@@ -65,7 +68,10 @@ pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
                 ..plain(&item.ident, Kind::Struct(inner))
             }
         }
-        Item::Enum(item) => plain(&item.ident, Kind::Enum(types::read_enum(item))),
+        Item::Enum(item) => {
+            let values = types::read_enum(item);
+            plain(&item.ident, Kind::Enum { values, lacks_zero: types::lacks_zero(item) })
+        }
         Item::Type(item) if item.generics.params.is_empty() => {
             plain(&item.ident, Kind::Alias(TypeSyntax::read(module, &item.ty)))
         }

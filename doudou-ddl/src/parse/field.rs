@@ -41,6 +41,8 @@ pub(super) struct Field {
     pub(super) indexes: Vec<IndexSyntax>,
     pub(super) references: Vec<ReferenceSyntax>,
     pub(super) check: Option<Declared<String>>,
+    /// See [`RustType::reads_zero`].
+    pub(super) reads_zero: Option<bool>,
 }
 
 /// Parses a field. `rule` is the struct's `#[sqlx(rename_all)]`. Returns `None` if the field adds
@@ -62,6 +64,7 @@ pub(super) fn read(
         indexes: Vec::new(),
         references: Vec::new(),
         check: None,
+        reads_zero: None,
     });
     items.iter().for_each(|item| field.read_item(item, problems));
     if field.spans.get("skip").is_some() || sqlx.skip {
@@ -158,6 +161,7 @@ impl Field {
 
     /// Completes the column with the field's resolved type.
     pub(super) fn finish(&mut self, rust: RustType, problems: &mut Vec<Problem>) {
+        self.reads_zero = rust.reads_zero;
         match rust.values {
             _ if self.column.ty == Type::Json => {}
             Ok(ty) => self.column.ty = ty,

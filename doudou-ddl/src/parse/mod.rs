@@ -97,6 +97,9 @@ pub struct Parsed {
     /// The tables in terms of no database.
     #[doc(hidden)]
     pub declared: Vec<declared::Table>,
+    /// The value for the plan's option of this name.
+    #[doc(hidden)]
+    pub reads_zero: BTreeMap<(String, String), bool>,
     /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
     pub places: BTreeMap<String, String>,
     /// All errors and warnings.
@@ -157,9 +160,23 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
     }
     parallel::discard(structs);
     let diagnostics = Diagnostics::new(modules.sources, found);
+    let mut reads_zero = BTreeMap::new();
+    for ((name, table), draft) in names.iter().zip(&declared).zip(&drafts) {
+        for (column, reads) in table.columns.iter().zip(&draft.reads_zero) {
+            reads_zero.extend(reads.map(|reads| ((name.clone(), column.name.clone()), reads)));
+        }
+    }
     parallel::discard(drafts);
     let places =
         names.into_iter().zip(spans.into_iter().map(|it| diagnostics.locate(it))).collect();
     let files = files.into_iter().collect();
-    Ok(Parsed { schema: Schema::default(), declared, places, diagnostics, sites, files })
+    Ok(Parsed {
+        schema: Schema::default(),
+        declared,
+        reads_zero,
+        places,
+        diagnostics,
+        sites,
+        files,
+    })
 }

@@ -77,8 +77,10 @@ impl Reader {
             Kind::Alias(inner) | Kind::Struct(Some(inner)) => {
                 self.rust_type(&inner, suggest, depth + 1)
             }
-            Kind::Enum(Ok(values)) => types::plain(values),
-            Kind::Enum(Err((message, help))) => refused(*place, message, help),
+            Kind::Enum { values: Ok(values), lacks_zero } => {
+                RustType { reads_zero: lacks_zero.then_some(false), ..types::plain(values) }
+            }
+            Kind::Enum { values: Err((message, help)), .. } => refused(*place, message, help),
             Kind::GenericAlias => types::unsupported(*place),
             Kind::Struct(None) => {
                 let name = &definition.ident;
@@ -98,6 +100,6 @@ impl Reader {
                 suggest.then(|| self.similar(&path.segments)).flatten(),
                 "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
             );
-        RustType { nullable: false, values: Err(Box::new(problem)) }
+        RustType { nullable: false, values: Err(Box::new(problem)), reads_zero: None }
     }
 }

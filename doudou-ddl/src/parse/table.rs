@@ -23,6 +23,8 @@ pub(super) struct Draft {
     pub(super) ident: String,
     /// The identifiers of the fields, one for each column.
     pub(super) idents: Vec<String>,
+    /// [`Field::reads_zero`] for each column.
+    pub(super) reads_zero: Vec<Option<bool>>,
     pub(super) spans: TableSpans,
     pub(super) gaps: Gaps,
     /// Whether it is a partition without fields, whose keys name the columns of its parent.
@@ -151,6 +153,7 @@ fn draft(
         table,
         ident: structure.ident.clone(),
         idents: fields.iter().map(|field| field.ident.clone()).collect(),
+        reads_zero: fields.iter().map(|field| field.reads_zero).collect(),
         spans,
         gaps,
         borrows_columns: fields.is_empty() && settings.partition_of.is_some(),

@@ -18,6 +18,8 @@ pub(super) struct RustType {
     pub(super) nullable: bool,
     /// The other values, or why no column can hold them.
     pub(super) values: Result<declared::Type, Box<Problem>>,
+    /// Whether it reads its column's zero, if `values` doesn't show that.
+    pub(super) reads_zero: Option<bool>,
 }
 
 /// Supported type names, used for suggestions.
@@ -148,7 +150,7 @@ pub(super) fn place_of(module: ModuleId, ty: &Type) -> SourceSpan {
 }
 
 pub(super) fn plain(values: declared::Type) -> RustType {
-    RustType { nullable: false, values: Ok(values) }
+    RustType { nullable: false, values: Ok(values), reads_zero: None }
 }
 
 pub(super) fn refused(
@@ -156,7 +158,8 @@ pub(super) fn refused(
     message: impl Into<String>,
     help: impl Into<String>,
 ) -> RustType {
-    RustType { nullable: false, values: Err(Box::new(Problem::error(place, message).help(help))) }
+    let problem = Problem::error(place, message).help(help);
+    RustType { nullable: false, values: Err(Box::new(problem)), reads_zero: None }
 }
 
 /// Returns the first generic type argument of a path: `T` in `Vec<T>`.
@@ -213,7 +216,10 @@ pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
         "DateTime" | "OffsetDateTime" | "UtcDateTime" => Instant,
         "Uuid" => Uuid,
         "IpAddr" => Address,
-        "Value" | "JsonValue" | "RawValue" | "JsonRawValue" | "Json" => Json,
+        "Value" | "JsonValue" | "RawValue" | "JsonRawValue" => {
+            return Some(RustType { reads_zero: Some(true), ..plain(Json) });
+        }
+        "Json" => Json,
         "isize" | "usize" => {
             let fixed = if name == "isize" { "i64" } else { "u64" };
             let message = format!("`{name}` has a platform-dependent size");
@@ -272,6 +278,19 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
             Ok(declared::Type::Enum { name, labels: members })
         }
     }
+}
+
+/// Whether an enum is stored as a number, and its discriminants show that none is 0.
+pub(super) fn lacks_zero(item: &ItemEnum) -> bool {
+    let mut variants = item.variants.iter().filter(|variant| hold(&variant.attrs)).enumerate();
+    representation(item).is_some()
+        && variants.all(|(at, variant)| match &variant.discriminant {
+            Some((_, syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }))) => {
+                number.base10_digits() != "0"
+            }
+            Some(_) => false,
+            None => at > 0,
+        })
 }
 
 /// Returns the name of an enum's type, if the enum is stored by its labels.

@@ -28,6 +28,10 @@ pub struct Options {
     /// MySQL and MariaDB: the time zone of the sessions that use the tables, such as `+08:00`.
     /// Default: UTC or the server's zone, as the rows show.
     pub time_zone: Option<String>,
+    /// Whether a field reads its column's zero, by full table name and column, where only the Rust
+    /// type shows it: `serde_json::Value` does, and an enum that is numbered from 1 doesn't.
+    #[doc(hidden)]
+    pub reads_zero: BTreeMap<(String, String), bool>,
     /// The tables whose rows are updated after the plan has run.
     pub(crate) updated_tables: Vec<String>,
     /// The fields that may read less than their columns hold, by table and column.

@@ -9,6 +9,7 @@ use super::survey::Survey;
 use super::{Release, store};
 use crate::Connection;
 use crate::declared::names::same_name;
+use crate::declared::reading::is_parsed_text;
 use crate::fills::{Fill, fills};
 use crate::plan::wording::NO_VALUE;
 use crate::plan::{
@@ -96,7 +97,7 @@ impl Release {
                 connection.plan(&pass.survey.bridge.tables, &self.options(&pass.survey)).await?;
             // A program asks its compiled fields instead.
             if self.role == Role::Command {
-                refuse_zeros(connection, &mut pass).await?;
+                refuse_zeros(connection, &mut pass, &self.options).await?;
             }
             let planned: BTreeSet<_> =
                 pass.survey.bridge.tables.iter().map(|it| &it.name).collect();
@@ -272,12 +273,20 @@ impl Release {
 }
 
 /// Blocks each new column that would give existing rows a zero that its field may not read.
-async fn refuse_zeros(connection: &mut Connection, pass: &mut Pass) -> Result<(), Error> {
+async fn refuse_zeros(
+    connection: &mut Connection,
+    pass: &mut Pass,
+    options: &Options,
+) -> Result<(), Error> {
     for fill @ Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
-        if fill.is_readable(connection.kind()) {
+        let mut name = table.full_name();
+        let is_readable = match options.reads_zero.get(&(name.to_string(), column.name.clone())) {
+            Some(&reads) => reads && !is_parsed_text(column),
+            None => fill.is_readable(connection.kind()),
+        };
+        if is_readable {
             continue;
         }
-        let mut name = table.full_name();
         if let Some(former) = &table.renamed_from
             && !connection.exists(&name).await?
         {

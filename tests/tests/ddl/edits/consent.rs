@@ -4,7 +4,8 @@ use super::project::Project;
 
 fn declare(project: &Project, fields: &str) {
     let start = "#[derive(Table)] pub struct Item { #[dd(pk)] id: i32";
-    project.write("mod.rs", &format!("pub enum Size {{ S, M }}\n{start}, {fields} }}"));
+    let enums = "pub enum Size { S, M } #[repr(i32)] pub enum Rank { First = 1, Second }";
+    project.write("mod.rs", &format!("{enums}\n{start}, {fields} }}"));
 }
 
 #[tokio::test]
@@ -45,6 +46,23 @@ async fn no_row_gets_a_zero_that_its_field_cannot_read() {
             project.sql("DELETE FROM north_item").await.unwrap();
             project.run("sync").ended(0);
         }
+    }
+}
+
+#[tokio::test]
+async fn the_rust_type_decides_whether_a_new_column_may_get_its_zero() {
+    for mut project in Project::on("maps").await {
+        declare(&project, "");
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item VALUES (1)").await.unwrap();
+        for field in ["a: Rank", "a: sqlx::types::Json<Size>"] {
+            declare(&project, field);
+            project.run("sync").ended(1).prints("regardless of flags");
+        }
+        declare(&project, "a: serde_json::Value");
+        project.run("sync").ended(0);
+        let values = project.values().await;
+        assert_eq!(values[&("north_item".into(), "a".into())], [Some("null".into())]);
     }
 }
 

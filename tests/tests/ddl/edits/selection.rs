@@ -52,6 +52,8 @@ async fn ignored_tables_are_left_out_in_both_directions() {
         project.run("sync --reverse").ended(0).prints("nothing to do");
         fs::write(project.root().join("Cargo.toml"), setting.replace('*', "%")).unwrap();
         project.run("sync --prune --allow-drop").ended(2).prints("`*` stands for any text");
+        fs::write(project.root().join("Cargo.toml"), setting.replace('-', "_")).unwrap();
+        project.run("sync --prune --allow-drop").ended(2).prints("write `ignore-tables`");
     }
 }
 

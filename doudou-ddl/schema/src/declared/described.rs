@@ -1,7 +1,6 @@
 //! Existing tables as declarations, from which structs are written.
 
 use super::{DefaultValue, Index, IndexKey, IndexPart, Table};
-use crate::plan::Kept;
 
 /// The tables of a database as declarations.
 ///
@@ -15,6 +14,16 @@ pub struct Described {
     pub omitted: Vec<Kept>,
     /// The names of the tables whose structs fit their rows, but would create other tables.
     pub approximate: Vec<String>,
+}
+
+/// A difference that is reported but left unchanged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Kept {
+    /// The table.
+    pub table: String,
+    /// The part that is left unchanged, and the reason.
+    pub reason: String,
 }
 
 impl Table {

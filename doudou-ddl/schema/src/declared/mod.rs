@@ -16,7 +16,7 @@ use std::fmt;
 
 pub(crate) use check::check;
 pub use column::{Auto, Column, DefaultValue, Generated, Type};
-pub use described::Described;
+pub use described::{Described, Kept};
 pub use finding::{Finding, Part, Place};
 pub use keys::{
     Action, Check, Deferral, Exclusion, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Nulls,

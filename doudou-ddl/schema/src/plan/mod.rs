@@ -7,6 +7,7 @@ mod policy;
 mod run;
 pub(crate) mod wording;
 
+pub use crate::declared::Kept;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::{Conflict, Options};
@@ -138,16 +139,6 @@ pub struct AtStake {
     pub what: String,
     /// The number of rows. `None` if the query has not run or has failed.
     pub rows: Option<u64>,
-}
-
-/// A difference that is reported but left unchanged.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
-pub struct Kept {
-    /// The table.
-    pub table: String,
-    /// The part that is left unchanged, and the reason.
-    pub reason: String,
 }
 
 impl Kept {

@@ -1,10 +1,10 @@
 //! Finds the new columns that existing rows get no declared value for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::Kind;
-use crate::declared::reading::reads_zero;
+use crate::declared::reading::{is_parsed_text, reads_zero};
 use crate::declared::{Column, Table, Type};
 use crate::plan::{Object, Plan, Sign};
 
@@ -47,9 +47,15 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
 }
 
 impl Fill<'_> {
-    /// Whether the field's type shows that it can read the value.
+    /// Whether the field's type shows that it can read the value. `known` is
+    /// [`Options::reads_zero`](crate::plan::Options::reads_zero).
     #[must_use]
-    pub fn is_readable(&self, kind: Kind) -> bool {
+    pub fn is_readable(&self, kind: Kind, known: &BTreeMap<(String, String), bool>) -> bool {
+        if let Some(&reads) =
+            known.get(&(self.table.full_name().to_string(), self.column.name.clone()))
+        {
+            return reads && !is_parsed_text(self.column);
+        }
         match self.column.ty {
             Type::Date | Type::DateTime | Type::Instant if kind.has_zero_dates() => false,
             Type::List(_) if kind.has_arrays() => true,

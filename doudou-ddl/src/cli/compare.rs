@@ -7,6 +7,7 @@ use std::time::Duration;
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::has_jobs;
 use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::fills;
 use doudou_schema::jobs::{self, Missing};
 use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
@@ -119,6 +120,10 @@ pub(crate) async fn compare(
         let warnings = connection.take_warnings();
         output::warn(warnings.clone());
         let pass = planned.map_err(|error| failure(&error, &declared.places))?;
+        // An empty table isn't refused, but the next database may have rows.
+        let mut fills = fills(&pass.plan, &declared.declared);
+        fills.retain(|fill| !fill.is_readable(target.kind(), &declared.reads_zero));
+        output::warn(fills.iter().map(ToString::to_string));
         selection::require_drops(&dropped, &pass, &declared.declared)?;
         let for_jobs = match has_jobs(&domain::folder(session.common.domain.as_deref())?) {
             true => jobs::missing(connection, &session.prefix).await?,

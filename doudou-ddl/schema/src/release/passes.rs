@@ -9,7 +9,6 @@ use super::survey::Survey;
 use super::{Release, store};
 use crate::Connection;
 use crate::declared::names::same_name;
-use crate::declared::reading::is_parsed_text;
 use crate::fills::{Fill, fills};
 use crate::plan::wording::NO_VALUE;
 use crate::plan::{
@@ -279,14 +278,10 @@ async fn refuse_zeros(
     options: &Options,
 ) -> Result<(), Error> {
     for fill @ Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
-        let mut name = table.full_name();
-        let is_readable = match options.reads_zero.get(&(name.to_string(), column.name.clone())) {
-            Some(&reads) => reads && !is_parsed_text(column),
-            None => fill.is_readable(connection.kind()),
-        };
-        if is_readable {
+        if fill.is_readable(connection.kind(), &options.reads_zero) {
             continue;
         }
+        let mut name = table.full_name();
         if let Some(former) = &table.renamed_from
             && !connection.exists(&name).await?
         {

@@ -113,8 +113,9 @@ fn narrowing_is_data_loss_and_has_a_row_count_query() {
     let plan = plan_on(&mariadb1011(), &[&table("varchar(80)")], &[&table("varchar(40)")]);
     let change = plan.changes().next().unwrap();
     assert_eq!(change.risk, Risk::LosesData);
-    let query = change.at_stake.as_ref().map(|stake| &*stake.query);
-    assert_eq!(query, Some("SELECT COUNT(*) FROM `t` WHERE CHAR_LENGTH(`a`) > 40"));
+    let stake = change.at_stake.as_ref().unwrap();
+    assert_eq!(stake.what, "rows longer than 40 characters");
+    assert!(stake.query.contains("LEFT(CONVERT(`a` USING latin1), 40)"), "{stake:?}");
 }
 
 /// Returns the clauses between two definitions of the table `t` on MySQL.

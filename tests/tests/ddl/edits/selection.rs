@@ -78,3 +78,20 @@ async fn an_installation_under_a_longer_prefix_is_left_alone() {
         }
     }
 }
+
+#[tokio::test]
+async fn an_ignored_partition_is_not_dropped_with_its_parent() {
+    for mut project in Project::on("p").await {
+        project.write("mod.rs", STRUCTS);
+        let family = "CREATE TABLE north_log (id int) PARTITION BY LIST (id);
+            CREATE TABLE north_log_1 PARTITION OF north_log DEFAULT PARTITION BY LIST (id);
+            CREATE TABLE north_kept PARTITION OF north_log_1 DEFAULT";
+        project.sql(family).await.unwrap();
+        let setting = "[package.metadata.doudou]\nignore-tables = ['kept']";
+        fs::write(project.root().join("Cargo.toml"), setting).unwrap();
+        for selection in ["--drop-table log", "--prune"] {
+            project.run(&format!("sync --allow-drop {selection}")).prints("detach that first");
+            project.sql("SELECT id FROM north_kept").await.unwrap();
+        }
+    }
+}

@@ -84,6 +84,7 @@ pub(super) async fn compare(
     let olds: Vec<_> = matched.sources.iter().map(|at| existing[(*at)?].take()).collect();
     let dropped: Vec<_> = dropped.into_iter().filter_map(|at| existing[at].take()).collect();
     catalog.tables = existing.into_iter().flatten().collect();
+    conflicts.extend(ignored_children(&catalog.tables, &dropped, options, &home));
 
     let own: HashSet<_> = olds.iter().flatten().chain(&dropped).map(|table| table.oid).collect();
     let others = catalog.relations.iter().filter(|(_, owner)| !own.contains(owner));
@@ -119,6 +120,31 @@ pub(super) async fn compare(
     compared.resolve_meanings(session).await?;
     compared.merge_inherited_keys();
     Ok(compared)
+}
+
+/// Refuses to drop a table that would take an ignored partition with it.
+fn ignored_children(
+    kept: &[Table],
+    dropped: &[Table],
+    options: &Options,
+    home: &str,
+) -> Vec<Conflict> {
+    let scope = matching::Scope::new(options, [], []);
+    let dropped: HashSet<_> = dropped.iter().map(|table| &table.name).collect();
+    let parents: HashMap<_, _> = kept.iter().map(|table| (&table.name, &table.parents)).collect();
+    let mut conflicts = Vec::new();
+    for table in kept {
+        let mut ancestors =
+            std::iter::successors(table.parents.first(), |name| parents.get(name)?.first());
+        let Some(ancestor) = ancestors.find(|name| dropped.contains(name)) else { continue };
+        let child = table.name.label(home);
+        if scope.fate(&child) == matching::Fate::Ignored {
+            let message =
+                format!("`{child}` belongs to it and is in `ignore-tables`; detach that first");
+            conflicts.push(Conflict { table: ancestor.label(home), message });
+        }
+    }
+    conflicts
 }
 
 fn pair_tables(declared: &[declared::Table], existing: &[Table], home: &str) -> matching::Tables {

@@ -60,9 +60,9 @@ async fn the_rust_type_decides_whether_a_new_column_may_get_its_zero() {
             project.run("sync").ended(1).prints("regardless of flags");
         }
         declare(&project, "a: serde_json::Value");
-        if project.letter == 'a' {
-            // MariaDB's zero is an empty text, which is no JSON.
-            project.run("sync").ended(1).prints("without a valid value");
+        if matches!(project.letter, 'a' | 'p') {
+            // These servers have no zero for JSON.
+            project.run("sync").ended(1).prints("value after adding column");
             continue;
         }
         project.run("sync").ended(0);

@@ -1,4 +1,4 @@
-//! What a change on MySQL and MariaDB must leave as it is: generated values, texts in expressions,
+//! Tests that a change on MySQL and MariaDB keeps generated values, texts in expressions,
 //! and foreign keys.
 
 use std::fs;

@@ -1,11 +1,11 @@
-//! Decides which of the tables without a struct belong to somebody else.
+//! Decides whether a table without a struct is ignored, kept or dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::Name;
 use crate::plan::Options;
 
-/// What a sync does with a table that has the prefix, but no struct.
+/// The treatment of a table that has the prefix, but no struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate<'a> {
     /// A pattern of [`Options::ignored_tables`] leaves it out.

@@ -1,4 +1,4 @@
-//! What `--allow-data-loss` covers, on every database.
+//! Tests the limits of `--allow-data-loss` on every database.
 
 use super::project::Project;
 

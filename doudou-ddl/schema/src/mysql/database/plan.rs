@@ -178,7 +178,7 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
                 _ => {}
             }
             match (change.allow, stake.rows) {
-                // No permission covers rows that nobody has counted.
+                // No flag allows a loss in uncounted rows.
                 (Some(Allow::DataLoss), None) => change.allow = None,
                 (Some(Allow::DataLoss), Some(1..)) => change.risk = Risk::LosesData,
                 _ => {}

@@ -21,7 +21,7 @@ pub(crate) fn setting(statement: &Statement) -> Option<&str> {
     statement.sql.split(";\n").next().filter(|first| first.starts_with(SET))
 }
 
-/// What a copy of a table would compute in one zone.
+/// The effect of copying a table in one time zone.
 struct Outcome {
     /// The stored columns that would get other values.
     changes: Vec<Change>,

@@ -18,7 +18,7 @@ use crate::postgres::names::{LEFTOVER, conventional, identifier};
 /// Marks a change as one that loses values if any row is at stake.
 fn lossy(change: Change, stake: AtStake) -> Change {
     let risk = if stake.rows == Some(0) { Risk::MayFail } else { Risk::LosesData };
-    // No permission covers rows that nobody has counted.
+    // No flag allows a loss in uncounted rows.
     Change { risk, allow: stake.rows.and(Some(Allow::DataLoss)), at_stake: Some(stake), ..change }
 }
 

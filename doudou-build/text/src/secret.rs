@@ -4,7 +4,7 @@
 pub const HIDDEN: &str = "***";
 
 /// The names of headers, parameters and fields that usually hold secrets.
-pub const NAMES: [&str; 13] = [
+pub const NAMES: [&str; 16] = [
     "authorization",
     "cookie",
     "set-cookie",
@@ -18,13 +18,18 @@ pub const NAMES: [&str; 13] = [
     "id_token",
     "client_secret",
     "api_key",
+    "passwd",
+    "passphrase",
+    "private_key",
 ];
 
 /// Further endings that make a variable secret. In a request they would match `sort_key`.
-const VARIABLES: [&str; 4] = ["database_url", "key", "pass", "passwd"];
+const VARIABLES: [&str; 3] = ["database_url", "key", "pass"];
 
 /// Words that may follow a secret's name, as in `password_confirmation`.
 const QUALIFIERS: [&str; 6] = ["again", "confirm", "confirmation", "hash", "key", "repeat"];
+
+const URL_ENDS: [char; 3] = [' ', '"', '\n'];
 
 const WORD_SEPARATORS: [char; 2] = ['-', '_'];
 
@@ -96,6 +101,7 @@ pub fn hide(text: &str) -> String {
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let is_web = ["http", "https", "ws", "wss"].iter().any(|scheme| out.ends_with(scheme));
+        let part = &hide_parameters(part);
         match password_range(part, is_web) {
             Some(range) => out.extend(["://", &part[..range.start], HIDDEN, &part[range.end..]]),
             None => out.extend(["://", part]),
@@ -104,9 +110,22 @@ pub fn hide(text: &str) -> String {
     if out.contains(TOKEN_START) { hide_tokens(&out) } else { out }
 }
 
+/// Hides the secret parameters of the URL at the start of a text.
+fn hide_parameters(text: &str) -> String {
+    let (url, rest) = text.split_at(
+        text.find(|letter| URL_ENDS.contains(&letter) || letter == '\\').unwrap_or(text.len()),
+    );
+    let Some((address, query)) = url.split_once('?') else { return text.to_owned() };
+    let pairs = query.split('&').map(|pair| match pair.split_once('=') {
+        Some((name, _)) if is_secret_name(name) => format!("{name}={HIDDEN}"),
+        _ => pair.to_owned(),
+    });
+    format!("{address}?{}{rest}", Vec::from_iter(pairs).join("&"))
+}
+
 /// Finds the password in the text after `://`. It may have an unescaped `/`, `?` or `@`.
 fn password_range(text: &str, is_web: bool) -> Option<std::ops::Range<usize>> {
-    let url = text.split([' ', '"', '\n']).next()?;
+    let url = text.split(URL_ENDS).next()?;
     let authority = url.split(['/', '?']).next()?;
     let start = authority.find(':').filter(|_| !authority.starts_with('['))? + 1;
     let is_port = authority[start..].bytes().all(|byte| byte.is_ascii_digit());
@@ -130,6 +149,50 @@ fn hide_tokens(mut rest: &str) -> String {
     out + rest
 }
 
+/// Removes the user, password, query and fragment from a URL, for use in errors and logs.
+///
+/// Works on malformed URLs too, since those are the ones that errors quote.
+#[must_use]
+pub fn redact_url(text: &str) -> String {
+    let is_scheme = |end: &usize| text[..*end].bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let (scheme, rest) = text.split_at(text.find("://").filter(is_scheme).map_or(0, |end| end + 3));
+    let (rest, query) = rest.split_at(rest.find(['?', '#']).unwrap_or(rest.len()));
+    if query.contains('@') {
+        // Either the password contains `?` or the query contains `@`. Both sides may be secret.
+        return format!("{scheme}…");
+    }
+    let rest = rest.rsplit_once('@').map_or(rest, |(_, rest)| rest);
+    let authority = rest.split(['/', ';']).next().unwrap_or_default();
+    if let Some((host, port)) = authority.split_once(':')
+        && !host.starts_with('[')
+        && !port.bytes().all(|byte| byte.is_ascii_digit())
+    {
+        // Possibly `user:password` without a host.
+        return format!("{scheme}{host}:…");
+    }
+    match query.chars().next() {
+        Some(mark) => format!("{scheme}{rest}{mark}…"),
+        None => format!("{scheme}{rest}"),
+    }
+}
+
+/// Removes the credentials from URLs and quoted Go DSNs in `text`. A password may contain spaces
+/// and `@`, so everything up to the last `@` of the line is removed.
+pub fn without_accounts(text: &str) -> String {
+    let redact = |line: &str| {
+        let line = match line.split_once("password=") {
+            Some((before, _)) => format!("{before}password=…"),
+            None => line.to_owned(),
+        };
+        let opening = if line.contains("://") { "://" } else { "'" };
+        let parts = line
+            .split_once(opening)
+            .and_then(|(before, rest)| Some((before, rest.rsplit_once('@')?.1)));
+        parts.map_or_else(|| line.clone(), |(before, host)| format!("{before}{opening}…@{host}"))
+    };
+    text.split('\n').map(redact).collect::<Vec<_>>().join("\n")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -151,6 +214,7 @@ mod tests {
         for (text, hidden) in [
             ("at postgres://u:a/b@host/db now", "at postgres://u:***@host/db now"),
             ("mysql://u:12/b?@c@a:1,b:2", "mysql://u:***@a:1,b:2"),
+            ("postgres://h/db?password=p&user=u x", "postgres://h/db?password=***&user=u x"),
             ("https://u:p@h/@ada", "https://u:***@h/@ada"),
             ("\"eyJhbGciOiJIUzI1NiJ9.e30.a-_b\".", "\"***\"."),
         ] {
@@ -173,5 +237,35 @@ mod tests {
         }
         assert!(is_confidential("OTEL_EXPORTER_OTLP_HEADERS", "x-team=1"));
         assert!(!is_confidential("READ_URL", "postgres://u@h/db?sslmode=require"));
+    }
+
+    #[test]
+    fn redaction_keeps_only_scheme_host_port_and_path() {
+        for (text, redacted) in [
+            ("http://a:1/x", "http://a:1/x"),
+            ("http://[::1]:1", "http://[::1]:1"),
+            ("a", "a"),
+            ("http://user:hunter2@a/x", "http://a/x"),
+            ("http://user:hunter2@b@a", "http://a"),
+            ("http://user:hun/ter2@a", "http://a"),
+            ("http://user:hun#ter2@a", "http://…"),
+            ("http://user:hunter2", "http://user:…"),
+            ("user:hunter2@http://a", "http://a"),
+            ("hunter2@a", "a"),
+            ("http://a/x?key=hunter2", "http://a/x?…"),
+            ("http://a?key=x@hunter2", "http://…"),
+            ("http://a#hunter2", "http://a#…"),
+        ] {
+            assert_eq!(redact_url(text), redacted);
+        }
+    }
+
+    #[test]
+    fn url_credentials_are_redacted() {
+        assert_eq!(
+            without_accounts("unknown 'mysql://jo:p@ s/s@h/s'\nhttp://h/@"),
+            "unknown 'mysql://…@h/s'\nhttp://…@"
+        );
+        assert_eq!(without_accounts("jo@h: mysql://h/s"), "jo@h: mysql://h/s");
     }
 }

@@ -69,7 +69,7 @@ fn without_url_arguments(message: String) -> String {
     let arguments = std::env::args_os().filter_map(|argument| argument.into_string().ok());
     arguments.fold(message, |message, argument| {
         match argument.find("://").and_then(|at| argument.get(at..)) {
-            Some(url) => message.replace(url, &output::without_accounts(url)),
+            Some(url) => message.replace(url, &doudou_text::secret::without_accounts(url)),
             None => message,
         }
     })
@@ -90,7 +90,7 @@ fn usage(program: &str, error: &clap::Error) -> ExitCode {
         let _ = output::print(&text);
         return ExitCode::SUCCESS;
     }
-    output::tell(output::without_accounts(&text).trim_end());
+    output::tell(doudou_text::secret::without_accounts(&text).trim_end());
     ExitCode::from(2)
 }
 

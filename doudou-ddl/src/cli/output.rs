@@ -85,23 +85,6 @@ pub(crate) fn tame(text: &str) -> String {
     text.chars().map(tame).collect()
 }
 
-/// Removes the credentials from URLs and quoted Go DSNs in `text`. A password may contain spaces
-/// and `@`, so everything up to the last `@` of the line is removed.
-pub(crate) fn without_accounts(text: &str) -> String {
-    let redact = |line: &str| {
-        let line = match line.split_once("password=") {
-            Some((before, _)) => format!("{before}password=…"),
-            None => line.to_owned(),
-        };
-        let opening = if line.contains("://") { "://" } else { "'" };
-        let parts = line
-            .split_once(opening)
-            .and_then(|(before, rest)| Some((before, rest.rsplit_once('@')?.1)));
-        parts.map_or_else(|| line.clone(), |(before, host)| format!("{before}{opening}…@{host}"))
-    };
-    text.split('\n').map(redact).collect::<Vec<_>>().join("\n")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -109,14 +92,5 @@ mod tests {
     #[test]
     fn terminal_control_characters_are_replaced() {
         assert_eq!(tame("a\x1b[31mb\nc\td\u{9b}"), "a␛[31mb\nc d\u{fffd}");
-    }
-
-    #[test]
-    fn url_credentials_are_redacted() {
-        assert_eq!(
-            without_accounts("unknown 'mysql://jo:p@ s/s@h/s'\nhttp://h/@"),
-            "unknown 'mysql://…@h/s'\nhttp://…@"
-        );
-        assert_eq!(without_accounts("jo@h: mysql://h/s"), "jo@h: mysql://h/s");
     }
 }

@@ -60,6 +60,12 @@ async fn cancel<T>(mut write: Attempt<'_, T>, canceller: &dyn Cancel) -> Error {
     }
 }
 
+/// Logs the cause of a lost answer to a write, and returns its error.
+fn unconfirmed(cause: &str) -> Error {
+    doudou_text::log!(WARN, "a write got no answer: {cause}");
+    Error::Unconfirmed
+}
+
 impl Connection {
     pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
         Self {
@@ -123,7 +129,14 @@ impl Connection {
             }
             _ => State::Ready,
         };
-        result.map_err(|failure| failure.error)
+        let may_commit =
+            |(link, _): &(Box<dyn Link>, Place)| writes && self.depth == 0 && link.may_commit();
+        result.map_err(|failure| match failure.error {
+            Error::Connection(cause) if self.held.as_ref().is_some_and(may_commit) => {
+                unconfirmed(&cause)
+            }
+            error => error,
+        })
     }
 
     /// Runs a statement, and returns its rows if `fetch` is set.
@@ -176,9 +189,7 @@ impl Connection {
         };
         self.attempt(false, |link| link.control(step)).await.map_err(|error| match error {
             Error::Timeout if step == Step::Commit => Error::Unconfirmed,
-            Error::Connection(cause) if step == Step::Commit => {
-                Error::Connection(format!("{cause}; the transaction may be committed"))
-            }
+            Error::Connection(cause) if step == Step::Commit => unconfirmed(&cause),
             error => error,
         })?;
         if let Some(span) = span {

@@ -103,11 +103,16 @@ fn reach<'a>(mut side: impl Iterator<Item = &'a Spanned<'a>> + Clone, direction:
     length
 }
 
-/// Returns whether the `||` at `at` is MySQL's `OR`. Otherwise it joins texts.
-pub(super) fn is_or(table: &Table, all: &[Spanned<'_>], at: usize) -> bool {
+/// Returns the operands of the `||` at `at`.
+fn sides(table: &Table, all: &[Spanned<'_>], at: usize) -> [Operand; 2] {
     let left = &all[at - reach(all[..at].iter().rev(), -1)..at];
     let right = &all[at + 1..][..reach(all[at + 1..].iter(), 1)];
-    let sides = [operand(table, left), operand(table, right)];
+    [operand(table, left), operand(table, right)]
+}
+
+/// Returns whether the `||` at `at` is MySQL's `OR`. Otherwise it joins texts.
+pub(super) fn is_or(table: &Table, all: &[Spanned<'_>], at: usize) -> bool {
+    let sides = sides(table, all, at);
     sides.contains(&Operand::Condition) && !sides.contains(&Operand::Text)
 }
 
@@ -147,7 +152,11 @@ fn doubt(table: &Table, sql: &str) -> Option<&'static str> {
                 Some(ColumnType::Decimal { .. } | ColumnType::Float { .. })
             )
     });
-    if all.windows(2).any(|pair| is(&pair[0], "length") && is(&pair[1], "(")) {
+    let is_unclear =
+        |sides: [Operand; 2]| sides.contains(&Operand::Unknown) && !sides.contains(&Operand::Text);
+    if (0..all.len()).any(|at| is(&all[at], "||") && is_unclear(sides(table, &all, at))) {
+        Some("`||` may mean `OR` or join texts; write `OR`, or put `'' ||` between the two")
+    } else if all.windows(2).any(|pair| is(&pair[0], "length") && is(&pair[1], "(")) {
         Some("`length` counts bytes; write `char_length` or `octet_length`")
     } else if !has_fraction && all.iter().any(|spanned| is(spanned, "/")) {
         Some("`/` keeps the fraction; write `a / 2.0`, or `(a - a % 2) / 2.0` to drop it")

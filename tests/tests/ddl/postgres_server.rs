@@ -1,6 +1,7 @@
 //! The PostgreSQL test servers: a private one that always ends with the test process, and the
 //! `postgres://user:password@host:port/` URLs in `DOUDOU_TEST_URLS`, whose roles are superusers.
 //!
+//! `DOUDOU_POSTGRES` names another folder with the programs of the private server.
 //! It needs `server.rs` as the module `server` beside it.
 #![allow(dead_code, reason = "each test program uses only part of this module")]
 
@@ -165,6 +166,7 @@ fn path() -> String {
     let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
     let folders = versions.map(|version| version.path().join("bin"));
     let newest = folders.filter(|folder| folder.join("initdb").exists()).max();
+    let newest = std::env::var_os("DOUDOU_POSTGRES").map(PathBuf::from).or(newest);
     let newest = newest.map(|folder| format!("{}:", folder.display())).unwrap_or_default();
     format!("{newest}{}:/usr/sbin", std::env::var("PATH").unwrap())
 }

@@ -12,9 +12,6 @@ use crate::{own, program, until};
 #[tokio::test]
 #[ignore = "run by `tests/run --soak`; it needs etcd, kube-apiserver and kubectl on the PATH"]
 async fn a_service_account_signs_in() {
-    if std::env::var_os("DOUDOU_SOAK").is_none() {
-        return crate::skip::skip("it needs DOUDOU_SOAK");
-    }
     let listeners = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [etcd, peer, api, proxy] = listeners.map(|socket| socket.local_addr().unwrap().port());
     let key = own::key_pair("RSA").0;

@@ -23,8 +23,6 @@ mod schemes;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod shapes;
-#[path = "../../../src/skip.rs"]
-mod skip;
 
 use std::time::{Duration, Instant};
 

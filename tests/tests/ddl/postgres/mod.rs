@@ -4,6 +4,7 @@ mod changes;
 mod deployments;
 mod neighbours;
 mod online;
+mod repeated;
 mod reverse;
 
 use doudou_schema::declared::Table;

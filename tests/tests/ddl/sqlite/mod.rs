@@ -18,8 +18,7 @@ use crate::sync::{Outcome, structs};
 
 /// The tables and rows of a server's database.
 pub(crate) struct State {
-    schema: Schema,
-    rows: Rows<Shown>,
+    pub(crate) schema: Schema, pub(crate) rows: Rows<Shown>,
 }
 
 impl State {

@@ -9,4 +9,7 @@ fn main() {
     doudou_ddl::compile("releases/before");
     doudou_ddl::compile("releases/after");
     doudou_ddl::compile("releases/third");
+    for domain in ["adopted", "desk", "single"] {
+        doudou_ddl::compile(format!("tenants/{domain}"));
+    }
 }

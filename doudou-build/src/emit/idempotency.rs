@@ -33,7 +33,7 @@ pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mu
     let names = |place| method.params_in(place).map(|param| &*param.wire).collect::<Vec<_>>();
     let caller = match method.security.is_empty() {
         true => "None".to_owned(),
-        false => format!("caller.as_ref().map({MODULE}::CallerId::caller_id)"),
+        false => format!("caller.as_ref().map({MODULE}::identify)"),
     };
     lines!(
         code,

@@ -40,6 +40,12 @@ impl Kind {
         self == Self::MySql
     }
 
+    /// Whether text without a stated collation is compared regardless of its case.
+    #[must_use]
+    pub fn ignores_case(self) -> bool {
+        self == Self::MySql
+    }
+
     /// Whether a generated column may depend on the time zone of the session that computes it.
     #[must_use]
     pub fn computes_in_session_zone(self) -> bool {

@@ -107,7 +107,7 @@ fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {
-        if !doudou_schema::is_required(column) {
+        if !doudou_schema::is_required(column) || column.is_tenant {
             continue;
         }
         let FieldBinding { ident, constant, ty, .. } = field;
@@ -167,9 +167,10 @@ fn field_types(code: &mut Code, binding: &TableBinding, row: &str) {
 }
 
 fn table_impl(code: &mut Code, binding: &TableBinding, row: &str) {
+    let tenant = binding.table.tenant().map_or("", |_| "\nconst HAS_TENANT: bool = true;\n");
     code.push(&format!(
         "
-        impl db::Table for {row} {{
+        impl db::Table for {row} {{{tenant}
             fn shape() -> &'static db::Shape {{
                 &super::doudou_schema::{}
             }}

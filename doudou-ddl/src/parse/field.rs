@@ -137,6 +137,7 @@ impl Field {
             "srid" => column.srid = item.number(problems),
             "auto" => column.auto = auto(item, problems),
             "sequence" => column.sequence = item.string(problems),
+            "tenant" => column.is_tenant = item.flag(problems),
             "unsigned" => column.unsigned = item.flag(problems),
             "zerofill" => column.zerofill = item.flag(problems),
             "invisible" => column.invisible = item.flag(problems),

@@ -151,6 +151,7 @@ impl IndexSyntax {
             "comment" => index.comment = option.string(problems).unwrap_or_default(),
             "parser" => index.parser = option.string(problems),
             "key_block_size" => index.key_block_size = option.number(problems),
+            "across_tenants" => _ = option.flag(problems),
             "invisible" => index.invisible = option.flag(problems),
             "include" => self.include = key_part::names(option, problems),
             "options" => index.options = option.string(problems),

@@ -68,6 +68,7 @@ mod spans;
 mod sqlx;
 mod syntax;
 mod table;
+mod tenants;
 mod types;
 mod unnamed;
 
@@ -129,6 +130,7 @@ fn check(
     kind: Kind,
     problems: &mut Vec<problem::Problem>,
 ) -> Vec<declared::Table> {
+    tenants::check(drafts, kind, problems);
     let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
     problems.extend(spans::locate(kind.check(&tables), drafts));
     tables

@@ -155,6 +155,7 @@ impl ReferenceSyntax {
             "on_delete_sets" => self.on_delete_sets = key_part::names(option, problems),
             "on_update" => key.on_update = action(option, problems),
             "database" | "schema" => key.parent.namespace = option.string(problems),
+            "across_tenants" => _ = option.flag(problems),
             "match_full" => key.match_full = option.flag(problems),
             "deferrable" | "deferred" => defer(&mut key.deferral, option, problems),
             "not_valid" => key.not_valid = option.flag(problems),

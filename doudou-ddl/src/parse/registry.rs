@@ -60,13 +60,14 @@ const INDEX: &[&str] = &[
     "constraint",
     "deferrable",
     "deferred",
+    "across_tenants",
 ];
 
 /// Lists the given options and those that every foreign key has.
 macro_rules! reference {
     ($($own:literal),*) => {
         &[$($own,)* "on_delete", "on_update", "database", "schema", "deferrable", "deferred", "on_delete_sets",
-          "match_full", "not_valid", "not_enforced"]
+          "match_full", "not_valid", "not_enforced", "across_tenants"]
     };
 }
 
@@ -191,6 +192,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         FIELD,
         "deleted",
         "Marks soft-deleted rows for the data layer: a `bool` or a nullable time.",
+    ),
+    spec(
+        "tenant",
+        FIELD,
+        "tenant",
+        "The column names the tenant that owns the row: an integer, a `Uuid` or a `String`.",
     ),
     spec("null", FIELD, "null", "The column is nullable although the field is not an `Option`."),
     spec(

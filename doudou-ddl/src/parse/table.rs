@@ -13,7 +13,7 @@ use super::problem::{Declared, Problem, SourceSpan};
 use super::reader::{Gaps, Reader, Struct};
 use super::relations::Relations;
 use super::spans::{Spans, TableSpans};
-use super::unnamed;
+use super::{tenants, unnamed};
 
 /// A table with the source locations of its parts.
 #[derive(Debug)]
@@ -75,6 +75,7 @@ pub(super) fn assemble(
         }
     }
     unnamed::name_foreign_keys(&mut drafts);
+    tenants::add_keys(&mut drafts);
     drafts
 }
 

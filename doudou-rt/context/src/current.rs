@@ -1,6 +1,7 @@
 //! The thread-local context of the running handler, for logs, statements and outgoing calls.
 
 use std::cell::RefCell;
+use std::sync::Arc;
 use std::time::Instant;
 
 use http::{HeaderMap, HeaderValue};
@@ -17,6 +18,8 @@ pub struct Current {
     pub trace: Option<Box<TraceContext>>,
     /// The time at which the caller stops waiting.
     pub deadline: Option<Instant>,
+    /// The tenant of the latest database handle that was made for one.
+    pub tenant: Option<Arc<str>>,
 }
 
 thread_local! {
@@ -25,7 +28,7 @@ thread_local! {
 
 impl Current {
     /// The empty context, outside of handlers.
-    pub const NOTHING: Self = Self { id: None, trace: None, deadline: None };
+    pub const NOTHING: Self = Self { id: None, trace: None, deadline: None, tenant: None };
 
     /// Returns the context of the request whose handler runs on this thread.
     #[inline]
@@ -87,6 +90,17 @@ impl Current {
         let mut current = Self::get();
         current.trace = Some(Box::new(trace));
         current.swap();
+    }
+
+    /// Names the tenant of the current request or job, if there is one.
+    pub fn set_tenant(tenant: &Arc<str>) {
+        let _ = CURRENT.try_with(|current| {
+            if let Ok(mut current) = current.try_borrow_mut()
+                && current.is_known()
+            {
+                current.tenant = Some(Arc::clone(tenant));
+            }
+        });
     }
 
     /// Returns the request id as a log field.

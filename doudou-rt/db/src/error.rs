@@ -48,11 +48,11 @@ pub enum Error {
         /// A description of the problem that names the column or argument.
         message: String,
     },
-    /// A row-level security policy forbids the new row.
+    /// A row-level security policy forbids the new row, or it would belong to another tenant.
     #[error("{message}")]
     #[non_exhaustive]
     Denied {
-        /// The server's message, which names the table.
+        /// The message, which names the table.
         message: String,
     },
     /// A trigger or a stored routine failed with `RAISE` or `SIGNAL`.
@@ -87,7 +87,7 @@ pub enum Error {
     Config(String),
     /// The database cannot be opened, or the connection was lost.
     ///
-    /// A statement or commit that was under way may or may not have taken effect.
+    /// A write or commit that may have taken effect is [`Error::Unconfirmed`] instead.
     #[error("{0}")]
     Connection(String),
     /// No connection became free in time.
@@ -111,11 +111,11 @@ pub enum Error {
     /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped. It has no effect.
     #[error("the statement took longer than DB_TIMEOUT_MS; make it faster, or raise that limit")]
     Timeout,
-    /// A commit, or a write outside a transaction, got no answer within `DB_TIMEOUT_MS` and could
-    /// not be stopped for certain. It may have taken effect, or do so later.
+    /// A commit, or a write outside a transaction, lost its connection, or exceeded `DB_TIMEOUT_MS`
+    /// and could not be stopped for certain. It may have taken effect, or do so later.
     #[error(
-        "the database did not confirm a write within DB_TIMEOUT_MS, so its outcome is unknown; it \
-         may be committed, so check that before you repeat it"
+        "the database did not confirm a write before DB_TIMEOUT_MS or the connection ended, so its \
+         outcome is unknown; it may be committed, so check that before you repeat it"
     )]
     Unconfirmed,
     /// A transaction's closure used an outer `Db` handle instead of the one it received.

@@ -76,6 +76,8 @@ pub(crate) struct Context {
     pub(crate) tick: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) key: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) tenant: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) priority: Priority,
     /// The name of the schedule that stored the job, if that was created at run time.
@@ -129,6 +131,11 @@ impl Context {
             }
             TraceContext::from_headers(&headers).map(Box::new)
         });
-        Current { id: self.request_id.as_deref().unwrap_or(id).parse().ok(), trace, deadline }
+        Current {
+            id: self.request_id.as_deref().unwrap_or(id).parse().ok(),
+            trace,
+            deadline,
+            tenant: self.tenant.as_deref().map(Into::into),
+        }
     }
 }

@@ -147,6 +147,7 @@ impl Later {
         let (kind, payload) = job.call?;
         check_name("unique key", unique.as_deref(), &kind)?;
         check_name("key", key.as_deref(), &kind)?;
+        unique = unique.map(|unique| within_tenant(&db, unique));
         if let (Some(unique), Some(Scope { name, contains })) = (&mut unique, job.scope) {
             let unscoped = Store::of(&db).payload_with(&kind, unique).await?;
             if unscoped.is_some_and(|payload| contains(&name, &payload)) {
@@ -155,10 +156,18 @@ impl Later {
             *unique = digest(&[&name, unique]);
         }
         let mut context = Context::of_current_request();
-        context.key = key;
+        context.key = key.map(|key| within_tenant(&db, key));
+        context.tenant = db.tenant_id().map(str::to_owned);
         context.priority = priority;
         Ok(Some(New { unique, ..New::of(&kind, payload, context, due) }))
     }
+}
+
+/// Returns the stored form of a key or name, which differs between the tenants of handles.
+pub(crate) fn within_tenant(db: &Db, name: String) -> String {
+    let Some(tenant) = db.tenant_id() else { return name };
+    let name = format!("tenant {}: {name}", serde_json::Value::from(tenant));
+    if name.chars().count() > LONGEST_NAME { digest(&[&name]) } else { name }
 }
 
 /// Refuses a key or name that some database couldn't store.
@@ -204,9 +213,13 @@ impl IntoFuture for Later {
     }
 }
 
-/// Removes a job by its id. Returns whether it existed.
+/// Removes a job by its id. Returns whether it existed. A tenant's handle finds only its own jobs.
 ///
 /// A running attempt is not interrupted, but its transaction is rolled back, and none follows it.
 pub async fn cancel(db: &Db, id: &str) -> Result<bool> {
-    Store::of(db).cancel(id).await
+    let store = Store::of(db);
+    match db.tenant_id() {
+        Some(tenant) if !store.belongs_to(id, tenant).await? => Ok(false),
+        _ => store.cancel(id).await,
+    }
 }

@@ -8,7 +8,7 @@ use doudou_db::{Db, Result};
 
 use crate::context::{Context, Recurrence};
 use crate::cron::{Missed, Rule};
-use crate::job::{Job, check_name};
+use crate::job::{Job, check_name, within_tenant};
 use crate::store::Store;
 
 /// A schedule that is stored when this value is awaited.
@@ -30,7 +30,7 @@ impl Job {
     /// `name`. If `db` is a transaction, that happens exactly if it commits.
     pub fn schedule(self, db: &Db, name: impl Display, cron: &str) -> Schedule {
         let recurrence = Recurrence {
-            name: name.to_string(),
+            name: within_tenant(db, name.to_string()),
             rule: Rule { cron: cron.into(), zone: "UTC".into() },
             missed: Missed::All,
             stored_until: 0,
@@ -42,7 +42,7 @@ impl Job {
     /// Removes the method's schedule of this `name`, whatever its arguments are. Returns whether it
     /// existed. Ticks that are already stored as jobs still run.
     pub async fn unschedule(self, db: &Db, name: impl Display) -> Result<bool> {
-        let name = name.to_string();
+        let name = within_tenant(db, name.to_string());
         Store::of(db).unschedule(&self.call?.0, &name).await
     }
 }
@@ -72,7 +72,8 @@ impl Schedule {
         check_name("key", self.key.as_deref(), &kind)?;
         self.recurrence.rule.ticks().map_err(invalid)?;
         let mut context = Context::default();
-        context.key = self.key;
+        context.key = self.key.map(|key| within_tenant(&self.db, key));
+        context.tenant = self.db.tenant_id().map(str::to_owned);
         Store::of(&self.db).schedule(&kind, &payload, context, self.recurrence).await
     }
 }

@@ -50,6 +50,36 @@ pub trait CallerId {
     /// Returns a text that is unique to the caller. It must not change when the caller's token or
     /// password does, or a repeat would run again.
     fn caller_id(&self) -> String;
+
+    /// Returns the tenant for which the caller acts, so that it never gets the recorded answer of
+    /// another one. If a table has `#[dd(tenant)]`, the default fails each request with a key.
+    fn caller_tenant(&self) -> CallerTenant {
+        CallerTenant::Unstated
+    }
+}
+
+/// The tenant of a request with an idempotency key; see [`CallerId::caller_tenant`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallerTenant {
+    /// The principal has this tenant.
+    Id(String),
+    /// The caller's id, a parameter or the body decides the tenant.
+    Implied,
+    /// The program has no tenants.
+    Unstated,
+}
+
+impl CallerTenant {
+    fn id(&self) -> Option<&String> {
+        if let Self::Id(id) = self { Some(id) } else { None }
+    }
+}
+
+/// Returns the id and the tenant of a principal. For generated code.
+#[doc(hidden)]
+pub fn identify(caller: &impl CallerId) -> (String, CallerTenant) {
+    (caller.caller_id(), caller.caller_tenant())
 }
 
 macro_rules! displayed {
@@ -57,6 +87,10 @@ macro_rules! displayed {
         impl CallerId for $type {
             fn caller_id(&self) -> String {
                 self.to_string()
+            }
+
+            fn caller_tenant(&self) -> CallerTenant {
+                CallerTenant::Implied
             }
         }
     )*};
@@ -68,11 +102,19 @@ impl CallerId for () {
     fn caller_id(&self) -> String {
         String::new()
     }
+
+    fn caller_tenant(&self) -> CallerTenant {
+        CallerTenant::Implied
+    }
 }
 
 impl<T: CallerId> CallerId for std::sync::Arc<T> {
     fn caller_id(&self) -> String {
         T::caller_id(self)
+    }
+
+    fn caller_tenant(&self) -> CallerTenant {
+        T::caller_tenant(self)
     }
 }
 
@@ -113,10 +155,9 @@ pub struct Policy {
 
 impl Policy {
     /// Reads the key of a request. Fails with a 400 if it is invalid, or required and absent.
-    #[expect(clippy::needless_pass_by_value, reason = "generated code has an owned id")]
     pub fn read(
         self,
-        caller: Option<String>,
+        caller: Option<(String, CallerTenant)>,
         parts: &Parts,
         body: &[u8],
     ) -> Result<Keyed, Rejection> {
@@ -130,7 +171,9 @@ impl Policy {
         let key = key.ok_or_else(|| {
             invalid("must have 1 to 255 printable ASCII characters, in quotes if one is a space")
         })?;
+        let (caller, tenant) = caller.unzip();
         let key = record::Key {
+            tenant: tenant.unwrap_or(CallerTenant::Implied),
             id: fingerprint::of_key(self.service, caller.as_deref(), &key),
             fingerprint: fingerprint::of_request(&self, &key, parts, body),
             retry: parts.headers.get(RERUN).and_then(|value| value.to_str().ok()?.parse().ok()),

@@ -9,6 +9,7 @@ use doudou_jobs::Store;
 use http::{HeaderName, HeaderValue, StatusCode};
 use serde::{Deserialize, Serialize};
 
+use super::CallerTenant;
 use crate::Response;
 use crate::db::{self, Db};
 
@@ -23,6 +24,7 @@ pub(super) struct Key {
     pub(super) fingerprint: String,
     /// The number of the retry, which replaces a refusal of an earlier one.
     pub(super) retry: Option<u64>,
+    pub(super) tenant: CallerTenant,
 }
 
 /// A response as it is stored. Header values and the body are in Base64.
@@ -35,6 +37,8 @@ struct Answer {
     undone: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     retry: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<String>,
 }
 
 impl Answer {
@@ -72,7 +76,7 @@ impl Key {
         let sql = format!(
             "INSERT INTO {table} (id, fingerprint, answer, expires_at) VALUES (?, ?, '', 0)"
         );
-        db.execute(&sql, (&self.id, &self.fingerprint)).await.map(drop)
+        db.internal().execute(&sql, (&self.id, &self.fingerprint)).await.map(drop)
     }
 
     /// Adds the answer to a claimed key.
@@ -92,6 +96,7 @@ impl Key {
             body: BASE64_STANDARD.encode(response.body()),
             undone: Some(is_undone),
             retry: self.retry,
+            tenant: self.tenant.id().cloned(),
         };
         let answer =
             serde_json::to_string(&answer).map_err(|error| db::Error::Other(error.into()))?;
@@ -99,7 +104,7 @@ impl Key {
         let (table, now) = (store.table(TABLE), store.now());
         let sql =
             format!("UPDATE {table} SET answer = ?, expires_at = {now} + {keep} WHERE id = ?");
-        db.execute(&sql, (answer, &self.id)).await.map(drop)
+        db.internal().execute(&sql, (answer, &self.id)).await.map(drop)
     }
 
     /// Reads the record, and deletes it if it has expired or is to be replaced.
@@ -109,19 +114,23 @@ impl Key {
         let sql =
             format!("SELECT fingerprint, answer FROM {table} WHERE id = ? AND expires_at > {now}");
         let Some((fingerprint, answer)) =
-            db.query::<(String, String)>(&sql, (&self.id,)).await?.pop()
+            db.internal().query::<(String, String)>(&sql, (&self.id,)).await?.pop()
         else {
             let sql = format!("DELETE FROM {table} WHERE id = ? AND expires_at <= {now}");
-            return db.execute(&sql, (&self.id,)).await.map(|_| Found::Nothing);
+            return db.internal().execute(&sql, (&self.id,)).await.map(|_| Found::Nothing);
         };
         if fingerprint != self.fingerprint {
             return Ok(Found::OtherRequest);
         }
         let recorded: Option<Answer> = serde_json::from_str(&answer).ok();
+        let tenant = recorded.as_ref().and_then(|answer| answer.tenant.as_ref());
+        if tenant.is_some() && tenant != self.tenant.id() {
+            return Ok(Found::OtherRequest);
+        }
         if recorded.as_ref().is_some_and(|answer| answer.retry < self.retry && answer.is_undone()) {
             // Another request may have recorded a success meanwhile.
             let sql = format!("DELETE FROM {table} WHERE id = ? AND answer = ?");
-            return db.execute(&sql, (&self.id, &answer)).await.map(|_| Found::Nothing);
+            return db.internal().execute(&sql, (&self.id, &answer)).await.map(|_| Found::Nothing);
         }
         let response = recorded.and_then(Answer::into_response);
         let damaged = || format!("the answer in row `{}` of {table} is damaged", self.id);

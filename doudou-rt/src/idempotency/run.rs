@@ -7,7 +7,7 @@ use http::header::{HeaderMap, HeaderValue, RETRY_AFTER};
 use http_body_util::BodyExt as _;
 
 use super::record::{self, Found, Key};
-use super::{HasDatabase, Policy, REPLAYED, is_transient};
+use super::{CallerTenant, HasDatabase, Policy, REPLAYED, is_transient};
 use crate::codec::Rejection;
 use crate::db::{self, Db};
 use crate::{Problem, Response};
@@ -128,6 +128,11 @@ impl Keyed {
             other => other?,
         };
         let Some(key) = &self.key else { return Ok(response) };
+        if key.tenant == CallerTenant::Unstated && db.has_tenants() {
+            let reason = "a member of two tenants could get the other's recorded answer, so the work \
+                          was rolled back; implement `CallerId::caller_tenant` for the principal";
+            return Err(db::Error::Unsupported(reason.to_owned()).into());
+        }
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(db::Error::Other)?.to_bytes();
         if body.len() > MAX_ANSWER {
@@ -158,7 +163,14 @@ fn retry_later(problem: Problem) -> Rejection {
 fn failed(error: &db::Error) -> Rejection {
     use db::Error::{Aborted, Connection, Deadlock, LockTimeout, PoolTimeout, ReadOnly, Timeout};
     match error {
-        Aborted | Connection(_) | Deadlock | LockTimeout | PoolTimeout | ReadOnly | Timeout => {
+        Aborted
+        | Connection(_)
+        | Deadlock
+        | LockTimeout
+        | PoolTimeout
+        | ReadOnly
+        | Timeout
+        | db::Error::Unconfirmed => {
             tracing::warn!(%error, "the transaction of a method with `#[idempotency_key]` failed");
             retry_later(Problem::new(503).with_detail("the transaction failed; repeat the request"))
         }

@@ -144,14 +144,17 @@ where
         let client = Client { ip: throttle::address(context), is_foreign };
         // The second round is for a hash that a concurrent login or reset has replaced.
         for _ in 0..2 {
-            let found = self.db.find(account.clone().select(self.column)).await?;
+            let found = self.db.checked_later().find(account.clone().select(self.column)).await?;
             let mut hash = found.and_then(Into::<Option<String>>::into).unwrap_or_default();
             let having = |hash: &str| account.clone().and(self.column.eq(hash));
             if let Some(new) = self.compare(&account, &hash, password, client).await? {
-                self.db.update_where(having(&hash), self.column.set(new.clone())).await?;
+                self.db
+                    .checked_later()
+                    .update_where(having(&hash), self.column.set(new.clone()))
+                    .await?;
                 hash = new;
             }
-            if let Some(row) = self.db.find(having(&hash)).await? {
+            if let Some(row) = self.db.checked_later().find(having(&hash)).await? {
                 return Ok(row);
             }
         }

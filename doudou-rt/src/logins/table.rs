@@ -85,7 +85,10 @@ impl Table {
              expires_at) VALUES (?, ?, ?, ?, ?, ?, {now}, {now} + ?)"
         );
         let New { id, kind, holder, parent, account, detail, lifetime } = new;
-        self.0.execute(&sql, (id, kind, holder, parent, account, detail, millis(lifetime))).await?;
+        self.0
+            .internal()
+            .execute(&sql, (id, kind, holder, parent, account, detail, millis(lifetime)))
+            .await?;
         Store::of(&self.0).expire(TABLE);
         Ok(())
     }
@@ -119,7 +122,7 @@ impl Table {
             age: time(age),
             remaining: time(remaining),
         };
-        Ok(self.0.query(&sql, values).await?.into_iter().map(row).collect())
+        Ok(self.0.internal().query(&sql, values).await?.into_iter().map(row).collect())
     }
 
     /// Replaces the detail and the lifetime of a row, if its detail is `old`.
@@ -134,7 +137,7 @@ impl Table {
         let sql = format!(
             "UPDATE {table} SET detail = ?, expires_at = {now} + ? WHERE id = ? AND detail = ?"
         );
-        Ok(self.0.execute(&sql, (new, millis(lifetime), id, old)).await? > 0)
+        Ok(self.0.internal().execute(&sql, (new, millis(lifetime), id, old)).await? > 0)
     }
 
     /// Adds to the remaining lifetime of a row, and creates a missing one.
@@ -142,7 +145,7 @@ impl Table {
         let (table, now) = self.sql();
         let start = format!("CASE WHEN expires_at > {now} THEN expires_at ELSE {now} END");
         let sql = format!("UPDATE {table} SET expires_at = {start} + ? WHERE id = ?");
-        while self.0.execute(&sql, (millis(time), id)).await? == 0 {
+        while self.0.internal().execute(&sql, (millis(time), id)).await? == 0 {
             match self.insert(New { id, kind, lifetime: time, ..New::default() }).await {
                 // Another request is inserting the same row.
                 Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}
@@ -155,6 +158,7 @@ impl Table {
     /// Returns whether this call has deleted the row.
     pub(super) async fn delete(&self, id: &str) -> db::Result<bool> {
         let (table, _) = self.sql();
-        Ok(self.0.execute(&format!("DELETE FROM {table} WHERE id = ?"), (id,)).await? > 0)
+        Ok(self.0.internal().execute(&format!("DELETE FROM {table} WHERE id = ?"), (id,)).await?
+            > 0)
     }
 }

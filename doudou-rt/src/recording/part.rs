@@ -44,6 +44,8 @@ pub(crate) struct Summary {
     pub(crate) duration_ms: f64,
     /// The calling service or else its address. For a job, the number of the attempt.
     pub(crate) caller: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) tenant: Option<String>,
     pub(crate) statements: u64,
     pub(crate) calls: usize,
 }
@@ -76,6 +78,14 @@ pub(super) struct Span {
     pub(super) failed: bool,
 }
 
+impl Summary {
+    /// Returns the caller with its tenant.
+    pub(crate) fn origin(&self) -> String {
+        let tenant = self.tenant.as_ref().map(|tenant| format!(", tenant {tenant}"));
+        format!("{}{}", self.caller, tenant.unwrap_or_default())
+    }
+}
+
 impl Span {
     /// Returns the scheme, host and port that a call went to.
     pub(super) fn origin(&self) -> Option<&str> {
@@ -104,6 +114,7 @@ impl Records {
             status: status(entry.outcome),
             failed: entry.outcome.is_failure(),
             duration_ms: millis(entry.duration.unwrap_or_default()),
+            tenant: entry.tenant.map(|tenant| entry.text(tenant).into_owned()),
             caller,
             statements: of_kind(Kind::Statement).map(|span| u64::from(span.count)).sum(),
             calls: of_kind(Kind::Call).count(),

@@ -35,6 +35,8 @@ pub mod notes;
 pub mod places;
 #[allow(missing_docs)]
 pub mod releases;
+#[allow(missing_docs)]
+pub mod tenants;
 
 doudou_db::include_tables!(pub mod blog_dao, "blog");
 doudou_db::include_tables!(pub mod dao, "domain");

@@ -9,6 +9,7 @@ pub mod catalog;
 pub mod checkout;
 pub mod chores;
 pub mod covers;
+pub mod desk;
 pub mod domain;
 pub mod greeter;
 pub mod orders;

@@ -24,7 +24,11 @@ async fn serve() -> doudou_rt::Result<()> {
             bookshop::apps::server(logins),
             orders::server(Jwt::from_env()?),
         ),
-        (catalog::server(db.clone()), greeter::server()),
+        (
+            catalog::server(db.clone()),
+            greeter::server(),
+            bookshop::desk::server(db.clone(), Jwt::from_env()?),
+        ),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
         bookshop::shelves::server(db.clone())?,
         (quotes::server()?, sales::server(), stock::server(), visits::server()),

@@ -45,7 +45,7 @@ fn blocks(page: &str, language: &str) -> Vec<String> {
 /// Blocks without `ignore` are doctests of `doudou-tests`.
 #[test]
 fn the_code_of_the_pages_is_that_of_this_package() {
-    for page in PAGES.into_iter().chain(["docs/guides/webhooks.md"]) {
+    for page in PAGES.into_iter().chain(["docs/guides/tenants.md", "docs/guides/webhooks.md"]) {
         let mut files = BTreeMap::<String, Vec<String>>::new();
         for block in blocks(page, "rust,ignore") {
             let (comment, code) = block.split_once('\n').unwrap();

@@ -49,7 +49,7 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 const OWN: [&str; 3] = ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM"];
 
 /// The variables of the data layer.
-const DATABASE: [&str; 17] = [
+const DATABASE: [&str; 18] = [
     "DATABASE_URL",
     "DB_BLOCKING_ROWS",
     "DB_CHARSET",
@@ -63,6 +63,7 @@ const DATABASE: [&str; 17] = [
     "DB_SCHEMA",
     "DB_SLOW_MS",
     "DB_SYNC",
+    "DB_TENANT_ROLE",
     "DB_TEST_URL",
     "DB_TIMEOUT_MS",
     "DB_USER",

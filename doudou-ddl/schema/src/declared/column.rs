@@ -22,6 +22,8 @@ pub struct Column {
     /// `down`: removed columns that `fill` reads, each with the SQL for its value in the rows that
     /// this version writes.
     pub down: Vec<(String, String)>,
+    /// `tenant`: the column names the tenant that owns the row.
+    pub is_tenant: bool,
     /// `on_update`, as SQL: the column is set to the current time when its row changes.
     pub on_update: Option<String>,
     /// `auto`.

@@ -88,6 +88,25 @@ pub struct Table {
 }
 
 impl Table {
+    /// Returns the column with `#[dd(tenant)]`.
+    #[must_use]
+    pub fn tenant(&self) -> Option<&Column> {
+        self.columns.iter().find(|column| column.is_tenant)
+    }
+
+    /// Whether its tenant is a text, and no collation makes MySQL tell `a` from `A` in it.
+    #[must_use]
+    pub fn may_confuse_tenants(&self) -> bool {
+        self.tenant().is_some_and(|column| {
+            let collation = column
+                .collation
+                .as_ref()
+                .or(self.collation.as_ref().filter(|_| column.charset.is_none()));
+            column.ty == Type::Text
+                && !collation.is_some_and(|name| name.to_lowercase().ends_with("_bin"))
+        })
+    }
+
     /// Returns the column with exactly this name.
     #[must_use]
     pub fn column(&self, name: &str) -> Option<&Column> {

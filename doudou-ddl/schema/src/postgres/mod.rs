@@ -35,6 +35,8 @@ mod model;
 mod monitor;
 pub mod names;
 #[cfg(feature = "postgres")]
+pub mod policies;
+#[cfg(feature = "postgres")]
 mod run;
 #[cfg(feature = "postgres")]
 mod session;

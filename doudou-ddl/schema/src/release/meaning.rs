@@ -39,6 +39,7 @@ impl Aspect {
             nullable: _,
             fill: _,
             down: _,
+            is_tenant: _,
             // These have no effect on statements.
             comment: _,
             is_comment_stated: _,

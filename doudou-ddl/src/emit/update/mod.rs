@@ -232,8 +232,10 @@ impl<'a> Run<'a> {
     fn whole_files(&self, fresh: &'a [Table]) -> Whole<'a> {
         let fresh: BTreeMap<_, _> = fresh.iter().map(|table| (table.full_name(), table)).collect();
         let mut files: BTreeMap<&Path, Vec<Option<&Table>>> = BTreeMap::new();
-        for (name, (_, site)) in &self.structs {
-            files.entry(&site.file).or_default().push(fresh.get(name).copied());
+        for (name, (declared, site)) in &self.structs {
+            // The database doesn't show a tenant, so a regenerated struct would lose it.
+            let table = fresh.get(name).copied().filter(|_| declared.tenant().is_none());
+            files.entry(&site.file).or_default().push(table);
         }
         let root = root::file(self.domain).and_then(|root| std::path::absolute(root).ok());
         files

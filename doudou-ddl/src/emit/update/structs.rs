@@ -155,6 +155,13 @@ pub(super) fn edit_field(
         return;
     };
     let Some(new) = task.actual.column(&old.name) else {
+        if old.is_tenant {
+            // Without the field, every tenant would see all rows.
+            return source.changes.push(format!(
+                "! field `{}`: it is the tenant, and the table lacks it",
+                name_of(field)
+            ));
+        }
         return fields::mark(source, field, item, &old.name);
     };
     fields::edit_type(source, field, task, (old, new), naming);
@@ -191,7 +198,7 @@ fn restore(source: &mut Source, field: &syn::Field, new: &describe::Field) {
         (&field.attrs, fields::of_vis(field)),
         &format!("field `{}`", name_of(field)),
         Changes::default(),
-        |item| !matches!(item.name(), "name" | "deleted"),
+        |item| !matches!(item.name(), "name" | "deleted" | "tenant"),
     );
 }
 

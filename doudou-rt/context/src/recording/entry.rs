@@ -128,6 +128,8 @@ pub struct Entry {
     pub target: Text,
     /// A line `name:value` for each request header that fitted.
     pub headers: Text,
+    /// The first tenant for which it made a database handle.
+    pub tenant: Option<Text>,
     /// The time at which the work began.
     pub start: Instant,
     /// The time until the response head was ready; `None` while the work runs.
@@ -153,6 +155,7 @@ impl Entry {
             name: Text::default(),
             target: Text::default(),
             headers: Text::default(),
+            tenant: None,
             start,
             duration: None,
             outcome: Outcome::Unfinished,
@@ -175,10 +178,17 @@ impl Entry {
     ) {
         self.spans.clear();
         self.text.clear();
+        self.tenant = None;
         (self.key, self.origin, self.start, self.omitted) = (key, origin, start, 0);
         (self.duration, self.outcome) = (None, Outcome::Unfinished);
         (self.id, self.name) = (self.push(id), self.push(shortened(name)));
         (self.target, self.headers, self.traced) = Default::default();
+    }
+
+    pub(super) fn set_tenant(&mut self, tenant: &str) {
+        if self.tenant.is_none() {
+            self.tenant = Some(self.push(shortened(tenant)));
+        }
     }
 
     /// Stores the target and the headers. A header that doesn't fit is left out as a whole.

@@ -16,7 +16,7 @@ pub use activity::{INTERVAL, INTERVALS, Interval};
 pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text};
 pub use export::{Exporter, Traced};
 pub use recorder::{Recorder, Root, job};
-pub use scope::{OpenSpan, Recording, Scope, add, add_statement, begin, is_active};
+pub use scope::{OpenSpan, Recording, Scope, add, add_statement, begin, is_active, set_tenant};
 
 use http::HeaderName;
 

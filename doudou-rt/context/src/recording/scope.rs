@@ -79,6 +79,13 @@ pub fn is_active() -> bool {
     with_active(|scope| scope.recording.as_ref().map(|_| ())).is_some()
 }
 
+/// Names the tenant of the current recording, unless it has one.
+pub fn set_tenant(tenant: &str) {
+    with_active(|scope| {
+        scope.recording.as_ref().map(|recording| recording.entry().set_tenant(tenant))
+    });
+}
+
 /// Adds a span that has ended to the current recording.
 pub fn add(kind: Kind, text: &str, start: Instant, duration: Duration, is_ok: bool) {
     add_ended(Span::new(kind, start), text, duration, is_ok);

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use doudou_schema::Connection;
 use doudou_schema::connection::Waits;
+use doudou_schema::declared::Table;
 use futures_util::future::BoxFuture;
 
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::Target;
+use crate::sql::Settings;
 
 /// Changes the tables of a database, and makes test databases beside it.
 pub(crate) trait Admin: Send + Sync {
@@ -30,6 +32,26 @@ pub(crate) trait Admin: Send + Sync {
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })
     }
+
+    /// Returns the settings under which row-level security limits a statement to a tenant.
+    fn tenant_settings(&self, _role: &str, _id: &str) -> Result<Settings> {
+        Err(lacks_row_security())
+    }
+
+    /// Requires the policies and rights of the role of tenants. It creates them if `applies` is set.
+    fn limit_role<'a>(
+        &self,
+        _connection: &'a mut Connection,
+        _tables: &'a [Table],
+        _role: &'a str,
+        _applies: bool,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Err(lacks_row_security()) })
+    }
+}
+
+fn lacks_row_security() -> Error {
+    Error::Config("this database has no row-level security; remove DB_TENANT_ROLE".into())
 }
 
 /// Opens a connection outside the pool, for [`Admin::connect`] on a server.

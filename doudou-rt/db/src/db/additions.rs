@@ -34,7 +34,7 @@ fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
 impl Db {
     pub(super) fn is_unreadable(&self, tables: Tables, fill: &Fill<'_>) -> bool {
         let (table, column) = fill.position;
-        let builder = self.shared.pool.source.builder();
+        let builder = self.0.shared.pool.source.builder();
         !reads_initial_value(&builder.layout(tables.0[table]).columns[column], &builder.can)
     }
 

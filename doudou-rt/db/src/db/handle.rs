@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::Instant;
 
 use doudou_context::recording::{self, Kind};
@@ -12,11 +12,14 @@ use super::lease::{Lease, Slot};
 use super::queue::Queue;
 use super::running::Started;
 use super::session::Session;
+use super::tenancy::{NoTenant, Tenancy};
 use crate::backend::{self, Backend};
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
+use crate::sql::View;
+use crate::table::Shape;
 
 tokio::task_local! {
     /// Identities of the handles on which the running transactions were begun. Using one inside the
@@ -28,11 +31,19 @@ tokio::task_local! {
 ///
 /// Every operation is atomic, and fails with an [`Error`]. If its future is dropped, it either
 /// takes full effect or none, and its statement is stopped.
+///
+/// A table with `#[dd(tenant)]` needs the handle that [`tenant`](Self::tenant) or
+/// [`all_tenants`](Self::all_tenants) returns.
 #[derive(Clone)]
-pub struct Db {
+pub struct Db<S: Tenancy = NoTenant>(pub(super) S::Inner);
+
+#[derive(Clone)]
+#[allow(missing_debug_implementations, reason = "programs only see it inside a `Db`")]
+pub struct Handle {
     /// The fixed connection, if any, and the transaction depth of this handle.
     pub(super) pinned: Option<(Slot, usize)>,
     pub(super) shared: Arc<Shared>,
+    pub(super) view: Option<Arc<View>>,
 }
 
 pub(super) struct Shared {
@@ -40,6 +51,8 @@ pub(super) struct Shared {
     pub(super) options: Options,
     pub(super) uses_returning: bool,
     pub(super) queue: Queue,
+    /// The known tables with tenants, which handwritten SQL must not use unawares.
+    pub(super) tenant_tables: RwLock<Vec<&'static Shape>>,
     /// The versions that stay recorded until the pool is closed.
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
@@ -71,17 +84,29 @@ impl Db {
 
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
-        let (queue, started, cleanup, job_state) = Default::default();
-        let shared =
-            Shared { pool, options, uses_returning: true, queue, started, cleanup, job_state };
-        Self { pinned: None, shared: Arc::new(shared) }
+        let shared = Shared {
+            pool,
+            options,
+            uses_returning: true,
+            queue: Queue::default(),
+            tenant_tables: RwLock::default(),
+            started: Mutex::default(),
+            cleanup: OnceLock::new(),
+            job_state: OnceLock::new(),
+        };
+        Self(Handle { pinned: None, shared: Arc::new(shared), view: None })
+    }
+
+    /// Returns this handle on another connection, or on the pool.
+    pub(super) fn pinned_to(&self, pinned: Option<(Slot, usize)>) -> Self {
+        Self(Handle { pinned, shared: Arc::clone(&self.0.shared), view: self.0.view.clone() })
     }
 
     /// Acts as on a server that lacks `RETURNING`. For tests, on a handle without clones.
     #[doc(hidden)]
     #[must_use]
     pub fn without_returning(mut self) -> Self {
-        if let Some(shared) = Arc::get_mut(&mut self.shared) {
+        if let Some(shared) = Arc::get_mut(&mut self.0.shared) {
             shared.uses_returning = shared.pool.source.builder().can.update_returns;
         }
         self
@@ -89,22 +114,7 @@ impl Db {
 
     /// Returns the kind of database.
     pub fn backend(&self) -> Backend {
-        Backend::of(&self.shared.options.target)
-    }
-
-    /// Returns a handle that keeps one connection until its last clone is dropped.
-    ///
-    /// Session settings made through it remain when the connection returns to the pool.
-    pub async fn connection(&self) -> Result<Self> {
-        if self.pinned.is_some() {
-            return Ok(self.clone());
-        }
-        if let Some(transaction) = self.joined() {
-            self.session("").await?;
-            return Ok(transaction);
-        }
-        let slot = Slot::new(Some(self.session("").await?.lease).into());
-        Ok(Self { pinned: Some((slot, 0)), shared: Arc::clone(&self.shared) })
+        Backend::of(&self.0.shared.options.target)
     }
 
     /// Checks that the database answers.
@@ -133,14 +143,15 @@ impl Db {
 
     /// Closes the pool, after waiting for the connections that are in use.
     pub async fn close(&self) {
-        self.shared.started.lock().unwrap_or_else(PoisonError::into_inner).clear();
-        self.shared.pool.close().await;
+        self.0.shared.started.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.0.shared.pool.close().await;
     }
 
     pub(super) fn identity(&self) -> usize {
-        self.pinned
+        self.0
+            .pinned
             .as_ref()
-            .map_or(Arc::as_ptr(&self.shared).addr(), |(slot, _)| Arc::as_ptr(slot).addr())
+            .map_or(Arc::as_ptr(&self.0.shared).addr(), |(slot, _)| Arc::as_ptr(slot).addr())
     }
 
     /// Returns whether a transaction that was begun on this handle encloses the caller.
@@ -150,10 +161,10 @@ impl Db {
 
     /// Returns whether an operation would take a connection of its own from the pool.
     pub(super) fn is_open_pool(&self) -> bool {
-        self.pinned.is_none()
+        self.0.pinned.is_none()
             && !self.is_outside()
             && self.joined().is_none()
-            && !self.shared.pool.is_closed()
+            && !self.0.shared.pool.is_closed()
     }
 
     /// Reserves the connection for an operation.
@@ -173,8 +184,8 @@ impl Db {
         if self.is_outside() {
             return Err(Error::Outside);
         }
-        let Shared { pool, options, .. } = &*self.shared;
-        let pinned = self.pinned.clone().or_else(|| self.joined()?.pinned);
+        let Shared { pool, options, .. } = &*self.0.shared;
+        let pinned = self.0.pinned.clone().or_else(|| self.joined()?.0.pinned);
         let (lease, depth) = if let Some((slot, depth)) = pinned {
             let guard = tokio::time::timeout(options.wait, slot.lock_owned()).await;
             let mut lease = Lease::Nested(guard.map_err(|_| Error::PoolTimeout)?);
@@ -187,7 +198,27 @@ impl Db {
             record_wait(start, connection.is_ok());
             (Lease::Pooled(connection?), 0)
         };
-        self.shared.session(lease, operation, depth).await
+        let mut session = self.0.shared.session(lease, operation, depth).await?;
+        session.assume(self.0.view.as_ref());
+        Ok(session)
+    }
+}
+
+impl<S: Tenancy> Db<S> {
+    /// Returns a handle that keeps one connection until its last clone is dropped.
+    ///
+    /// Session settings made through it remain when the connection returns to the pool.
+    pub async fn connection(&self) -> Result<Self> {
+        let db = S::plain(self);
+        if db.0.pinned.is_some() {
+            return Ok(self.clone());
+        }
+        let session = db.session("").await?;
+        let pinned = match db.joined() {
+            Some(transaction) => transaction.0.pinned,
+            None => Some((Slot::new(Some(session.lease).into()), 0)),
+        };
+        Ok(S::typed(db.pinned_to(pinned)))
     }
 }
 
@@ -223,8 +254,8 @@ pub(super) fn record_wait(start: Instant, is_ok: bool) {
 
 backend::own_methods!(Db);
 
-impl fmt::Debug for Db {
+impl<S: Tenancy> fmt::Debug for Db<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Db").field(&self.shared.options.target).finish()
+        f.debug_tuple("Db").field(&S::plain(self).0.shared.options.target).finish()
     }
 }

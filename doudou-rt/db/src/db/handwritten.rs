@@ -23,7 +23,8 @@ impl Db {
 
     /// Runs handwritten SQL with a `?` for each argument. Returns the number of affected rows.
     ///
-    /// PostgreSQL's operator `?` is written `??`.
+    /// PostgreSQL's operator `?` is written `??`. SQL that names a table with `#[dd(tenant)]` needs
+    /// `{tenant}`, which stands for the id of the handle's tenant, or [`all_tenants`](Self::all_tenants).
     ///
     /// The text can be built at run time, but values from outside belong in `arguments`. It fails
     /// with `Error::Unsupported` if it would end the open transaction. If it leaves a transaction
@@ -52,7 +53,7 @@ impl Db {
 
     /// Returns the needs of handwritten SQL on this handle.
     pub(super) fn access(&self, sql: &str) -> Access {
-        if self.is_queued() { self.shared.pool.source.access(sql) } else { Access::Unqueued }
+        if self.is_queued() { self.0.shared.pool.source.access(sql) } else { Access::Unqueued }
     }
 }
 
@@ -60,11 +61,15 @@ impl Session<'_> {
     pub(super) async fn run_script(
         &mut self,
         sql: &str,
-        arguments: Vec<Bound>,
+        mut arguments: Vec<Bound>,
         fetch: bool,
     ) -> Result<Outcome> {
         let is_pinned = matches!(self.lease, Lease::Nested(_));
-        let script = Script { text: sql.to_owned(), arguments, fetch, is_pinned };
+        let text = self
+            .builder
+            .bind_tenant(sql, &mut arguments, &self.shared.tenant_tables())?
+            .into_owned();
+        let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
         let start = Instant::now();
         let result = self.lease.connection()?.run_script(script).await;
         self.record("", sql, start, result.is_ok());

@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 
 use super::handle::Db;
 use super::session::Session;
+use super::tenancy::{Tenancy, admit};
 use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
@@ -57,17 +58,20 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
     }
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
-    pub async fn insert<I: IntoInsert>(&self, row: I) -> Result<I::Table> {
-        let (shape, row) = (I::Table::shape(), row.into_insert().0);
-        self.write("insert", Access::Shared, move |session| {
-            Box::pin(async move {
-                let inserted = session.insert(shape, row, None).await;
-                session.end_with_row(inserted).await
+    pub fn insert<I: IntoInsert>(&self, row: I) -> impl Future<Output = Result<I::Table>> {
+        let db = admit!(self, I::Table);
+        async move {
+            let (shape, row) = (I::Table::shape(), row.into_insert().0);
+            db.write("insert", Access::Shared, move |session| {
+                Box::pin(async move {
+                    let inserted = session.insert(shape, row, None).await;
+                    session.end_with_row(inserted).await
+                })
             })
-        })
-        .await
+            .await
+        }
     }
 
     /// Inserts all rows in order, or none. Returns their number.
@@ -77,11 +81,14 @@ impl Db {
         &self,
         rows: R,
     ) -> BoxFuture<'_, Result<u64>> {
+        let db = admit!(self, I::Table);
         // The iterator stays out of the future: its closures often keep rustc from proving `Send`.
         let rows = rows.into_iter().map(|row| row.into_insert().0).collect();
-        Box::pin(self.insert_rows(I::Table::shape(), rows))
+        Box::pin(db.insert_rows(I::Table::shape(), rows))
     }
+}
 
+impl Db {
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
         // A write that shares a transaction is copied, and its neighbours wait for it.
         let access = if rows.len() <= MAX_SHARED_ROWS { Access::Shared } else { Access::Alone };
@@ -90,6 +97,7 @@ impl Db {
                 let layout = session.builder.layout(shape);
                 for row in &mut rows {
                     omit_computed(row, &layout.columns);
+                    session.builder.give_tenant(shape, row)?;
                 }
                 if !shape.lost_defaults().is_empty() {
                     rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
@@ -191,6 +199,7 @@ impl Session<'_> {
         let (table, layout) = (shape.name(), self.builder.layout(shape));
         let Layout { columns, forms, .. } = &*layout;
         omit_computed(&mut row, columns);
+        self.builder.give_tenant(shape, &mut row)?;
         add_lost_defaults(&mut row, shape, columns);
         let returning = self.builder.can.insert_returns && self.shared.uses_returning;
         let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;

@@ -17,18 +17,18 @@ use crate::value::Bound;
 impl Db {
     /// Returns the settings of the pool.
     pub fn options(&self) -> &Options {
-        &self.shared.options
+        &self.0.shared.options
     }
 
     /// Returns the handle of the pool, also from that of a transaction.
     #[must_use]
     pub fn pool(&self) -> Self {
-        Self { pinned: None, shared: Arc::clone(&self.shared) }
+        self.pinned_to(None)
     }
 
     /// Returns the kind of database. Unlike a match on `Backend`, one on this is exhaustive.
     pub fn kind(&self) -> Kind {
-        self.shared.options.target.kind()
+        self.0.shared.options.target.kind()
     }
 
     /// Whether both handles are the same pool, connection or transaction.
@@ -38,26 +38,26 @@ impl Db {
 
     /// Whether the pool has been closed.
     pub fn is_closed(&self) -> bool {
-        self.shared.pool.is_closed()
+        self.0.shared.pool.is_closed()
     }
 
     /// Opens another pool with the same settings, for work that must not wait behind requests.
     pub async fn side_pool(&self, size: u32) -> Result<Self> {
-        let mut options = self.shared.options.clone();
+        let mut options = self.0.shared.options.clone();
         options.pool_size = size;
         Ok(Self::new(Box::pin(backend::open(&options)).await?, options))
     }
 
     /// Returns the state that doudou-jobs keeps for this pool. It must not hold a handle.
     pub fn job_state<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
-        let state = self.shared.job_state.get_or_init(|| Arc::new(T::default()));
+        let state = self.0.shared.job_state.get_or_init(|| Arc::new(T::default()));
         Arc::clone(state).downcast().expect("the state has only one type")
     }
 
     /// Returns the number of connections that all work [`in_background`](crate::__private::in_background)
     /// may hold together.
     pub fn background_share(&self) -> u32 {
-        self.shared.pool.share()
+        self.0.shared.pool.share()
     }
 
     /// Like [`execute`](Self::execute). If a row was changed, `committed` is called once the
@@ -85,7 +85,7 @@ impl Db {
     ///
     /// Returns `Ok` at once if the database can't deliver any, and otherwise only fails.
     pub async fn listen(&self, channel: &str, receive: &(dyn Fn(&str) + Sync)) -> Result<()> {
-        backend::admin(&self.shared.options.target)?.listen(channel, receive).await
+        backend::admin(&self.0.shared.options.target)?.listen(channel, receive).await
     }
 
     /// Creates the tables of jobs where a [`release`](Self::release) would, or else requires them.
@@ -93,7 +93,7 @@ impl Db {
         let db = self.pool();
         // A task of its own returns the connection in order, even if the caller is cancelled.
         let task = tokio::spawn(async move {
-            let options = &db.shared.options;
+            let options = &db.0.shared.options;
             let mut connection = db.admin().await?;
             let applies = options.is_sync_unset || options.sync == SyncMode::Apply;
             let result = own_tables::require_jobs(&mut connection, options, applies).await;

@@ -14,13 +14,14 @@ impl Db {
     #[doc(hidden)]
     pub async fn adopt<F: Future>(&self, body: F) -> F::Output {
         let mut outside = OUTSIDE.try_with(Vec::clone).unwrap_or_default();
-        outside.retain(|identity| *identity != Arc::as_ptr(&self.shared).addr());
+        outside.retain(|identity| *identity != Arc::as_ptr(&self.0.shared).addr());
         OUTSIDE.scope(outside, JOINED.scope(self.clone(), body)).await
     }
 
     /// Returns the transaction that has adopted this handle, if any.
     pub(super) fn joined(&self) -> Option<Self> {
-        let is_own = |db: &Self| self.pinned.is_none() && Arc::ptr_eq(&db.shared, &self.shared);
+        let is_own =
+            |db: &Self| self.0.pinned.is_none() && Arc::ptr_eq(&db.0.shared, &self.0.shared);
         JOINED.try_with(|db| is_own(db).then(|| db.clone())).ok().flatten()
     }
 }

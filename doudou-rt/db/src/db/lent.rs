@@ -45,7 +45,18 @@ impl Db {
     /// [`Error::Unsupported`] if `C` is the connection type of another database, and outside a
     /// transaction behind a pooler.
     pub async fn sqlx<C: sqlx::Connection + 'static>(&self) -> Result<Sqlx<'_, C>> {
-        let session = self.session("").await?;
+        let mut session = self.session("").await?;
+        let has_settings = !session.settings(true)?.is_empty();
+        if has_settings && session.depth == 0 {
+            return Err(Error::Unsupported(
+                "a role or a setting needs a transaction; call `Db::sqlx` inside `Db::transaction`"
+                    .into(),
+            ));
+        }
+        if has_settings || session.lease.connection()?.link()?.has_settings() {
+            // Any statement gives the transaction the settings of its handle.
+            session.run_script("SELECT 1", Vec::new(), false).await?;
+        }
         let (name, mut lent) = (
             session.builder.can.name,
             Sqlx { lease: session.lease, db: PhantomData, connection: PhantomData },

@@ -6,6 +6,7 @@ use futures_util::{Stream, TryStreamExt as _, stream};
 use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
 use super::handle::Db;
+use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Node, Right, Select, Sort};
@@ -34,22 +35,62 @@ pub struct Slice<T> {
     pub next: Option<String>,
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Returns the page `number`, counted from 1. One statement reads both rows and total.
     ///
     /// A number or size of 0 is [`Error::Invalid`]. A page past the end is empty.
-    pub async fn page<Q: IntoQuery>(
+    pub fn page<Q: IntoQuery>(
         &self,
         query: Q,
         number: u32,
         size: u32,
-    ) -> Result<Page<Q::Row>> {
-        let (rows, total) =
-            self.page_rows(self.prepare(query), number, size, Q::Row::WIDTH).await?;
-        let has_next = u64::from(number) * u64::from(size) < total;
-        Ok(Page { items: rows.all()?, total, has_next })
+    ) -> impl Future<Output = Result<Page<Q::Row>>> {
+        let db = admit!(self, Q::Table);
+        async move {
+            let (rows, total) =
+                db.page_rows(db.prepare(query), number, size, Q::Row::WIDTH).await?;
+            let has_next = u64::from(number) * u64::from(size) < total;
+            Ok(Page { items: rows.all()?, total, has_next })
+        }
     }
 
+    /// Returns up to `size` rows after a cursor, or the first rows for `None`.
+    ///
+    /// Earlier pages are not read. A malformed cursor, or one of another sort order, is
+    /// [`Error::Invalid`].
+    pub fn page_after<T: Keyed>(
+        &self,
+        query: impl IntoQuery<Table = T, Row = T>,
+        cursor: Option<&str>,
+        size: u32,
+    ) -> impl Future<Output = Result<Slice<T>>> {
+        let db = admit!(self, T);
+        async move { db.slice("page_after", db.prepare(query), cursor, size).await }
+    }
+
+    /// Streams the rows of a query, reading 500 at a time by key.
+    ///
+    /// No connection is held between batches. Outside a transaction, batches see later changes.
+    pub fn stream<T: Keyed, Q: IntoQuery<Table = T, Row = T>>(
+        &self,
+        query: Q,
+    ) -> impl Stream<Item = Result<T>> + Send + Unpin + use<S, T, Q> {
+        let db = admit!(self, T);
+        let start = Some((db.clone(), db.prepare(query), None::<String>));
+        let batches = stream::try_unfold(start, |state| async move {
+            let Some((db, select, cursor)) = state else { return Ok::<_, Error>(None) };
+            let Slice { items, next } =
+                db.slice("stream", select.clone(), cursor.as_deref(), 500).await?;
+            Ok(Some((
+                stream::iter(items.into_iter().map(Ok)),
+                next.map(|next| (db, select, Some(next))),
+            )))
+        });
+        Box::pin(batches.try_flatten())
+    }
+}
+
+impl Db {
     async fn page_rows(
         &self,
         mut select: Select,
@@ -70,39 +111,6 @@ impl Db {
             0 => self.count_rows("page", &Select { limit: None, offset: 0, ..select }).await?,
         };
         Ok((rows, total))
-    }
-
-    /// Returns up to `size` rows after a cursor, or the first rows for `None`.
-    ///
-    /// Earlier pages are not read. A malformed cursor, or one of another sort order, is
-    /// [`Error::Invalid`].
-    pub async fn page_after<T: Keyed>(
-        &self,
-        query: impl IntoQuery<Table = T, Row = T>,
-        cursor: Option<&str>,
-        size: u32,
-    ) -> Result<Slice<T>> {
-        self.slice("page_after", self.prepare(query), cursor, size).await
-    }
-
-    /// Streams the rows of a query, reading 500 at a time by key.
-    ///
-    /// No connection is held between batches. Outside a transaction, batches see later changes.
-    pub fn stream<T: Keyed, Q: IntoQuery<Table = T, Row = T>>(
-        &self,
-        query: Q,
-    ) -> impl Stream<Item = Result<T>> + Send + Unpin + use<T, Q> {
-        let start = Some((self.clone(), self.prepare(query), None::<String>));
-        let batches = stream::try_unfold(start, |state| async move {
-            let Some((db, select, cursor)) = state else { return Ok::<_, Error>(None) };
-            let Slice { items, next } =
-                db.slice("stream", select.clone(), cursor.as_deref(), 500).await?;
-            Ok(Some((
-                stream::iter(items.into_iter().map(Ok)),
-                next.map(|next| (db, select, Some(next))),
-            )))
-        });
-        Box::pin(batches.try_flatten())
     }
 
     pub(super) async fn slice<T: Keyed>(

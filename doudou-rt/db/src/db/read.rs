@@ -1,6 +1,7 @@
 //! Operations that read rows.
 
 use super::handle::Db;
+use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
@@ -13,44 +14,60 @@ fn first_only(select: Select) -> Select {
     Select { limit: Some(select.limit.unwrap_or(1).min(1)), ..select }
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Returns the row with this key, or [`Error::NotFound`].
-    pub async fn get<T: Keyed>(&self, key: T::Key) -> Result<T> {
-        let shape = T::shape();
-        let select = Select::new(Rows::by(shape, shape.key(), T::bind_key(key)));
-        self.select("get", &select).await?.first()?.ok_or(Error::NotFound { table: shape.name() })
+    pub fn get<T: Keyed>(&self, key: T::Key) -> impl Future<Output = Result<T>> {
+        let db = admit!(self, T);
+        async move {
+            let shape = T::shape();
+            let select = Select::new(Rows::by(shape, shape.key(), T::bind_key(key)));
+            db.select("get", &select).await?.first()?.ok_or(Error::NotFound { table: shape.name() })
+        }
     }
 
     /// Returns the first row of a query, if there is one.
-    pub async fn find<Q: IntoQuery>(&self, query: Q) -> Result<Option<Q::Row>> {
-        self.select("find", &first_only(self.prepare(query))).await?.first()
+    pub fn find<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Option<Q::Row>>> {
+        let db = admit!(self, Q::Table);
+        async move { db.select("find", &first_only(db.prepare(query))).await?.first() }
     }
 
     /// Returns the first row of a query, or [`Error::NotFound`].
-    pub async fn one<Q: IntoQuery>(&self, query: Q) -> Result<Q::Row> {
-        self.find(query).await?.ok_or(Error::NotFound { table: Q::Table::shape().name() })
+    pub fn one<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Q::Row>> {
+        let db = admit!(self, Q::Table);
+        async move {
+            db.select("find", &first_only(db.prepare(query)))
+                .await?
+                .first()?
+                .ok_or(Error::NotFound { table: Q::Table::shape().name() })
+        }
     }
 
     /// Returns all rows of a query, in key order unless it is sorted.
-    pub async fn list<Q: IntoQuery>(&self, query: Q) -> Result<Vec<Q::Row>> {
-        self.select("list", &self.prepare(query)).await?.all()
+    pub fn list<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Vec<Q::Row>>> {
+        let db = admit!(self, Q::Table);
+        async move { db.select("list", &db.prepare(query)).await?.all() }
     }
 
     /// Returns the number of rows that [`list`](Self::list) would return.
-    pub async fn count(&self, query: impl IntoQuery) -> Result<u64> {
-        self.count_rows("count", &self.prepare(query)).await
+    pub fn count<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<u64>> {
+        let db = admit!(self, Q::Table);
+        async move { db.count_rows("count", &db.prepare(query)).await }
     }
 
     /// Returns whether a query has any row.
-    pub async fn exists(&self, query: impl IntoQuery) -> Result<bool> {
-        Ok(self.count_rows("exists", &first_only(self.prepare(query))).await? > 0)
+    pub fn exists<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<bool>> {
+        let db = admit!(self, Q::Table);
+        async move { Ok(db.count_rows("exists", &first_only(db.prepare(query))).await? > 0) }
     }
+}
 
+impl Db {
     pub(super) fn prepare(&self, query: impl IntoQuery) -> Select {
         let select = query.into_query().finish();
-        warn_if_unindexed(&self.shared.options, &select.rows);
-        let is_in_transaction =
-            || self.pinned.as_ref().is_some_and(|(_, depth)| *depth > 0) || self.joined().is_some();
+        warn_if_unindexed(&self.0.shared.options, &select.rows);
+        let is_in_transaction = || {
+            self.0.pinned.as_ref().is_some_and(|(_, depth)| *depth > 0) || self.joined().is_some()
+        };
         if select.for_update && !is_in_transaction() && !self.is_outside() {
             warn_once(format!(
                 "`for_update` on `{}` holds no lock outside a transaction; run the query and its \

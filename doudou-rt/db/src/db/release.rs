@@ -65,7 +65,7 @@ impl Release<'_> {
         self
     }
 
-    /// Like [`once`](Self::once), for all rows of a query in batches of 500.
+    /// Like [`once`](Self::once), for all rows of a query in batches of 500, across all tenants.
     ///
     /// Each batch is locked, and committed together with the step's position. So every row is handled
     /// once, even if the process is killed. Don't change the columns that the query sorts by.

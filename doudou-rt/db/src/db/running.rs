@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use doudou_schema::release::{Survey, heartbeat_interval};
 use tokio::sync::mpsc;
 
-use super::handle::{Db, Shared};
+use super::handle::{Db, Handle, Shared};
 use super::sync::{RETRY, Sync, failed};
 use crate::error::Result;
 use crate::metrics::METRICS;
@@ -21,7 +21,7 @@ pub(super) struct Started {
 
 impl Started {
     fn db(&self) -> Option<Db> {
-        Some(Db { pinned: None, shared: self.pool.upgrade()? })
+        Some(Db(Handle { pinned: None, shared: self.pool.upgrade()?, view: None }))
     }
 
     fn sync(&self) -> Sync {
@@ -68,17 +68,17 @@ fn publish(sync: &Sync) {
 /// Continues a finished sync in the background, until the pool is closed or dropped.
 pub(super) fn keep_running(db: &Db, sync: Sync) {
     publish(&sync);
-    let heartbeat = sync.heartbeat.clone().filter(|_| !db.shared.options.is_development);
+    let heartbeat = sync.heartbeat.clone().filter(|_| !db.0.shared.options.is_development);
     let mut due = sync.next_due;
-    let started = Arc::new(Started { pool: Arc::downgrade(&db.shared), sync: Mutex::new(sync) });
+    let started = Arc::new(Started { pool: Arc::downgrade(&db.0.shared), sync: Mutex::new(sync) });
     let weak = Arc::downgrade(&started);
-    db.shared.started.lock().unwrap_or_else(PoisonError::into_inner).push(started);
+    db.0.shared.started.lock().unwrap_or_else(PoisonError::into_inner).push(started);
     let mut all = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
     all.retain(|started| started.strong_count() > 0);
     all.push(weak.clone());
 
     let Some(heartbeat) = heartbeat else { return };
-    let interval = heartbeat_interval(db.shared.options.window());
+    let interval = heartbeat_interval(db.0.shared.options.window());
     let running = move || weak.upgrade().and_then(|started| Some((started.db()?, started)));
     let follow = running.clone();
     let (report_restore, mut restores) = mpsc::channel(1);
@@ -86,7 +86,7 @@ pub(super) fn keep_running(db: &Db, sync: Sync) {
         loop {
             tokio::time::sleep(interval).await;
             let Some((db, started)) = running() else { return };
-            if matches!(db.execute(&heartbeat, ()).await, Ok(1..)) {
+            if matches!(db.internal().execute(&heartbeat, ()).await, Ok(1..)) {
                 continue;
             }
             match started.record_again(&db).await {

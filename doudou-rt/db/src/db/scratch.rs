@@ -40,7 +40,7 @@ impl Db {
             let beside = std::mem::replace(&mut options.target, created);
             let scratch = Scratch { beside, name, runtime: Handle::current() };
             let db = Self::connect_with(options).await?;
-            db.shared.cleanup.get_or_init(|| Box::new(scratch));
+            db.0.shared.cleanup.get_or_init(|| Box::new(scratch));
             db.sync(tables).await.map(|()| db)
         };
         Box::pin(create)

@@ -1,6 +1,7 @@
 //! Runs the statements of one operation, with metrics and logs.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use doudou_context::recording;
@@ -28,7 +29,14 @@ pub(super) struct Session<'a> {
 }
 
 impl Session<'_> {
-    pub(super) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
+    pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
+        if self.builder.view.is_some() {
+            statement.settings =
+                self.settings(self.builder.has_handwritten_query.load(Ordering::Relaxed))?;
+            if statement.shape.tenant().is_some() && !self.shared.knows(statement.shape) {
+                self.shared.learn_tenant_tables(*statement.shape.domain);
+            }
+        }
         let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());
         self.builder.can.check_size(text.as_str(), &statement.values)?;
         self.has_written = statement.effect == Effect::Lasting;

@@ -32,7 +32,7 @@ pub(super) struct Step {
 
 impl Step {
     fn new(db: &Db, name: &str, work: Work) -> Self {
-        Self { name: name.to_owned(), key: format!("{}:{name}", db.shared.options.prefix), work }
+        Self { name: name.to_owned(), key: format!("{}:{name}", db.0.shared.options.prefix), work }
     }
 
     pub(super) fn whole<F>(db: &Db, name: &str, step: impl FnOnce(Db) -> F + Send + 'static) -> Self
@@ -67,7 +67,7 @@ impl Step {
                 let batch = move |db: Db| async move {
                     let cursor = position(&db, key).await?;
                     let Slice { items, next } =
-                        db.slice("once", select.clone(), Some(&cursor), BATCH).await?;
+                        db.internal().slice("once", select.clone(), Some(&cursor), BATCH).await?;
                     advance(&db, key, &cursor, next.as_deref()).await?;
                     if !items.is_empty() {
                         step(db, items).await?;
@@ -81,7 +81,7 @@ impl Step {
                         doudou_text::log!(INFO, "the step `{label}`: {done} rows are done");
                         reported = Instant::now();
                     }
-                    if !db.shared.pool.source.builder().can.locks_rows {
+                    if !db.0.shared.pool.source.builder().can.locks_rows {
                         // Other writers poll for the database's one lock, so they need a gap.
                         tokio::time::sleep(start.elapsed()).await;
                         start = Instant::now();
@@ -121,11 +121,11 @@ impl Step {
 /// Returns the cursor of a step that isn't done. The first call records the step with an empty one.
 async fn position(db: &Db, key: &str) -> Result<String> {
     let query = format!("SELECT state FROM {STEPS} WHERE name = ?");
-    if let Some(cursor) = db.query(&query, (key,)).await?.pop() {
+    if let Some(cursor) = db.internal().query(&query, (key,)).await?.pop() {
         return Ok(cursor);
     }
     let insert = format!("INSERT INTO {STEPS} (name, kind, state) VALUES (?, 'begun', '')");
-    db.execute(&insert, (key,)).await.map(|_| String::new())
+    db.internal().execute(&insert, (key,)).await.map(|_| String::new())
 }
 
 /// Moves a step's cursor, or marks the step as done. Fails if another process has done either, which
@@ -135,7 +135,7 @@ async fn advance(db: &Db, key: &str, from: &str, to: Option<&str>) -> Result<()>
         "UPDATE {STEPS} SET kind = ?, state = ? WHERE name = ? AND kind = 'begun' AND state = ?"
     );
     let kind = if to.is_some() { "begun" } else { "done" };
-    match db.execute(&update, (kind, to.unwrap_or_default(), key, from)).await? {
+    match db.internal().execute(&update, (kind, to.unwrap_or_default(), key, from)).await? {
         0 => Err(Error::Schema("another process is running it".into())),
         _ => Ok(()),
     }

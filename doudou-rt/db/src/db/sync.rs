@@ -80,7 +80,8 @@ impl Db {
 
     /// Prepares a sync. `names` are those of the service and its version, if it is to be recorded.
     pub(super) fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
-        let settings = &self.shared.options;
+        let settings = &self.0.shared.options;
+        self.0.shared.learn_tenant_tables(tables);
         let declared = tables.declared(&settings.prefix);
         let mut options = plan::Options::default();
         options.prefix.clone_from(&settings.prefix);
@@ -116,7 +117,7 @@ impl Db {
 
     /// Runs a sync with the steps of the program's own.
     pub(super) async fn start(&self, mut sync: Sync, steps: Vec<Step>) -> Result<Sync> {
-        if self.pinned.is_some() || self.joined().is_some() {
+        if self.0.pinned.is_some() || self.joined().is_some() {
             return Err(Error::Unsupported(
                 "call `sync` on the pool, outside any transaction".into(),
             ));
@@ -135,11 +136,11 @@ impl Db {
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.
     pub(super) async fn admin(&self) -> Result<Connection> {
-        backend::admin(&self.shared.options.target)?.connect(&self.shared.pool).await
+        backend::admin(&self.0.shared.options.target)?.connect(&self.0.shared.pool).await
     }
 
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
-        let settings = &self.shared.options;
+        let settings = &self.0.shared.options;
         let mut connection = self.admin().await?;
         sync.production =
             sync.release.yield_to_production(&mut connection).await.map_err(failed)?;
@@ -164,6 +165,12 @@ impl Db {
             Ok(changed) => changed,
             Err(error) => self.restart_despite(error, sync).await?,
         };
+        if let Some(role) = &settings.tenant_role {
+            let applies = sync.release.mode == Mode::Apply;
+            backend::admin(&settings.target)?
+                .limit_role(&mut connection, sync.release.tables(), role, applies)
+                .await?;
+        }
         messages::log_pending(&survey);
         write_own_defaults(sync.tables, &survey);
         sync.conclude(&survey, has_failed, settings.window());
@@ -183,7 +190,7 @@ impl Db {
         turn: &mut Turn,
         mut steps: Vec<Step>,
     ) -> Result<(Connection, Survey)> {
-        let settings = &self.shared.options;
+        let settings = &self.0.shared.options;
         loop {
             let pass = sync.release.prepare(&mut connection, turn, &[], &mut Log).await;
             for warning in connection.take_warnings() {
@@ -235,7 +242,7 @@ impl Db {
     /// Turns an error into a warning if the version has run here before and still can. A postponed
     /// change that fails must not keep it from restarting.
     async fn restart_despite(&self, error: Error, sync: &Sync) -> Result<(Connection, Survey)> {
-        if !sync.release.is_recorded() || self.shared.options.is_development {
+        if !sync.release.is_recorded() || self.0.shared.options.is_development {
             return Err(error);
         }
         let Ok(mut connection) = self.admin().await else { return Err(error) };

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::handle::{Db, OUTSIDE};
 use super::lease::Slot;
+use super::tenancy::Tenancy;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 
@@ -79,7 +80,7 @@ impl Drop for Open {
     }
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Runs a closure in a transaction, or in a savepoint if this handle is one already.
     ///
     /// `Ok` commits. An error, a panic or dropping the future rolls back. The closure must use the
@@ -129,18 +130,18 @@ impl Db {
         F: Future<Output = Result<T, E>>,
         E: From<Error>,
     {
-        let open = self.open(settings).await?;
-        let inner = Self {
-            pinned: Some((Arc::clone(&open.slot), open.depth + 1)),
-            shared: Arc::clone(&self.shared),
-        };
+        let db = S::plain(self);
+        let open = db.open(settings).await?;
+        let inner = S::typed(db.pinned_to(Some((Arc::clone(&open.slot), open.depth + 1))));
         let mut outside = OUTSIDE.try_with(Vec::clone).unwrap_or_default();
-        outside.extend([self.identity(), Arc::as_ptr(&self.shared).addr()]);
+        outside.extend([db.identity(), Arc::as_ptr(&db.0.shared).addr()]);
         let result = OUTSIDE.scope(outside, body(inner)).await;
         open.end(result.is_ok(), retry).await?;
         result
     }
+}
 
+impl Db {
     async fn open(&self, settings: Transaction) -> Result<Open> {
         let mut session = self.reserve("", true).await?;
         if session.depth > 0 && settings.isolation.is_some() {

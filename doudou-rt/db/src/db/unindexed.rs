@@ -45,7 +45,7 @@ fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'stati
     };
     let Term { column, function: None } = term else { return false };
     let name = &shape.columns()[*column].name;
-    let indexed = shape.indexes().any(|index| index.columns().next() == Some(name))
+    let indexed = shape.indexes().any(|index| shape.leads(index, name))
         || shape.table().foreign_keys.iter().any(|key| key.columns.first() == Some(name));
     lacking.extend((!indexed).then_some(&**name));
     indexed

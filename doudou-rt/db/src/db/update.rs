@@ -4,6 +4,7 @@ use std::slice;
 
 use super::handle::Db;
 use super::session::Session;
+use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
@@ -23,83 +24,105 @@ pub(super) fn mark(shape: &Shape) -> Option<Changes> {
     Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Sets some columns of the row with this key and returns the row, or [`Error::NotFound`].
-    pub async fn patch<T: Keyed>(
+    pub fn patch<T: Keyed>(
         &self,
         key: T::Key,
         sets: impl IntoIterator<Item = Set<T>>,
-    ) -> Result<T> {
-        let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
-        self.write("patch", Access::Shared, move |session| {
-            Box::pin(async move {
-                let patched = session
-                    .patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes)
-                    .await;
-                session.end_with_row(patched).await
+    ) -> impl Future<Output = Result<T>> {
+        let db = admit!(self, T);
+        async move {
+            let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
+            db.write("patch", Access::Shared, move |session| {
+                Box::pin(async move {
+                    let patched = session
+                        .patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes)
+                        .await;
+                    session.end_with_row(patched).await
+                })
             })
-        })
-        .await
+            .await
+        }
     }
 
     /// Stores a whole row under its key, or fails with [`Error::NotFound`].
     ///
     /// Generated columns and those with `on_update` are left to the database.
-    pub async fn update<T: Keyed>(&self, row: &T) -> Result<()> {
-        let (shape, mut changes) = (T::shape(), whole_row(row));
-        let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
-        let layout = self.shared.pool.source.builder().layout(shape);
-        changes
-            .0
-            .retain(|(at, _)| !shape.key().contains(at) && !layout.columns[*at].is_maintained());
-        let rows = Rows::by(shape, shape.key(), key);
-        if changes.0.is_empty() {
-            return found(shape, self.count_rows("update", &Select::new(rows)).await?);
-        }
-        self.write("update", Access::Shared, move |session| {
-            Box::pin(async move {
-                let result = match session.update(&rows, &changes, false).await {
-                    Ok(done) if done.affected == 0 => {
-                        Box::pin(session.skipped_row(rows, &changes)).await.map(drop)
-                    }
-                    other => other.map(drop),
-                };
-                session.end(result).await
+    pub fn update<T: Keyed>(&self, row: &T) -> impl Future<Output = Result<()>> {
+        let db = admit!(self, T);
+        async move {
+            let (shape, mut changes) = (T::shape(), whole_row(row));
+            let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
+            let layout = db.0.shared.pool.source.builder().layout(shape);
+            changes.0.retain(|(at, _)| {
+                !shape.key().contains(at) && !layout.columns[*at].is_maintained()
+            });
+            let rows = Rows::by(shape, shape.key(), key);
+            if changes.0.is_empty() {
+                return found(shape, db.count_rows("update", &Select::new(rows)).await?);
+            }
+            db.write("update", Access::Shared, move |session| {
+                Box::pin(async move {
+                    let result = match session.update(&rows, &changes, false).await {
+                        Ok(done) if done.affected == 0 => {
+                            Box::pin(session.skipped_row(rows, &changes)).await.map(drop)
+                        }
+                        other => other.map(drop),
+                    };
+                    session.end(result).await
+                })
             })
-        })
-        .await
+            .await
+        }
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
-    pub async fn update_where<T: Table>(
+    pub fn update_where<T: Table>(
         &self,
         condition: Condition<T>,
         sets: impl IntoIterator<Item = Set<T>>,
-    ) -> Result<u64> {
-        self.change_where("update_where", condition.0, Some(changes(sets))).await
+    ) -> impl Future<Output = Result<u64>> {
+        let db = admit!(self, T);
+        async move { db.change_where("update_where", condition.0, Some(changes(sets))).await }
     }
 
     /// Deletes the row with this key, or fails with [`Error::NotFound`].
     ///
     /// If the table has a `#[dd(deleted)]` column, the row is only marked.
-    pub async fn delete<T: Keyed>(&self, key: T::Key) -> Result<()> {
-        let shape = T::shape();
-        let rows = Rows::by(shape, shape.key(), T::bind_key(key));
-        found(shape, self.change_rows("delete", rows, mark(shape)).await?)
+    pub fn delete<T: Keyed>(&self, key: T::Key) -> impl Future<Output = Result<()>> {
+        let db = admit!(self, T);
+        async move {
+            let shape = T::shape();
+            let rows = Rows::by(shape, shape.key(), T::bind_key(key));
+            found(shape, db.change_rows("delete", rows, mark(shape)).await?)
+        }
     }
 
     /// Deletes the matching rows and returns their number. If the table has a `#[dd(deleted)]`
     /// column, the rows are only marked as deleted.
-    pub async fn delete_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
-        let rows = Rows { with_deleted: false, ..condition.0 };
-        self.change_where("delete_where", rows, mark(T::shape())).await
+    pub fn delete_where<T: Table>(
+        &self,
+        condition: Condition<T>,
+    ) -> impl Future<Output = Result<u64>> {
+        let db = admit!(self, T);
+        async move {
+            let rows = Rows { with_deleted: false, ..condition.0 };
+            db.change_where("delete_where", rows, mark(T::shape())).await
+        }
     }
 
     /// Permanently removes the matching rows, including soft-deleted ones. Returns their number.
-    pub async fn purge_where<T: Table>(&self, condition: Condition<T>) -> Result<u64> {
-        self.change_where("purge_where", condition.0.with_deleted(), None).await
+    pub fn purge_where<T: Table>(
+        &self,
+        condition: Condition<T>,
+    ) -> impl Future<Output = Result<u64>> {
+        let db = admit!(self, T);
+        async move { db.change_where("purge_where", condition.0.with_deleted(), None).await }
     }
+}
 
+impl Db {
     /// Updates rows, or deletes them if `changes` is `None`.
     pub(super) async fn change_rows(
         &self,
@@ -131,7 +154,7 @@ impl Db {
         rows: Rows,
         changes: Option<Changes>,
     ) -> Result<u64> {
-        warn_if_unindexed(&self.shared.options, &rows);
+        warn_if_unindexed(&self.0.shared.options, &rows);
         self.change_rows(operation, rows, changes).await
     }
 }

@@ -6,6 +6,7 @@ use sea_query::BinOper;
 use super::handle::Db;
 use super::insert::omit_computed;
 use super::session::Session;
+use super::tenancy::{Tenancy, admit};
 use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::{IntoInsert, Set, changes};
@@ -61,28 +62,62 @@ pub(super) struct Upsert {
     pub(super) key_of: KeyOf,
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Inserts a row, or updates the one that has its values in `index`. Returns the stored row.
     ///
     /// An update sets the given columns except the primary key, and restores a soft-deleted row.
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
-    pub async fn upsert<I: IntoInsert>(&self, row: I, index: Index) -> Result<I::Table> {
-        let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
-        self.upsert_row(row.into_insert().0, index, update).await
+    pub fn upsert<I: IntoInsert>(
+        &self,
+        row: I,
+        index: Index,
+    ) -> impl Future<Output = Result<I::Table>> {
+        let db = admit!(self, I::Table);
+        async move {
+            let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
+            db.upsert_row(row.into_insert().0, index, update).await
+        }
     }
 
     /// Like [`upsert`](Self::upsert), but an existing row gets `sets` instead of the values of
     /// `row`. With `increase`, concurrent calls count up without losing a step.
-    pub async fn upsert_with<I: IntoInsert>(
+    pub fn upsert_with<I: IntoInsert>(
         &self,
         row: I,
         index: Index,
         sets: impl IntoIterator<Item = Set<I::Table>>,
-    ) -> Result<I::Table> {
-        self.upsert_row(row.into_insert().0, index, Update::With(changes(sets))).await
+    ) -> impl Future<Output = Result<I::Table>> {
+        let db = admit!(self, I::Table);
+        async move { db.upsert_row(row.into_insert().0, index, Update::With(changes(sets))).await }
     }
 
+    /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
+    ///
+    /// Other errors are not ignored. A soft-deleted row with the values stays deleted.
+    pub fn insert_or_ignore<I: IntoInsert>(
+        &self,
+        row: I,
+    ) -> impl Future<Output = Result<Option<I::Table>>> {
+        let db = admit!(self, I::Table);
+        async move {
+            let (shape, row) = (I::Table::shape(), row.into_insert().0);
+            let inserted = db.write("insert_or_ignore", Access::Shared, move |session| {
+                Box::pin(async move {
+                    let inserted = session.contend(Write::Insert(shape, &row)).await;
+                    session.end_with_row(inserted).await
+                })
+            });
+            match inserted.await {
+                // A trigger can meet a duplicate in another table.
+                Err(Error::Duplicate(index)) if index.table == shape.name() => Ok(None),
+                other => other.map(Some),
+            }
+        }
+    }
+}
+
+impl Db {
     async fn upsert_row<T: Table>(&self, row: Changes, index: Index, update: Update) -> Result<T> {
         self.write("upsert", Access::Shared, move |session| {
             Box::pin(async move {
@@ -92,24 +127,6 @@ impl Db {
             })
         })
         .await
-    }
-
-    /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
-    ///
-    /// Other errors are not ignored. A soft-deleted row with the values stays deleted.
-    pub async fn insert_or_ignore<I: IntoInsert>(&self, row: I) -> Result<Option<I::Table>> {
-        let (shape, row) = (I::Table::shape(), row.into_insert().0);
-        let inserted = self.write("insert_or_ignore", Access::Shared, move |session| {
-            Box::pin(async move {
-                let inserted = session.contend(Write::Insert(shape, &row)).await;
-                session.end_with_row(inserted).await
-            })
-        });
-        match inserted.await {
-            // A trigger can meet a duplicate in another table.
-            Err(Error::Duplicate(index)) if index.table == shape.name() => Ok(None),
-            other => other.map(Some),
-        }
     }
 }
 
@@ -124,6 +141,8 @@ impl Session<'_> {
     ) -> Result<Upsert> {
         let layout = self.builder.layout(shape);
         omit_computed(&mut row, &layout.columns);
+        self.builder.give_tenant(shape, &mut row)?;
+        let tenant = self.builder.tenant(shape)?.map(|(column, _)| column);
         let declared =
             shape.indexes().find(|own| own.name == index.name && shape.name() == index.table);
         let found =
@@ -137,7 +156,10 @@ impl Session<'_> {
         let is_whole_row = matches!(update, Update::WholeRow);
         let is_updated = |(at, _): &&(usize, Change)| {
             let is_stale = is_whole_row && layout.columns[*at].is_maintained();
-            !(is_stale || pairs.iter().any(|(own, _)| own == at) || shape.key().contains(at))
+            !(is_stale
+                || tenant == Some(*at)
+                || pairs.iter().any(|(own, _)| own == at)
+                || shape.key().contains(at))
         };
         let mut changes = match update {
             Update::With(changes) => changes,

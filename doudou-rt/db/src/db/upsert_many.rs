@@ -11,6 +11,7 @@ use sea_query::BinOper;
 use super::handle::Db;
 use super::insert::{add_lost_defaults, batches, omit_computed};
 use super::session::Session;
+use super::tenancy::{Tenancy, admit};
 use super::transaction::Transaction;
 use super::upsert::{RETRIES, Update, Upsert, Write, key_of};
 use crate::error::{Error, Index, Result};
@@ -22,7 +23,7 @@ use crate::value::{Bound, Fetched};
 /// The maximum size of a batch. The database compares each of its rows with each key.
 const MAX_ROWS: usize = 200;
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Does what [`upsert`](Self::upsert) does for each row in turn, for all or none. Returns the
     /// stored rows in the same order.
     ///
@@ -32,17 +33,20 @@ impl Db {
         rows: R,
         index: Index,
     ) -> BoxFuture<'_, Result<Vec<I::Table>>> {
+        let db = admit!(self, I::Table);
         let rows: Vec<_> = rows.into_iter().map(|row| row.into_insert().0).collect();
         let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
         Box::pin(async move {
-            let attempt = |db: Self| {
+            let attempt = |db: Db| {
                 let (rows, update) = (rows.clone(), update.clone());
                 async move { db.upsert_rows(rows, index, update).await }
             };
-            self.transaction_with(Transaction::new().retries(RETRIES), attempt).await
+            db.transaction_with(Transaction::new().retries(RETRIES), attempt).await
         })
     }
+}
 
+impl Db {
     /// Upserts rows. This handle must be a transaction.
     pub(super) async fn upsert_rows<T: Table>(
         &self,

@@ -81,6 +81,11 @@ pub(crate) trait Link: Any + Send {
         true
     }
 
+    /// Whether a statement of the open transaction has had settings.
+    fn has_settings(&self) -> bool {
+        false
+    }
+
     /// Returns whether handwritten SQL counts as a read when it takes too long.
     fn only_reads(&self, _sql: &str) -> bool {
         false
@@ -202,6 +207,7 @@ impl Step {
 
 /// Handwritten SQL.
 pub(crate) struct Script {
+    pub(crate) settings: crate::sql::Settings,
     pub(crate) text: String,
     pub(crate) arguments: Vec<Bound>,
     /// Whether the rows are needed.

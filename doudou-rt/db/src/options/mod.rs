@@ -86,6 +86,9 @@ pub struct Options {
     /// `DB_BLOCKING_ROWS`: the most rows that a table may have if [`Db::release`](crate::Db::release)
     /// blocks its writers to copy or scan it. Default: 100,000.
     pub blocking_rows: u64,
+    /// `DB_TENANT_ROLE`: a role of PostgreSQL that row-level security limits to one tenant, and under
+    /// which a tenant's handwritten SQL runs. Default: none.
+    pub tenant_role: Option<String>,
     /// Whether the tables follow the structs at once, as the checked-out branch has them. Default: in
     /// development.
     pub is_development: bool,
@@ -117,6 +120,7 @@ impl Options {
             rollback_window: Duration::from_hours(24),
             finish_renames: false,
             blocking_rows: 100_000,
+            tenant_role: None,
             is_development: development,
             warn_unindexed: development,
             as_read: Vec::new(),
@@ -189,7 +193,7 @@ impl Options {
                 Some("true" | "1" | "yes" | "on") => true,
                 Some(other) => return Err(Error::Config(format!("DB_FINISH_RENAMES is `{other}`; use true or false"))),
             },
-            blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows),
+            blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows), tenant_role: get("DB_TENANT_ROLE"),
             ..base
         }
         .with_sources(|name| source(&lookup, name)))

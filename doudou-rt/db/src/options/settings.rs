@@ -136,5 +136,12 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             "a whole number",
             "most rows of a table whose writers a start may block",
         ),
+        setting(
+            "DB_TENANT_ROLE",
+            options.tenant_role.clone().unwrap_or_default(),
+            "",
+            "a role of PostgreSQL",
+            "turns on row-level security for a tenant's handwritten SQL",
+        ),
     ]
 }

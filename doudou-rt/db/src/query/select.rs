@@ -14,8 +14,8 @@ use super::operand::Operand;
 use super::order::Order;
 use crate::backend::Backend;
 use crate::error::Result;
-use crate::sql::Sql;
 use crate::sql::tree::{Node, Projection, Right, Select, Term};
+use crate::sql::{Reach, Sql, View};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -112,7 +112,12 @@ impl<T, R> Query<T, R> {
     /// # Errors
     /// As `Db::list`, if a value or the query is invalid.
     pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
-        Ok(backend.builder()?.select(&self.clone().finish())?.into_sql())
+        let view = View { reach: Reach::All, ..View::default() };
+        Ok(backend
+            .builder()?
+            .with_view(Some(view.into()))
+            .select(&self.clone().finish())?
+            .into_sql())
     }
 
     /// Changes the columns of the result.

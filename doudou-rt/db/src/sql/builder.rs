@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use doudou_schema::declared::TableName;
@@ -13,6 +14,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 use super::cache::Texts;
 use super::dialect::{Capabilities, Dialect, Form};
 use super::shortcut::Shortcut;
+use super::tenant::{Settings, View};
 use crate::error::Index;
 use crate::table::{Column, Shape};
 use crate::value::Bound;
@@ -29,12 +31,16 @@ pub struct Sql {
 
 /// Builds the statements for one database, and remembers their texts.
 pub(crate) struct Builder {
-    pub(super) dialect: Box<dyn Dialect>,
+    pub(super) dialect: Arc<dyn Dialect>,
     pub(crate) can: Capabilities,
     pub(crate) prefix: String,
     /// By the address of the table's shape.
-    layouts: RwLock<BTreeMap<usize, Arc<Layout>>>,
-    pub(super) texts: RwLock<Texts>,
+    layouts: Arc<RwLock<BTreeMap<usize, Arc<Layout>>>>,
+    pub(super) texts: Arc<RwLock<Texts>>,
+    /// A builder with a view serves one operation.
+    pub(crate) view: Option<Arc<View>>,
+    /// Whether it has built a condition with a handwritten subquery.
+    pub(crate) has_handwritten_query: AtomicBool,
 }
 
 /// The columns of a table on one database, and the form of each.
@@ -49,10 +55,25 @@ impl Builder {
     pub(crate) fn new(dialect: impl Dialect + 'static, prefix: &str) -> Arc<Self> {
         Arc::new(Self {
             can: *dialect.capabilities(),
-            dialect: Box::new(dialect),
+            dialect: Arc::new(dialect),
             prefix: prefix.to_owned(),
-            layouts: RwLock::default(),
-            texts: RwLock::default(),
+            layouts: Arc::default(),
+            texts: Arc::default(),
+            view: None,
+            has_handwritten_query: false.into(),
+        })
+    }
+
+    /// Returns a builder that shares the texts of this one.
+    pub(crate) fn with_view(&self, view: Option<Arc<View>>) -> Arc<Self> {
+        Arc::new(Self {
+            dialect: Arc::clone(&self.dialect),
+            can: self.can,
+            prefix: self.prefix.clone(),
+            layouts: Arc::clone(&self.layouts),
+            texts: Arc::clone(&self.texts),
+            view,
+            has_handwritten_query: false.into(),
         })
     }
 
@@ -159,6 +180,7 @@ pub(crate) struct Statement {
     /// For an insert that locks a conflicting row: the index to report as violated.
     pub(crate) conflict: Option<Index>,
     pub(crate) effect: Effect,
+    pub(crate) settings: Settings,
 }
 
 /// The effect of a statement on its transaction.
@@ -176,7 +198,14 @@ pub(crate) enum Effect {
 
 impl Statement {
     pub(super) fn new(shape: &'static Shape, text: SqlStr, values: Vec<Value>) -> Self {
-        Self { text, values, shape, conflict: None, effect: Effect::Lasting }
+        Self {
+            text,
+            values,
+            shape,
+            conflict: None,
+            effect: Effect::Lasting,
+            settings: Settings::new(),
+        }
     }
 
     pub(crate) fn into_sql(self) -> Sql {

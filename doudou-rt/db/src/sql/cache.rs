@@ -202,7 +202,7 @@ impl Outline {
             self.column(scope, sort.term, true)?;
             self.key.push(sort.descending.into());
         }
-        self.projection(projection)?;
+        self.projection(scope.builder, projection)?;
         match owners {
             Some(owners) => self.owned_rows(scope, rows, owners)?,
             None => {
@@ -216,7 +216,7 @@ impl Outline {
         self.window(scope, select)
     }
 
-    fn projection(&mut self, projection: &Projection) -> Option<()> {
+    fn projection(&mut self, builder: &Builder, projection: &Projection) -> Option<()> {
         match projection {
             Projection::Row => self.key.push(0),
             Projection::Terms(terms) => {
@@ -230,6 +230,7 @@ impl Outline {
                 for join in joins {
                     self.key.extend([join.continues, join.outer].map(usize::from));
                     self.relation(join.relation);
+                    self.tenant(builder, join.relation.target)?;
                 }
             }
             Projection::Numbered(_) => return None,
@@ -255,6 +256,10 @@ impl Outline {
         let (shape, column) =
             if *is_joined { (*shape, first.column) } else { (first.target, first.target_column) };
         self.list(&scope.builder.scope(shape, None), Term::column(column), keys)?;
+        self.tenant(scope.builder, shape)?;
+        if *is_joined && path.len() > 1 {
+            self.tenant(scope.builder, first.target)?;
+        }
         self.rows(scope, rows)
     }
 
@@ -294,7 +299,17 @@ impl Outline {
 
     fn rows(&mut self, scope: &Scope<'_>, rows: &Rows) -> Option<()> {
         self.key.push(rows.with_deleted.into());
-        self.node(scope, &rows.node)
+        self.node(scope, &rows.node)?;
+        self.tenant(scope.builder, rows.shape)
+    }
+
+    /// Adds the tenant's part of [`Scope::visible`].
+    fn tenant(&mut self, builder: &Builder, shape: &'static Shape) -> Option<()> {
+        if shape.tenant().is_none() {
+            return Some(());
+        }
+        let scope = builder.scope(shape, None);
+        self.node(&scope, &scope.tenant_node().ok()?.unwrap_or(Node::Absent))
     }
 
     fn column(&mut self, scope: &Scope<'_>, term: Term, is_ordered: bool) -> Option<()> {

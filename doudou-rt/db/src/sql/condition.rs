@@ -185,9 +185,7 @@ impl Scope<'_> {
                 self.dialect.member(self.document(*column)?, path, value)
             }
             Node::Declared(sql) => Expr::cust(format!("({sql}\n)")),
-            Node::Raw(sql, values) => {
-                self.dialect.condition(sql, values, &self.builder.table(self.shape))?
-            }
+            Node::Raw(sql, values) => self.handwritten(sql, values)?,
             Node::Has(relation, rows) => self.has(*relation, rows)?,
             Node::Not(node) => match &**node {
                 Node::Has(relation, rows) => self.lacks(*relation, rows)?,
@@ -218,10 +216,7 @@ impl Scope<'_> {
             Node::Absent | Node::Constant(true) => None,
             node => Some(self.node(node)?),
         };
-        Ok(own
-            .into_iter()
-            .chain(self.not_deleted().filter(|_| !rows.with_deleted))
-            .reduce(Expr::and))
+        Ok(own.into_iter().chain(self.visible(rows.with_deleted)?).reduce(Expr::and))
     }
 }
 

@@ -35,6 +35,10 @@ pub(crate) struct Capabilities {
     pub(crate) sees_conflicts: bool,
     /// Whether a trigger can skip the update of a row, or store a new row in a child table.
     pub(crate) diverts_rows: bool,
+    /// Whether text without a stated collation is compared regardless of its case.
+    pub(crate) ignores_case: bool,
+    /// Whether a transaction can have a role and settings of its own.
+    pub(crate) has_local_settings: bool,
     /// Whether a query can omit locked rows. That is so, too, where no row is ever locked.
     pub(crate) skips_locked: bool,
     /// Whether `NULL` sorts before all values unless a query says otherwise.
@@ -157,6 +161,9 @@ pub(crate) enum Equality {
 /// The SQL of one database.
 pub(crate) trait Dialect: Send + Sync {
     fn capabilities(&self) -> &Capabilities;
+
+    /// Returns the lexical rules of handwritten SQL.
+    fn syntax(&self) -> super::tokens::Syntax;
 
     /// Returns an empty statement with this database's placeholders.
     fn writer(&self) -> SqlWriterValues;

@@ -55,11 +55,8 @@ impl Builder {
                     let alias = format!("doudou_parent{at}");
                     let parent = self.scope(relation.target, Some(alias.clone().into()));
                     let on = parent.column(relation.target_column).eq(own.column(relation.column));
-                    let on = parent
-                        .not_deleted()
-                        .filter(|_| !with_deleted)
-                        .into_iter()
-                        .fold(on, Expr::and);
+                    let on =
+                        parent.visible_beside(&own, *with_deleted)?.into_iter().fold(on, Expr::and);
                     clauses.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
                     columns.exprs(wanted.iter().map(|&column| parent.read(column)));
                 }

@@ -18,20 +18,20 @@ impl Scope<'_> {
         query: &mut SelectStatement,
         joins: &[Join],
         with_deleted: bool,
-    ) -> Vec<Expr> {
+    ) -> Result<Vec<Expr>> {
         let (mut columns, mut previous) = (Vec::new(), None);
         for (at, &Join { continues, relation, outer }) in joins.iter().enumerate() {
             let alias = if at == 0 { "joined".to_owned() } else { format!("joined{}", at + 1) };
             let target = self.builder.scope(relation.target, Some(alias.clone().into()));
             let source = previous.as_ref().filter(|_| continues).unwrap_or(self);
             let on = source.column(relation.column).eq(target.column(relation.target_column));
-            let on = target.not_deleted().filter(|_| !with_deleted).into_iter().fold(on, Expr::and);
+            let on = target.visible(with_deleted)?.into_iter().fold(on, Expr::and);
             let kind = if outer { JoinType::LeftJoin } else { JoinType::InnerJoin };
             query.join_as(kind, self.builder.table_ref(relation.target), alias, on);
             columns.extend(target.row());
             previous = Some(target);
         }
-        columns
+        Ok(columns)
     }
 
     /// Keeps the rows that belong to some owners, and returns the key of each row's owner.
@@ -62,7 +62,7 @@ impl Scope<'_> {
                 part.from(self.builder.table_ref(shape));
                 let (owner, _) = belong(&scope, &mut part, entry, before.take())?;
                 part.expr_as(owner, VALUE).expr_as(scope.column(relation.column), KEY);
-                part.and_where_option(scope.not_deleted().filter(|_| at > 0));
+                part.and_where_option(scope.visible(at == 0)?);
                 before = Some(part);
             }
             (shape, entry) = (relation.target, relation.target_column);
@@ -99,7 +99,7 @@ impl Scope<'_> {
                 }
             };
             let skips_deleted = sort.path.branches || !with_deleted;
-            inner.and_where_option(scope.not_deleted().filter(|_| skips_deleted));
+            inner.and_where_option(scope.visible(!skips_deleted)?);
         }
         let (own, last) = (self.qualified(relations[0].column), &scopes[scopes.len() - 1]);
         let key = scopes[0].column(relations[0].target_column);

@@ -194,7 +194,7 @@ impl Builder {
             &select.rows,
             self.locks_apart(select).then_some(LockType::Update),
         )?;
-        let mut extra = scope.join(&mut query, joins, select.rows.with_deleted);
+        let mut extra = scope.join(&mut query, joins, select.rows.with_deleted)?;
         let groups = select.groups();
         for term in groups.iter().flatten() {
             query.add_group_by([scope.term(*term)?]);

@@ -145,6 +145,7 @@ impl Builder {
         changes: &Changes,
         returning: bool,
     ) -> Result<Statement> {
+        self.keep_tenant(rows.shape, changes)?;
         let scope = self.scope(rows.shape, None);
         let (mut values, mut given) =
             (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());

@@ -18,6 +18,8 @@ use crate::value::{Bound, FieldType, Read};
 )]
 pub trait Table: Read + Send + 'static {
     #[doc(hidden)]
+    const HAS_TENANT: bool = false;
+    #[doc(hidden)]
     fn shape() -> &'static Shape;
     #[doc(hidden)]
     fn bind_column(&self, column: usize) -> Bound;
@@ -89,6 +91,7 @@ struct Details {
     table: declared::Table,
     takes_prefix: bool,
     key: Vec<usize>,
+    tenant: Option<usize>,
     lost_defaults: RwLock<&'static [usize]>,
 }
 
@@ -114,6 +117,7 @@ impl Shape {
             let lost_defaults =
                 Vec::from_iter((0..table.columns.len()).filter(|at| may_lose(&table.columns[*at])));
             Details {
+                tenant: table.columns.iter().position(|column| column.is_tenant),
                 takes_prefix: (self.define)("_").name != table.name,
                 table,
                 key,
@@ -145,6 +149,23 @@ impl Shape {
         let all = self.columns().iter().zip(definitions).zip(self.fields);
         all.map(|((it, own), field)| Column::new(it, own, *field, indexed.contains(&&*it.name)))
             .collect()
+    }
+
+    /// Returns the position of the `#[dd(tenant)]` column.
+    pub(crate) fn tenant(&self) -> Option<usize> {
+        self.details().tenant
+    }
+
+    /// Whether a column is the first of an index, or follows only the tenant there.
+    pub(crate) fn leads(&self, index: &Index, column: &str) -> bool {
+        let is_at = |at: usize, name: &str| {
+            index.parts.get(at).is_some_and(
+                |part| matches!(&part.key, declared::IndexKey::Column(own) if own == name),
+            )
+        };
+        is_at(0, column)
+            || is_at(1, column)
+                && self.table().tenant().is_some_and(|tenant| is_at(0, &tenant.name))
     }
 
     /// Returns the positions of the primary key's columns.

@@ -66,6 +66,14 @@ impl Store {
             > 0)
     }
 
+    /// Whether a job was stored through the handle of a tenant.
+    pub(crate) async fn belongs_to(&self, id: &str, tenant: &str) -> Result<bool> {
+        let sql = format!("SELECT context FROM {} WHERE id = ?", self.jobs());
+        let context: Option<Text> = self.db.query(&sql, (id,)).await?.pop();
+        Ok(context
+            .is_some_and(|context| Context::read(&context.0).tenant.as_deref() == Some(tenant)))
+    }
+
     async fn cancel_rows(&self, ids: &[String]) -> Result<u64> {
         let sql = format!(
             "SELECT id, kind, format, context, lease FROM {} WHERE id IN (IDS) AND format <> {ENDED}{}",

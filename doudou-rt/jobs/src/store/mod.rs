@@ -71,7 +71,7 @@ pub(crate) fn digest(parts: &[&str]) -> String {
 /// Whether a single row may have caused an error, so that the others can succeed without it.
 fn may_be_one_row(error: &doudou_db::Error) -> bool {
     use doudou_db::Error::{Connection, PoolTimeout, ReadOnly};
-    !matches!(error, Connection(_) | PoolTimeout | ReadOnly)
+    !matches!(error, Connection(_) | PoolTimeout | ReadOnly | doudou_db::Error::Unconfirmed)
 }
 
 /// Creates the tables of jobs, or requires them if `DB_SYNC` forbids changes.
@@ -144,7 +144,7 @@ pub struct Store {
 impl Store {
     /// Returns the tables of a database.
     pub fn of(db: &Db) -> Self {
-        Self { db: db.clone(), dialect: dialect::of(db.kind()), shared: db.job_state() }
+        Self { db: db.internal(), dialect: dialect::of(db.kind()), shared: db.job_state() }
     }
 
     /// Returns the tables through connections that requests can't use up. With a single writer,

@@ -143,6 +143,7 @@ impl Store {
             let mut origin = Context::of_tick(tick);
             origin.tick_of = Some(schedule.name.clone());
             origin.key.clone_from(&context.key);
+            origin.tenant.clone_from(&context.tenant);
             let job = New::of(kind, payload.to_owned(), origin, Due::At(tick));
             schedule.latest = Some(job.id.clone());
             Box::pin(self.insert(&[job])).await?;

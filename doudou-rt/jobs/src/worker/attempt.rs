@@ -138,7 +138,7 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
         })
     };
     if !kind.is_in_transaction {
-        let mut work = call(store.db.clone());
+        let mut work = call(store.db.neutral());
         let mut lapse = pin!(job.lease.lapse());
         // After a takeover, this attempt would run beside the later jobs of its key. After a pause
         // of the process, it may be polled before the timer has fired.
@@ -153,7 +153,7 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
     }
     // The job's row is locked last, so that a paused worker doesn't prevent a takeover.
     let work = |store: Store| async move {
-        call(store.db.clone()).await?;
+        call(store.db.neutral()).await?;
         let completion = tokio::time::timeout(LOCKED, store.complete(&job.lease, kind.keep));
         let Ok(is_complete) = completion.await else {
             tracing::warn!("the job's row is locked, so its work is undone and repeated later");

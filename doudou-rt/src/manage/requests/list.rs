@@ -53,6 +53,6 @@ fn row(request: &Summary) -> [Html; 7] {
         Html::text(Millis(request.duration_ms)),
         Html::text(request.statements),
         Html::text(request.calls),
-        Html::text(&request.caller),
+        Html::text(request.origin()),
     ]
 }

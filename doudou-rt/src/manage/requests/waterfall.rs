@@ -19,7 +19,7 @@ pub(super) fn html(waterfall: &Waterfall) -> Html {
                 Html::text(Millis(request.duration_ms)),
             ]),
         ),
-        ("Caller", Html::text(&request.caller)),
+        ("Caller", Html::text(request.origin())),
         ("Id, and link to the JSON", json),
     ]);
     for it in &waterfall.repeated {

@@ -27,6 +27,7 @@ pub(in crate::server) struct Record {
     pub(super) peer: SocketAddr,
     pub(super) request_id: Option<HeaderValue>,
     pub(super) trace_id: Option<TraceId>,
+    pub(super) tenant: Option<std::sync::Arc<str>>,
     pub(super) user_agent: Option<HeaderValue>,
     pub(super) status: Option<StatusCode>,
     /// Number of body bytes written to the connection.
@@ -48,6 +49,7 @@ impl Drop for Record {
             target: ACCESS,
             request_id = self.request_id.as_ref().and_then(text),
             trace_id = self.trace_id.map(tracing::field::display),
+            tenant = self.tenant.as_deref(),
             peer = %Peer(self.peer),
             method = %self.method,
             route = self.route.map(|route| self.root.join(route.path)).as_deref(),

@@ -253,6 +253,7 @@ impl Pipeline {
                 target,
                 peer: notes.origin.as_ref().map_or(peer, |origin| origin.peer),
                 request_id: current.id.clone(),
+                tenant: None,
                 trace_id: TraceContext::from_headers(request.headers()).map(|it| it.trace_id()),
                 user_agent: request.headers().get(USER_AGENT).cloned(),
                 status: None,
@@ -307,6 +308,7 @@ impl Pipeline {
             target: "doudou_rt::server::connection",
             request_id = request.request_id(),
             trace_id = request.trace_id(),
+            tenant = request.tenant.as_deref(),
             %method,
             path,
             %error,
@@ -329,7 +331,7 @@ impl Pipeline {
             None
         };
         let deadline = if present.request_timeout { deadline::of(headers) } else { None };
-        Current { id, trace, deadline }
+        Current { id, trace, deadline, tenant: None }
     }
 
     /// Counts a connection as open until the returned guard is dropped.
@@ -415,6 +417,7 @@ impl Arrival {
         let Notes { mut record, bodies, .. } = *self.notes.take()?;
         if let Some(record) = &mut record {
             record.status = Some(status);
+            record.tenant.clone_from(&self.current.tenant);
             let trace = self.current.trace.as_ref();
             record.trace_id = trace.map(|it| it.trace_id()).or(record.trace_id);
             let declared = || headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok();

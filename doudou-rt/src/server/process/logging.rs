@@ -148,12 +148,13 @@ impl Visit for Redacting<'_> {
     }
 }
 
-/// Returns the id of the current request, unless the event has a field for it.
-fn missing_id(event: &Event<'_>) -> Option<String> {
-    if event.fields().any(|field| field.name() == "request_id") {
-        return None;
-    }
-    Current::get().request_id().map(str::to_owned)
+/// Returns the id and the tenant of the current request, unless the event has fields for them.
+fn missing_fields(event: &Event<'_>) -> Vec<(&'static str, String)> {
+    let current = Current::get();
+    let all = [("request_id", current.request_id()), ("tenant", current.tenant.as_deref())];
+    let missing =
+        all.into_iter().filter(|(name, _)| event.fields().all(|field| field.name() != *name));
+    missing.filter_map(|(name, value)| Some((name, value?.to_owned()))).collect()
 }
 
 /// Adds the id of the current request to the text format.
@@ -171,12 +172,15 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let Some(id) = missing_id(event) else {
+        let missing = missing_fields(event);
+        if missing.is_empty() {
             return self.0.format_event(context, writer, event);
-        };
+        }
         let mut line = String::new();
         self.0.format_event(context, Writer::new(&mut line), event)?;
-        writeln!(writer, "{} request_id={id:?}", line.trim_end_matches('\n'))
+        writer.write_str(line.trim_end_matches('\n'))?;
+        missing.iter().try_for_each(|(name, value)| write!(writer, " {name}={value:?}"))?;
+        writeln!(writer)
     }
 }
 
@@ -198,12 +202,11 @@ where
     ) -> fmt::Result {
         let mut line = String::new();
         self.0.format_event(context, Writer::new(&mut line), event)?;
-        if let (Some(id), Some((head, fields))) =
-            (missing_id(event), line.split_once("\"fields\":{"))
-        {
-            let (id, comma) =
-                (serde_json::Value::from(id), if fields.starts_with('}') { "" } else { "," });
-            line = format!("{head}\"fields\":{{\"request_id\":{id}{comma}{fields}");
+        for (name, value) in missing_fields(event).into_iter().rev() {
+            let Some((head, fields)) = line.split_once("\"fields\":{") else { break };
+            let value = serde_json::Value::from(value);
+            let comma = if fields.starts_with('}') { "" } else { "," };
+            line = format!("{head}\"fields\":{{\"{name}\":{value}{comma}{fields}");
         }
         Escaping::json_lines(writer).write_str(&Redactor::new(self.1.clone()).json_line(&line))
     }

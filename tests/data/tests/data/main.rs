@@ -71,6 +71,7 @@ mod setup;
 mod size;
 #[path = "../../../src/skip.rs"]
 mod skip;
+mod tenants;
 mod transactions;
 mod triggers;
 mod upserts;

@@ -1,8 +1,10 @@
 mod account;
 mod sale;
+mod ticket;
 
 pub use account::Account;
 pub use sale::{Invoice, Purchase};
+pub use ticket::Ticket;
 
 #[derive(Debug, serde::Serialize, serde::Deserialize, doudou_rt::Table)]
 pub struct Book {

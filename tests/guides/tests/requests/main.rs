@@ -314,3 +314,16 @@ fn the_lines_of_a_task_and_of_statements_have_the_request_id() {
         }
     }
 }
+
+#[test]
+fn the_log_and_the_recording_name_the_tenant() {
+    let secret = ("JWT_SECRET", "of-the-test-0123456789abcdefghijklmn");
+    let mut node = start(&program::new_ip(), None, &[secret, ("GDD_ACCESS_LOG", "on")]);
+    let token = doudou_rt::Jwt::from_values([secret])
+        .unwrap()
+        .issue(&bookshop::desk::Me { user: 1, org: 42 })
+        .unwrap();
+    node.get("/tickets/1", &[&format!("authorization: Bearer {token}")]);
+    node.program.wait_for_log(r#"tenant="42""#);
+    eventually(|| node.requests("").to_string().contains(r#""tenant":"42""#));
+}

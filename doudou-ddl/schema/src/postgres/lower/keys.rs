@@ -143,7 +143,7 @@ impl Lower<'_> {
         if !key.on_delete_sets.is_empty() {
             self.require(15, &name, "on_delete_sets");
         }
-        let link = Link {
+        let mut link = Link {
             columns: clipped(&key.columns),
             parent: Name::of(&key.parent, self.home),
             references: clipped(&key.references),
@@ -154,6 +154,7 @@ impl Lower<'_> {
             deferral: key.deferral,
             is_enforced: !key.not_enforced,
         };
+        self.follow_plain_key(key, &mut link);
         let is_valid = !key.not_valid && !key.not_enforced;
         (!self.skips(&name, key.not_enforced)).then_some(ForeignKey {
             oid: 0,
@@ -162,6 +163,31 @@ impl Lower<'_> {
             is_valid,
             index: 0,
         })
+    }
+
+    /// Lets a key that adds the tenant to another one accept that key's `SET NULL` or `SET DEFAULT`.
+    /// The server runs the two in the order of their creation, and this one could refuse first.
+    fn follow_plain_key(&self, key: &declared::ForeignKey, link: &mut Link) {
+        let Some((first, columns)) = key.columns.split_first() else { return };
+        if key.on_delete.is_some() || self.table.tenant().is_none_or(|tenant| tenant.name != *first)
+        {
+            return;
+        }
+        let plain = self
+            .table
+            .foreign_keys
+            .iter()
+            .find(|plain| plain.columns == columns && plain.parent == key.parent);
+        match plain.and_then(|plain| plain.on_delete) {
+            Some(action @ (Action::SetNull | Action::SetDefault)) if self.version >= 15 => {
+                link.on_delete = action;
+                link.on_delete_sets = clipped(columns);
+            }
+            Some(Action::SetNull | Action::SetDefault) => {
+                link.deferral = Deferral::Deferred;
+            }
+            _ => {}
+        }
     }
 
     fn check(&mut self, check: &declared::Check, name: String) -> Option<Check> {

@@ -5,7 +5,7 @@ use super::state::{Pair, blank};
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::is_required;
-use crate::release::difference::{Verdict, cost};
+use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::rule::Rule;
 use crate::release::usage::zero;
 
@@ -17,6 +17,12 @@ impl<'a> Pair<'a> {
         if let Some(steps) = self.undone_rename(own).or_else(|| self.missed_rename(own)) {
             self.need(change, Verdict::refused(steps));
             return self.table.columns.push(column);
+        }
+        if own.is_tenant {
+            let unaware = self.users(name, |used| used.is_none());
+            let risk = "reads and changes the rows of all tenants, so admit a second tenant only when it is gone";
+            self.note(format!("keep tenants apart by `{name}`"), Verdict::Now).caution =
+                sentence(&unaware, risk);
         }
         if own.fill.is_some() {
             self.need(change, Verdict::Now);

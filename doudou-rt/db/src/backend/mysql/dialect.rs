@@ -39,6 +39,8 @@ impl MySqlDialect {
             has_weak_locks: false,
             sees_conflicts: false,
             diverts_rows: false,
+            ignores_case: true,
+            has_local_settings: false,
             skips_locked: is_mariadb(6) || !is_mariadb(0),
             sorts_enums: true,
             sorts_null_first: true,
@@ -118,6 +120,10 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
 }
 
 impl Dialect for MySqlDialect {
+    fn syntax(&self) -> crate::sql::tokens::Syntax {
+        handwritten::SYNTAX
+    }
+
     fn capabilities(&self) -> &Capabilities {
         &self.can
     }

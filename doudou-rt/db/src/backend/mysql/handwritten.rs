@@ -17,7 +17,7 @@ use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Purpose, coerce};
 use crate::value::Bound;
 
-const SYNTAX: Syntax = Syntax {
+pub(super) const SYNTAX: Syntax = Syntax {
     backslash_escapes: true,
     has_hash_comments: true,
     has_brackets: false,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use doudou_schema::Connection;
+use doudou_schema::declared::Table;
 use doudou_schema::postgres::connect::{self, Options};
 use doudou_schema::postgres::names::identifier;
 use futures_util::future::BoxFuture;
@@ -12,10 +13,25 @@ use crate::backend::admin::{Admin, separate};
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::Target;
+use crate::sql::Settings;
 
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 impl Admin for Options {
+    fn tenant_settings(&self, role: &str, id: &str) -> Result<Settings> {
+        Ok(super::tenant_role::settings(role, id))
+    }
+
+    fn limit_role<'a>(
+        &self,
+        connection: &'a mut Connection,
+        tables: &'a [Table],
+        role: &'a str,
+        applies: bool,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(super::tenant_role::limit(connection, tables, role, applies))
+    }
+
     fn connect<'a>(&'a self, _: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>> {
         Box::pin(separate(Target::Postgres(Box::new(self.clone()))))
     }

@@ -30,6 +30,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     has_weak_locks: true,
     sees_conflicts: true,
     diverts_rows: true,
+    ignores_case: false,
+    has_local_settings: true,
     skips_locked: true,
     sorts_enums: true,
     sorts_null_first: false,
@@ -65,6 +67,10 @@ const SKIP_IDS: &str = "\
 pub(super) struct PostgresDialect;
 
 impl Dialect for PostgresDialect {
+    fn syntax(&self) -> crate::sql::tokens::Syntax {
+        handwritten::PLAIN
+    }
+
     fn capabilities(&self) -> &Capabilities {
         &CAPABILITIES
     }

@@ -19,7 +19,7 @@ use crate::sql::{Effect, Purpose, coerce, fill};
 use crate::table::Type;
 use crate::value::Bound;
 
-const PLAIN: Syntax = Syntax {
+pub(super) const PLAIN: Syntax = Syntax {
     backslash_escapes: false,
     has_hash_comments: false,
     has_brackets: false,
@@ -149,7 +149,7 @@ fn note_state(link: &mut PostgresLink, request: &Request, is_pinned: bool) {
 }
 
 pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outcome, Failure> {
-    let Script { text, arguments, fetch, is_pinned } = script;
+    let Script { text, arguments, fetch, is_pinned, settings } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
     CAPABILITIES.check_size(&text, &values).map_err(Failure::refused)?;
     let mut tokens = tokens::split(&text, syntax);
@@ -175,6 +175,7 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
         effect: Effect::Lasting,
         shape: None,
         conflict: None,
+        settings,
     };
     if !link.is_pooled {
         note_state(link, &request, is_pinned);

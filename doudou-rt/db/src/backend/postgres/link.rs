@@ -17,12 +17,13 @@ use sea_query::Value;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection, SqlStr};
 
 use super::execute::Memory;
+use super::local::Local;
 use super::server::{self, Identity, Server};
 use super::{errors, handwritten};
 use crate::driver::remote::{self, Tenure};
 use crate::driver::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Step};
 use crate::error::{Error, Index};
-use crate::sql::{Effect, Statement};
+use crate::sql::{Effect, Settings, Statement};
 use crate::table::Shape;
 
 const SET_GUARD: &str = "SAVEPOINT doudou_0";
@@ -43,6 +44,7 @@ pub(super) struct PostgresLink {
     pub(super) memory: Memory,
     /// `None` outside a transaction.
     guard: Option<Guard>,
+    local: Local,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,6 +65,7 @@ pub(super) struct Request {
     pub(super) shape: Option<&'static Shape>,
     /// The index to report if the statement changes no row.
     pub(super) conflict: Option<Index>,
+    pub(super) settings: Settings,
 }
 
 impl Request {
@@ -89,6 +92,7 @@ impl PostgresLink {
             is_wrapping: false,
             memory: Memory::default(),
             guard: None,
+            local: Local::default(),
         }
     }
 
@@ -125,6 +129,7 @@ impl PostgresLink {
         // The pooler may hand the session to another client at any moment from now on.
         self.identity.take_if(|_| self.is_pooled);
         self.is_wrapping = false;
+        self.local = Local::default();
         self.send(sql, shape).await
     }
 
@@ -133,11 +138,16 @@ impl PostgresLink {
         if self.is_pooled {
             handwritten::refuse_state(request).map_err(Failure::refused)?;
         }
-        let mut is_wrapped = self.is_pooled && self.guard.is_none();
+        if request.settings.iter().any(|(name, value)| name.contains('\0') || value.contains('\0'))
+        {
+            return Err(Failure::refused(Error::invalid("a setting cannot have a NUL character")));
+        }
+        let mut is_wrapped =
+            (self.is_pooled || !request.settings.is_empty()) && self.guard.is_none();
         let mut may_retry = self.inner.cached_statements_size() > 0 && !request.is_simple;
         loop {
-            if is_wrapped {
-                self.is_wrapping = true;
+            self.is_wrapping = is_wrapped;
+            if is_wrapped && self.is_pooled {
                 Box::pin(self.identify_after(format!("BEGIN{}", self.prelude))).await?;
             } else if self.guard == Some(Guard::Behind) {
                 self.send(format!("{RELEASE_GUARD}; {SET_GUARD}"), None).await?;
@@ -151,10 +161,16 @@ impl PostgresLink {
             {
                 Box::pin(self.identify_after(String::new())).await?;
             }
+            if self.local.differs(&request.settings) {
+                Box::pin(self.assume(&request.settings)).await?;
+            }
             let (result, is_stale) = match self.execute_or_conflict(request).await {
                 Ok(result) => (result.map_err(|index| Error::Duplicate(index).into()), false),
                 Err(error)
-                    if is_wrapped && request.is_simple && errors::refuses_transaction(&error) =>
+                    if is_wrapped
+                        && request.is_simple
+                        && request.settings.is_empty()
+                        && errors::refuses_transaction(&error) =>
                 {
                     self.roll_back("ROLLBACK").await?;
                     is_wrapped = false;
@@ -182,8 +198,22 @@ impl PostgresLink {
         }
     }
 
+    /// Changes the settings of the transaction, or begins one with them for a single statement.
+    async fn assume(&mut self, settings: &Settings) -> Result<(), Failure> {
+        let begin = if self.is_wrapping && !self.is_pooled { "BEGIN;" } else { "" };
+        let Err(error) = self.local.change(&mut self.inner, begin, settings).await else {
+            return Ok(());
+        };
+        let failure = self.fatal(error, None);
+        if self.is_wrapping && failure.damage != Damage::Connection {
+            self.roll_back("ROLLBACK").await?;
+        }
+        Err(failure)
+    }
+
     /// Undoes a statement. A session that refuses this is not used again.
     async fn roll_back(&mut self, sql: &str) -> Result<(), Failure> {
+        self.local.note_rollback();
         let result = match self.guard {
             Some(_) => self.send(sql.into(), None).await,
             None => self.end(sql.into(), None).await,
@@ -203,6 +233,7 @@ impl PostgresLink {
 
     /// Sets a new guard after a statement that left another savepoint as the newest.
     pub(super) async fn cover_savepoint(&mut self) -> Result<(), Failure> {
+        self.local.note_rollback();
         if self.guard.is_some() {
             self.send(SET_GUARD.into(), None).await?;
             self.guard = Some(Guard::Current);
@@ -225,9 +256,10 @@ impl PostgresLink {
 
 impl Link for PostgresLink {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
-        let Statement { text, values, shape, conflict, effect } = statement;
+        let Statement { text, values, shape, conflict, effect, settings } = statement;
         let shape = Some(shape);
-        let request = Request { text, values, fetch, is_simple: false, effect, shape, conflict };
+        let request =
+            Request { text, values, fetch, is_simple: false, effect, shape, conflict, settings };
         Box::pin(async move { self.perform(&request).await })
     }
 
@@ -241,6 +273,10 @@ impl Link for PostgresLink {
 
     fn keeps_session(&self) -> bool {
         !self.is_pooled || self.is_in_transaction()
+    }
+
+    fn has_settings(&self) -> bool {
+        self.local.is_used()
     }
 
     fn only_reads(&self, sql: &str) -> bool {
@@ -259,6 +295,7 @@ impl Link for PostgresLink {
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
+            self.local.note_rollback();
             match (step, step.savepoint_sql()) {
                 (Step::Begin(level), _) => {
                     let level = level.map(|level| format!(" ISOLATION LEVEL {}", level.as_sql()));

@@ -10,12 +10,14 @@ mod forms;
 mod handwritten;
 mod link;
 mod listen;
+mod local;
 mod multiranges;
 mod rows;
 mod server;
 mod settings;
 mod state;
 mod syntax;
+mod tenant_role;
 mod wire;
 
 use std::sync::Arc;

@@ -34,6 +34,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     has_weak_locks: false,
     sees_conflicts: true,
     diverts_rows: false,
+    ignores_case: false,
+    has_local_settings: false,
     skips_locked: true,
     sorts_enums: false,
     sorts_null_first: true,
@@ -117,6 +119,10 @@ impl<'a> Units<'a> {
 }
 
 impl Dialect for SqliteDialect {
+    fn syntax(&self) -> crate::sql::tokens::Syntax {
+        handwritten::SYNTAX
+    }
+
     fn capabilities(&self) -> &Capabilities {
         &CAPABILITIES
     }

@@ -8,7 +8,7 @@ macro_rules! sharing {
             ///
             /// From then on, every operation returns its connection to that pool, which is slower.
             pub fn sqlite_pool(&self) -> Option<&sqlx::SqlitePool> {
-                $crate::backend::sqlite::share(&self.shared.pool)
+                $crate::backend::sqlite::share(&self.0.shared.pool)
             }
         }
 

@@ -33,8 +33,8 @@ pub(super) struct Queue(Mutex<Option<Sender<Write>>>);
 impl Db {
     /// Returns whether the writes on this handle wait in the queue.
     pub(super) fn is_queued(&self) -> bool {
-        self.shared.pool.queues_writers()
-            && self.pinned.is_none()
+        self.0.shared.pool.queues_writers()
+            && self.0.pinned.is_none()
             && self.joined().is_none()
             && !self.is_outside()
     }
@@ -63,12 +63,12 @@ impl Db {
         access: Access,
         work: Box<dyn Work>,
     ) -> Answer {
-        let _background = self.shared.pool.admit().await?;
-        let (write, answer) = Write::new(operation, work);
+        let _background = self.0.shared.pool.admit().await?;
+        let (write, answer) = Write::new(operation, self.0.view.clone(), work);
         if access == Access::Shared {
-            join_group(&self.shared, write);
+            join_group(&self.0.shared, write);
         } else {
-            let shared = Arc::clone(&self.shared);
+            let shared = Arc::clone(&self.0.shared);
             tokio::spawn(async move { run_alone(&shared, write, None).await });
         }
         answer.await

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Instant;
 
 use doudou_context::Current;
@@ -16,6 +17,7 @@ use tracing::Span;
 use crate::db::handle::record_wait;
 use crate::db::session::Session;
 use crate::error::{Error, Result};
+use crate::sql::View;
 
 /// The result of a write, whose type only its caller knows.
 pub(super) type Answer = Result<Box<dyn Any + Send>>;
@@ -53,6 +55,7 @@ pub(super) struct Write {
 
 struct Caller {
     operation: &'static str,
+    view: Option<Arc<View>>,
     context: Context,
     reply: oneshot::Sender<Outcome>,
 }
@@ -79,6 +82,7 @@ impl Caller {
     /// Runs the statements, and stops them if the caller drops its future.
     async fn run(&mut self, work: Box<dyn Work>, session: &mut Session<'_>) -> Outcome {
         session.operation = self.operation;
+        session.assume(self.view.as_ref());
         let mut running = pin!(AssertUnwindSafe(work.run(session)).catch_unwind());
         poll_fn(|task| match self.reply.poll_closed(task).is_ready() {
             true => Ok(Err(Error::Aborted)).into(),
@@ -92,14 +96,15 @@ impl Write {
     /// Returns a write, and the future of its answer.
     pub(super) fn new(
         operation: &'static str,
+        view: Option<Arc<View>>,
         work: Box<dyn Work>,
     ) -> (Self, impl Future<Output = Answer>) {
         let (reply, outcome) = oneshot::channel::<Outcome>();
         let answer = outcome.map(|outcome| match outcome {
             Ok(outcome) => outcome.unwrap_or_else(|panic| resume_unwind(panic)),
-            Err(_) => Err(Error::Connection("the runtime that ran the write has ended".into())),
+            Err(_) => Err(Error::Unconfirmed),
         });
-        let caller = Caller { operation, context: Context::get(), reply };
+        let caller = Caller { operation, view, context: Context::get(), reply };
         (Self { work, caller, since: Instant::now() }, answer)
     }
 

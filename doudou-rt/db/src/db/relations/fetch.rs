@@ -144,7 +144,7 @@ impl Fetch {
     fn is_needless(&self, db: &Db) -> bool {
         self.select.rows.node.matches_nothing()
             && db.is_open_pool()
-            && db.shared.pool.source.builder().select(&self.select).is_ok()
+            && db.0.shared.pool.source.builder().select(&self.select).is_ok()
     }
 
     async fn read(

@@ -6,6 +6,7 @@ use sea_query::BinOper;
 
 use crate::db::Transaction;
 use crate::db::handle::Db;
+use crate::db::tenancy::{Tenancy, admit};
 use crate::db::update::mark;
 use crate::db::upsert::{RETRIES, Update, unmarked};
 use crate::error::{Error, Index, Result};
@@ -14,7 +15,7 @@ use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Ter
 use crate::table::{Shape, Table};
 use crate::value::Bound;
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Makes the rows of a link table that have `key` in `from` exactly those with the `values` in
     /// `to`. A repeated value counts once, and a link that stays keeps its other columns.
     ///
@@ -27,6 +28,7 @@ impl Db {
         to: Column<Link, W, R>,
         values: impl IntoIterator<Item: Assign<W>>,
     ) -> BoxFuture<'_, Result<()>> {
+        let db = admit!(self, Link);
         let bound = |change| match change {
             Change::To(value) => value,
             _ => Bound::invalid("a link needs values, not `now()`"),
@@ -40,7 +42,7 @@ impl Db {
         };
         Box::pin(async move {
             let settings = Transaction::new().retries(RETRIES);
-            self.transaction_with(settings, |db| links.store::<Link>(db)).await
+            db.transaction_with(settings, |db| links.store::<Link>(db)).await
         })
     }
 }
@@ -59,7 +61,16 @@ impl Links {
         let names = [self.owner.column, self.column].map(|at| &*self.shape.columns()[at].name);
         let index = self.shape.indexes().find(|index| {
             let has_both = names.iter().all(|name| index.columns().any(|own| own == *name));
-            index.kind <= IndexKind::Unique && index.parts.len() == 2 && has_both
+            let tenant = self
+                .shape
+                .table()
+                .tenant()
+                .map(|column| &*column.name)
+                .filter(|name| !names.contains(name));
+            let has_tenant = index.columns().any(|own| Some(own) == tenant);
+            index.kind <= IndexKind::Unique
+                && index.parts.len() == 2 + usize::from(has_tenant)
+                && has_both
         });
         index.map(|index| Index { table, name: &index.name }).ok_or_else(|| {
             let names = names.join(", ");

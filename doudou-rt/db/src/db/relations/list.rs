@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use doudou_schema::declared::{Index, IndexKey, IndexKind};
+use doudou_schema::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
 use super::fetch::{Fetch, Gather, Yield};
@@ -110,6 +110,7 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
     match fetch.yields {
         Yield::Parent
             if matches!(rows.node, Node::Absent)
+                && (fetch.owner.tenant().is_some() || rows.shape.tenant().is_none())
                 && rows.shape.key() == [relation.target_column] =>
         {
             let mut columns: Vec<usize> = match projection {
@@ -138,7 +139,7 @@ fn is_indexed(Relation { target, target_column, .. }: Relation) -> bool {
         matches!(index.kind, IndexKind::Primary | IndexKind::Unique | IndexKind::Plain)
             && index.method.as_ref().is_none_or(|method| method == "btree")
             && index.condition.is_none()
-            && matches!(&index.parts[0].key, IndexKey::Column(first) if first == name)
+            && target.leads(index, name)
     };
     target.indexes().any(serves)
 }

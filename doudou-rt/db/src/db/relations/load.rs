@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use super::fetch::{Fetch, Gather};
 use super::list::{Columns, List};
 use crate::db::handle::Db;
+use crate::db::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::Node;
@@ -229,7 +230,7 @@ macro_rules! tuples {
 
 tuples!(A B C D E F G H I J K);
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Returns the rows of a query, each in a tuple with the values of the relations.
     ///
     /// It takes fewer statements than [`list`](Self::list) followed by [`load`](Self::load): the
@@ -241,11 +242,12 @@ impl Db {
         query: impl IntoQuery<Table = L::Table, Row = L::Table>,
         relations: L,
     ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
-        let (db, mut list) = (self.clone(), List::new(self.prepare(query)));
+        let db = admit!(self, L::Table);
+        let (db, mut list) = (db.clone(), List::new(db.prepare(query)));
         let relations = relations.fold_into(&mut list);
         Box::pin(async move {
             let rows = list.run(&db).await?.all()?;
-            db.load(rows, relations).await
+            db.load_rows(rows, relations).await
         })
     }
 
@@ -258,8 +260,8 @@ impl Db {
         rows: Vec<L::Table>,
         relations: L,
     ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
-        let loaded = relations.load(self, rows);
-        Box::pin(async move { Ok(loaded.await?.into_iter().flatten().collect()) })
+        let db = admit!(self, L::Table);
+        db.load_rows(rows, relations)
     }
 
     /// Like [`load`](Self::load), for one row. A missing parent is [`Error::NotFound`].
@@ -268,7 +270,19 @@ impl Db {
         row: L::Table,
         relations: L,
     ) -> BoxFuture<'static, Result<L::Row>> {
-        let (loaded, table) = (self.load(vec![row], relations), L::Table::shape().name());
+        let db = admit!(self, L::Table);
+        let (loaded, table) = (db.load_rows(vec![row], relations), L::Table::shape().name());
         Box::pin(async move { loaded.await?.pop().ok_or(Error::NotFound { table }) })
+    }
+}
+
+impl Db {
+    pub(super) fn load_rows<L: Load>(
+        &self,
+        rows: Vec<L::Table>,
+        relations: L,
+    ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
+        let loaded = relations.load(self, rows);
+        Box::pin(async move { Ok(loaded.await?.into_iter().flatten().collect()) })
     }
 }

@@ -8,6 +8,7 @@ use sea_query::BinOper;
 use super::fetch::{Fetch, KeyOf, Yield, key_of};
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
+use crate::db::tenancy::{Tenancy, admit};
 use crate::error::Result;
 use crate::query::{Column, Filter, Order, Presence, Selection, count};
 use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Step};
@@ -142,16 +143,19 @@ impl<T, R> fmt::Debug for Many<T, R> {
     }
 }
 
-impl Db {
+impl<S: Tenancy> Db<S> {
     /// Pairs each parent with the rows that refer to it through `column`, in key order.
     ///
     /// It is short for [`load`](Self::load) with [`children`].
-    pub async fn children<P: Table, C: Table, V: Field>(
+    pub fn children<P: Table, C: Table, V: Field>(
         &self,
         parents: Vec<P>,
         column: Column<C, V, P>,
-    ) -> Result<Vec<(P, Vec<C>)>> {
-        let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
-        self.load(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
+    ) -> impl Future<Output = Result<Vec<(P, Vec<C>)>>> {
+        let db = admit!(self, C);
+        async move {
+            let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
+            db.load_rows(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
+        }
     }
 }

@@ -29,7 +29,7 @@ fn tables_of(shapes: Vec<&'static Shape>) -> Tables {
 }
 
 /// Connects as in production, with `DB_SYNC=apply` unless the variables say otherwise.
-async fn connect(url: &str, variables: &[(&str, &str)]) -> Db {
+pub(crate) async fn connect(url: &str, variables: &[(&str, &str)]) -> Db {
     let variables =
         [variables, &[("DATABASE_URL", url), ("GDD_ENV", "prod"), ("DB_SYNC", "apply")]].concat();
     Db::connect_with(crate::options(&variables).unwrap()).await.unwrap()

@@ -1,0 +1,67 @@
+//! Prepares and assumes the role of `DB_TENANT_ROLE`.
+
+use doudou_schema::declared::Table;
+use doudou_schema::postgres::names::identifier;
+use doudou_schema::postgres::policies;
+use doudou_schema::{Connection, plan};
+
+use crate::error::{Error, Result};
+use crate::sql::Settings;
+
+const DOING: &str = "preparing DB_TENANT_ROLE";
+
+pub(super) fn settings(role: &str, id: &str) -> Settings {
+    vec![(policies::SETTING.to_owned(), id.to_owned()), ("role".to_owned(), role.to_owned())]
+}
+
+pub(super) async fn limit(
+    connection: &mut Connection,
+    tables: &[Table],
+    role: &str,
+    applies: bool,
+) -> Result<()> {
+    let failed = |error: plan::Error| Error::Schema(error.to_string());
+    let name = identifier(role);
+    connection.query(DOING, &format!("SET LOCAL ROLE {name}")).await.map_err(|_| {
+Error::Schema(format!("the login can't assume DB_TENANT_ROLE; run `CREATE ROLE {name}`, and `GRANT {name} TO` the login"))
+})?;
+    let mut left = Vec::new();
+    // The policy of a table doesn't cover direct access to its partitions.
+    for table in tables.iter().filter(|table| table.partition_of.is_none()) {
+        let rows = connection
+            .query(DOING, &policies::missing_statements(table, role))
+            .await
+            .map_err(failed)?;
+        let statements = Vec::from_iter(rows.into_iter().flatten().flatten());
+        if !applies {
+            left.extend(statements);
+        } else if !statements.is_empty() {
+            connection.query(DOING, &policies::script(&statements)).await.map_err(|error| {
+                Error::Schema(format!("{error}; the statements are:\n{};", statements.join(";\n")))
+            })?;
+            doudou_text::log!(INFO, "{}", statements.join("; "));
+        }
+    }
+    if !left.is_empty() {
+        return Err(Error::Schema(format!(
+            "DB_TENANT_ROLE needs these statements; run them as the owner of the tables:\n{};",
+            left.join(";\n")
+        )));
+    }
+    for table in
+        tables.iter().filter(|table| table.partition_of.is_none() && table.tenant().is_some())
+    {
+        if !connection
+            .query(DOING, &policies::bypass_probe(table, role))
+            .await
+            .map_err(failed)?
+            .is_empty()
+        {
+            return Err(Error::Schema(format!(
+                "DB_TENANT_ROLE passes the policies of `{}`; use a role that owns no table, and has neither SUPERUSER nor BYPASSRLS",
+                table.name
+            )));
+        }
+    }
+    Ok(())
+}

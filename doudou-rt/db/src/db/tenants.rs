@@ -1,0 +1,158 @@
+//! Handles for one tenant, for all, and with settings of the server.
+
+use std::sync::{Arc, PoisonError, RwLockReadGuard};
+
+use doudou_context::{Current, recording};
+
+use super::handle::{Db, Handle, Shared};
+use super::session::Session;
+use super::tenancy::{AllTenants, Tenancy, Tenant};
+use crate::backend;
+use crate::error::{Error, Result};
+use crate::sql::{Reach, Settings, View};
+use crate::table::{Shape, Tables};
+use crate::value::Bound;
+
+impl<S: Tenancy> Db<S> {
+    /// Returns a handle that reads and changes only one tenant's rows in the tables with
+    /// `#[dd(tenant)]`, and sets that column in new rows. It shares this handle's pool or transaction.
+    ///
+    /// Its jobs, and the request's later log lines, have the tenant too. If `id` has another type than
+    /// the column, operations fail with [`Error::Unsupported`].
+    ///
+    /// ```
+    /// # use doudou_db::{Db, Keyed, Result};
+    /// # async fn show<Ticket: Keyed<Key = u64>>(db: &Db, org: u64, id: u64) -> Result<Ticket> {
+    /// // The ticket of another organisation is `NotFound`.
+    /// db.tenant(org).get::<Ticket>(id).await
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn tenant(&self, id: impl Into<Bound>) -> Db<Tenant> {
+        Db(S::plain(self).of_tenant(id.into()))
+    }
+
+    /// Returns a handle for the rows of all tenants. It shares this handle's pool or transaction.
+    #[must_use]
+    pub fn all_tenants(&self) -> Db<AllTenants> {
+        Db(S::plain(self).with_view(|view| view.reach = Reach::All))
+    }
+
+    /// Returns a handle whose statements run with a setting of PostgreSQL, such as `role`. No other
+    /// handle's statement gets it, also in the same transaction or behind a pooler.
+    ///
+    /// On other databases, its operations fail with [`Error::Unsupported`].
+    ///
+    /// ```
+    /// # fn f(db: &doudou_db::Db, user: u64) {
+    /// let db = db.with_setting("app.user_id", user).with_setting("role", "member");
+    /// # }
+    /// ```
+    #[must_use]
+    #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
+    pub fn with_setting(&self, name: &str, value: impl ToString) -> Self {
+        S::typed(
+            S::plain(self)
+                .with_view(|view| view.settings.push((name.to_owned(), value.to_string()))),
+        )
+    }
+}
+
+impl Db {
+    fn with_view(&self, change: impl FnOnce(&mut View)) -> Self {
+        let mut view = self.0.view.as_deref().cloned().unwrap_or_default();
+        change(&mut view);
+        Self(Handle { view: Some(Arc::new(view)), ..self.0.clone() })
+    }
+
+    fn of_tenant(&self, id: Bound) -> Self {
+        let text: Arc<str> = id.to_tagged()[1..].into();
+        Current::set_tenant(&text);
+        recording::set_tenant(&text);
+        self.with_view(|view| view.reach = Reach::One(id, text))
+    }
+
+    /// Returns the id of this handle's tenant.
+    #[doc(hidden)]
+    pub fn tenant_id(&self) -> Option<&str> {
+        if let Reach::One(_, text) = &self.0.view.as_ref()?.reach { Some(text) } else { None }
+    }
+
+    /// Whether the pool has synced or used a table with tenants.
+    #[doc(hidden)]
+    pub fn has_tenants(&self) -> bool {
+        !self.0.shared.tenant_tables().is_empty()
+    }
+
+    /// Returns the same connection for doudou's own tables: without a tenant, its role or its checks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn internal(&self) -> Self {
+        self.with_view(|view| *view = View { reach: Reach::All, ..View::default() })
+    }
+
+    /// Returns the same pool or connection without a tenant or settings, for a program's code.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn neutral(&self) -> Self {
+        Self(Handle { view: None, ..self.0.clone() })
+    }
+
+    /// Leaves a missing tenant to the check at run time, for code that stores its caller's `&Db`.
+    #[doc(hidden)]
+    pub fn checked_later(&self) -> Db<AllTenants> {
+        Db(self.clone())
+    }
+}
+
+impl Shared {
+    pub(super) fn tenant_tables(&self) -> RwLockReadGuard<'_, Vec<&'static Shape>> {
+        self.tenant_tables.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn learn_tenant_tables(&self, tables: Tables) {
+        for shape in tables.0.iter().filter(|shape| shape.tenant().is_some() && !self.knows(shape))
+        {
+            self.tenant_tables.write().unwrap_or_else(PoisonError::into_inner).push(shape);
+        }
+    }
+
+    pub(super) fn knows(&self, shape: &Shape) -> bool {
+        self.tenant_tables().iter().any(|known| std::ptr::eq(*known, shape))
+    }
+}
+
+impl Session<'_> {
+    /// Makes the following statements those of a handle.
+    #[inline]
+    pub(super) fn assume(&mut self, view: Option<&Arc<View>>) {
+        if view.is_some() || self.builder.view.is_some() {
+            self.builder = self.builder.with_view(view.cloned());
+        }
+    }
+
+    /// Returns the settings for a statement. Only handwritten SQL needs the role of tenants.
+    pub(super) fn settings(&self, is_handwritten: bool) -> Result<Settings> {
+        let Some(view) = &self.builder.view else { return Ok(Settings::new()) };
+        let mut settings = view.settings.clone();
+        let options = &self.shared.options;
+        if is_handwritten
+            && let (Reach::One(_, id), Some(role)) = (&view.reach, &options.tenant_role)
+        {
+            if settings.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
+                return Err(Error::Config(
+                    "a statement can have one role; remove DB_TENANT_ROLE or the setting `role`"
+                        .into(),
+                ));
+            }
+            settings.extend(backend::admin(&options.target)?.tenant_settings(role, id)?);
+        }
+        if !settings.is_empty() && !self.builder.can.has_local_settings {
+            let name = self.builder.can.name;
+            return Err(Error::Unsupported(format!(
+                "{name} has no settings per statement; for tests, set DB_TEST_URL"
+            )));
+        }
+        Ok(settings)
+    }
+}

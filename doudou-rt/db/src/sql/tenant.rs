@@ -1,0 +1,225 @@
+//! Limits statements to the rows of a tenant.
+//!
+//! Each use of a table takes its condition from [`Scope::visible`], and each write passes
+//! [`Builder::give_tenant`] or [`Builder::keep_tenant`]. All three fail without a [`Reach`].
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use doudou_schema::declared::Type;
+use sea_query::{BinOper, Expr, ExprTrait as _};
+
+use super::builder::Builder;
+use super::scope::Scope;
+use super::tokens::{self, Kind, Token, is_at};
+use super::tree::{Change, Changes, Node, Right, Term};
+use crate::error::{Error, Result};
+use crate::table::Shape;
+use crate::value::Bound;
+
+const PLACEHOLDER: &str = "{tenant}";
+
+/// Names and values of settings of the server, in the order in which they are set.
+pub(crate) type Settings = Vec<(String, String)>;
+
+/// The rows and the settings that a handle's statements get.
+#[derive(Clone, Default)]
+pub(crate) struct View {
+    pub(crate) reach: Reach,
+    pub(crate) settings: Settings,
+}
+
+/// The tenants whose rows a statement may use.
+#[derive(Clone, Default)]
+pub(crate) enum Reach {
+    #[default]
+    None,
+    /// The id, and its text.
+    One(Bound, Arc<str>),
+    All,
+}
+
+impl Builder {
+    pub(crate) fn reach(&self) -> &Reach {
+        self.view.as_ref().map_or(&Reach::None, |view| &view.reach)
+    }
+
+    /// Returns the tenant column of a table with the value that it must have, if the rows are limited.
+    pub(crate) fn tenant(&self, shape: &Shape) -> Result<Option<(usize, &Bound)>> {
+        let Some(column) = shape.tenant() else { return Ok(None) };
+        match self.reach() {
+            Reach::One(id, _) => self.check_tenant(shape, column, id).map(|()| Some((column, id))),
+            Reach::All => Ok(None),
+            Reach::None => Err(Error::Unsupported(format!(
+                "the rows of `{}` belong to tenants; use `db.tenant(id)`, or `db.all_tenants()`",
+                shape.name()
+            ))),
+        }
+    }
+
+    /// Refuses an id that a database could take for another one.
+    fn check_tenant(&self, shape: &Shape, column: usize, id: &Bound) -> Result<()> {
+        let column = &shape.columns()[column];
+        let problem = match (&column.ty, id) {
+            (Type::Text, Bound::Text(text)) if text.is_empty() || text.ends_with([' ', '\0']) => {
+                return Err(Error::invalid(
+                    "the id of a tenant cannot be empty, or end in a space",
+                ));
+            }
+            (Type::Text, _) if self.can.ignores_case && shape.table().may_confuse_tenants() => {
+                "ignores case; give it `collation = \"utf8mb4_bin\"`"
+            }
+            (Type::Int { .. }, Bound::Integer(_))
+            | (Type::Uuid, Bound::Uuid(_))
+            | (Type::Text, Bound::Text(_)) => return Ok(()),
+            _ => {
+                "has another type than the id that `db.tenant` got; pass a value of the field's type"
+            }
+        };
+        Err(Error::Unsupported(format!(
+            "the tenant `{}` of `{}` {problem}",
+            column.name,
+            shape.name()
+        )))
+    }
+
+    /// Sets the tenant of a new row.
+    pub(crate) fn give_tenant(&self, shape: &Shape, row: &mut Changes) -> Result<()> {
+        let Some(column) = shape.tenant() else { return Ok(()) };
+        self.keep_tenant(shape, row)?;
+        let declared = &shape.columns()[column];
+        if let Some((_, id)) = self.tenant(shape)? {
+            row.set(column, Change::To(id.clone()));
+        } else if row.get(column).is_none()
+            && !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default()))
+        {
+            return Err(Error::Unsupported(format!(
+                "a new row of `{}` needs its tenant; use `db.tenant(id)`, or set `{}`",
+                shape.name(),
+                declared.name
+            )));
+        }
+        Ok(())
+    }
+
+    /// Refuses changes that would give a row to another tenant.
+    pub(super) fn keep_tenant(&self, shape: &Shape, changes: &Changes) -> Result<()> {
+        match self.tenant(shape)? {
+            Some((column, id))
+                if changes.get(column).is_some() && changes.value(column) != Some(id) =>
+            {
+                Err(Error::Denied {
+                    message: format!(
+                        "the row of `{}` would belong to another tenant",
+                        shape.name()
+                    ),
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Makes each `{tenant}` of handwritten SQL an argument. Fails if the SQL names one of `tables` that
+    /// has tenants, and neither one tenant nor all are meant.
+    pub(crate) fn bind_tenant<'s>(
+        &self,
+        sql: &'s str,
+        arguments: &mut Vec<Bound>,
+        tables: &[&Shape],
+    ) -> Result<Cow<'s, str>> {
+        let tables = tables.iter().filter(|shape| shape.tenant().is_some());
+        if (tables.clone().next().is_none() || matches!(self.reach(), Reach::All))
+            && !sql.contains(PLACEHOLDER)
+        {
+            return Ok(sql.into());
+        }
+        let refuse = |problem: &str| Err(Error::Unsupported(format!("`{sql:.200}` {problem}")));
+        let tokens = tokens::split(sql, self.dialect.syntax());
+        let is_placeholder = |token: &Token<'_>| sql[token.start..].starts_with(PLACEHOLDER);
+        let has_placeholder = tokens.iter().any(is_placeholder);
+        let names = possible_tables(&tokens);
+        for shape in tables.filter(|shape| names.contains(&self.table(shape).to_ascii_lowercase()))
+        {
+            if let Some((column, _)) = self.tenant(shape)?.filter(|_| !has_placeholder) {
+                let column = &shape.columns()[column].name;
+                return refuse(&format!(
+                    "uses `{}` without its tenant; add `{column} = {PLACEHOLDER}`, or use `db.all_tenants()`",
+                    shape.name()
+                ));
+            }
+        }
+        if !has_placeholder {
+            return Ok(sql.into());
+        }
+        let Reach::One(id, _) = self.reach() else {
+            return refuse("has `{tenant}`, and so needs `db.tenant(id)`");
+        };
+        let mut text = String::with_capacity(sql.len());
+        let mut copied = 0;
+        let marks = tokens.iter().filter(|token| token.kind == Kind::Mark || is_placeholder(token));
+        for (position, token) in marks.enumerate() {
+            if is_placeholder(token) && position <= arguments.len() {
+                text.extend([&sql[copied..token.start], "? "]);
+                copied = token.start + PLACEHOLDER.len();
+                arguments.insert(position, id.clone());
+            } else if token.text != "?" {
+                return refuse(
+                    "has `{tenant}`, and so needs a plain `?` for each of its arguments",
+                );
+            }
+        }
+        Ok((text + &sql[copied..]).into())
+    }
+}
+
+/// Returns the names in a statement, except for strings, qualifiers and aliases.
+fn possible_tables(tokens: &[Token<'_>]) -> Vec<String> {
+    let may_be_table = |at: &usize| {
+        !tokens[*at].text.ends_with('\'')
+            && !is_at(tokens, at + 1, ".")
+            && !is_at(tokens, at.wrapping_sub(1), "AS")
+    };
+    (0..tokens.len()).filter(may_be_table).filter_map(|at| tokens[at].name()).collect()
+}
+
+impl Scope<'_> {
+    pub(super) fn tenant_node(&self) -> Result<Option<Node>> {
+        let equal = |(column, id): (usize, &Bound)| {
+            Node::Compare(Term::column(column), BinOper::Equal, Right::Value(id.clone()))
+        };
+        Ok(self.builder.tenant(self.shape)?.map(equal))
+    }
+
+    /// Returns the condition for the rows of this table that a statement may use.
+    pub(super) fn visible(&self, with_deleted: bool) -> Result<Option<Expr>> {
+        let tenant = self.tenant_node()?.map(|node| self.node(&node)).transpose()?;
+        Ok(self.not_deleted().filter(|_| !with_deleted).into_iter().chain(tenant).reduce(Expr::and))
+    }
+
+    /// Like [`visible`](Self::visible) without an argument, in a join with visible rows that have a tenant.
+    pub(super) fn visible_beside(&self, other: &Self, with_deleted: bool) -> Result<Option<Expr>> {
+        let tenant = self.builder.tenant(self.shape)?.map(|(column, _)| {
+            self.column(column)
+                .eq(other
+                    .column(other.shape.tenant().expect("a shared table folds no tenant's row")))
+        });
+        Ok(self.not_deleted().filter(|_| !with_deleted).into_iter().chain(tenant).reduce(Expr::and))
+    }
+
+    /// Returns a handwritten condition. Only its subqueries can reach the rows of other tenants.
+    pub(super) fn handwritten(&self, sql: &str, values: &[Bound]) -> Result<Expr> {
+        let mut tables = self.shape.domain.0;
+        let has_subquery = || {
+            tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))
+        };
+        if tables.iter().any(|shape| shape.tenant().is_some()) && has_subquery() {
+            self.builder.has_handwritten_query.store(true, Ordering::Relaxed);
+        } else {
+            tables = &[];
+        }
+        let mut values = values.to_vec();
+        let sql = self.builder.bind_tenant(sql, &mut values, tables)?;
+        self.dialect.condition(&sql, &values, &self.builder.table(self.shape))
+    }
+}

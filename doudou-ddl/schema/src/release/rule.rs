@@ -168,6 +168,19 @@ pub(super) fn mentions(sql: &str, name: &str) -> bool {
     })
 }
 
+/// Removes the columns that a subquery qualifies with another name than one of `own`, such as `t.id`.
+pub(super) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
+    let is_part = |letter: char| letter.is_alphanumeric() || "_.\"`".contains(letter);
+    let pieces = sql.split_inclusive(|letter| !is_part(letter)).map(|piece| {
+        let qualifier = piece.rsplit('.').nth(1).map(|name| name.trim_matches(['"', '`']));
+        let is_other = qualifier.is_some_and(|name| {
+            !name.is_empty() && !own.iter().any(|table| same_name(table, name))
+        });
+        if is_other { piece.trim_start_matches(is_part) } else { piece }
+    });
+    if mentions(sql, "select") { pieces.collect() } else { sql.to_owned() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,6 +7,7 @@ use crate::matching::{Columns, Name};
 use crate::release::difference::{Unreadable, Verdict, cost, sentence};
 use crate::release::link::Stage;
 use crate::release::meaning::{self, Aspect};
+use crate::release::rule::mentions;
 use crate::release::usage::Inserts;
 use crate::release::version::Version;
 
@@ -68,7 +69,7 @@ impl<'a> Pair<'a> {
         let mut column = own.clone();
         self.change_type(&mut column, actual);
         self.change_options(&mut column, actual);
-        let mut links = self.links.iter().filter(|link| link.stage > Stage::Abandoned);
+        let mut links = self.links.iter().copied().filter(|link| link.stage > Stage::Abandoned);
         if let Some(link) =
             links.find(|link| link.twin() == Some(&own.name) || link.down.contains(&own.name))
         {
@@ -87,6 +88,7 @@ impl<'a> Pair<'a> {
                 );
                 self.need(format!("change `{}`", own.name), Verdict::refused(steps));
             }
+            self.require_linked(own, actual, &link.target);
             return Column { nullable: actual.nullable, default: actual.default.clone(), ..column };
         }
         self.refuse_replaced(own);
@@ -120,7 +122,10 @@ impl<'a> Pair<'a> {
     }
 
     pub(super) fn change_options(&mut self, column: &mut Column, actual: &Column) {
-        if let Some(waits) = Verdict::waits(&self.dissenters(Aspect::Options, column, actual)) {
+        let view = || self.delay_for_view().filter(|_| column.collation != actual.collation);
+        if let Some(waits) =
+            Verdict::waits(&self.dissenters(Aspect::Options, column, actual)).or_else(view)
+        {
             meaning::copy_options(column, actual);
             self.postpone(
                 format!("change the collation or the options of `{}`", column.name),
@@ -144,13 +149,20 @@ impl<'a> Pair<'a> {
         let name = &own.name;
         let writers = self.without_value(own);
         let is_filled = self.situation.filled.contains(&(self.table.name.clone(), name.clone()));
-        if own.fill.is_some() && (!is_filled || !writers.is_empty()) {
+        // After this fill, a later version has made the column optional on purpose.
+        let is_reopened = self.is_superseded
+            && self
+                .applied()
+                .any(|(_, used)| used.column(name).is_some_and(|used| !used.is_nullable));
+        let has_fill =
+            !is_reopened && own.fill.as_ref().is_some_and(|sql| !self.reads_dropped_column(sql));
+        if has_fill && (!is_filled || !writers.is_empty()) {
             self.fill(own);
             *column = blank(column);
             return;
         }
         let verdict = match &writers[..] {
-            _ if own.fill.is_some() => self.delay(&[], Some(name)),
+            _ if has_fill => self.delay(&[], Some(name)),
             [_, ..] if self.situation.role != Role::Unrecorded => Some(Verdict::unless_used(
                 &writers,
                 "may write NULL, which this version can't read; say what NULL becomes with `#[dd(fill = \"…\")]`",
@@ -164,6 +176,14 @@ impl<'a> Pair<'a> {
         self.note(format!("require `{name}`"), verdict.unwrap_or(Verdict::Now))
             .costs(cost)
             .unreadable = column.nullable.then_some(unreadable);
+    }
+
+    /// Whether a `fill` has done its work, and reads a column that was dropped since.
+    fn reads_dropped_column(&self, sql: &str) -> bool {
+        let mut known = self.applied().flat_map(|(_, used)| &used.columns).map(|used| &used.name);
+        known.any(|name| {
+            self.actual.column(name).or(self.own.column(name)).is_none() && mentions(sql, name)
+        })
     }
 
     fn change_default(&mut self, column: &mut Column, actual: &Column) {
@@ -219,13 +239,14 @@ impl<'a> Pair<'a> {
         } else {
             format!("change the default of `{name}`")
         };
+        let is_plain = column.literal_default().is_some() || column.defaults_to_now();
         let Some(waits) = Verdict::waits(&relying) else {
-            if is_first {
+            if is_first && !(self.is_superseded && is_plain) {
                 self.need(change, Verdict::Now);
             }
             return;
         };
-        if column.literal_default().is_some() || column.defaults_to_now() {
+        if is_plain {
             self.note(change, waits);
         } else {
             let steps = "relies on the present one, and only the database can compute the new one; first \

@@ -9,8 +9,7 @@ use crate::dialect::trigger::{Filling, Formula};
 use crate::release::attachment::Tie;
 use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::link::{Action, Link, Purpose, Stage, Task};
-
-use crate::release::rule::mentions;
+use crate::release::rule::{mentions, without_other_tables};
 use crate::release::version::Version;
 
 impl<'a> Pair<'a> {
@@ -45,6 +44,21 @@ impl<'a> Pair<'a> {
             return true;
         }
         let hold = self.fill_hold(own, link).filter(|_| link.stage == Stage::Open);
+        if hold.is_some()
+            && let Some(problem) = self.hiding_default(own, &link.down)
+        {
+            let verdict = Verdict::refused(format!("{problem}; finish the earlier change first"));
+            self.need(format!("make `{}` optional", own.name), verdict);
+        }
+        let first = self.applied().find_map(|(_, used)| used.column(&own.name));
+        if hold.is_some()
+            && !own.nullable
+            && link.fills_new_column()
+            && first.is_some_and(|used| used.is_nullable)
+        {
+            let steps = "its trigger accepts NULL; finish the earlier change first";
+            self.note(format!("require `{}`", own.name), Verdict::refused(steps));
+        }
         let is_renewed =
             (hold.is_some() || !link.down.is_empty()) && self.renew_fill(own, link, hold.is_some());
         if hold.is_none() && !is_renewed {
@@ -61,12 +75,21 @@ impl<'a> Pair<'a> {
     fn renew_fill(&mut self, own: &'a Column, stored: &Link, stays: bool) -> bool {
         let fault = self.fault(stored);
         if own.fill.is_none() {
-            if let Some(health) = fault {
-                self.note_fault(
-                    stored,
-                    health,
-                    Verdict::refused("give the field its `fill` again"),
-                );
+            match fault {
+                // The trigger serves only the versions that require the column.
+                Some(health) if own.nullable && !stored.fills_new_column() => {
+                    let cure = "start the version that has its `fill`".to_owned();
+                    self.note_fault(stored, health, Verdict::Left(cure)).is_needed =
+                        health == Health::Broken;
+                }
+                Some(health) => {
+                    self.note_fault(
+                        stored,
+                        health,
+                        Verdict::refused("give the field its `fill` again"),
+                    );
+                }
+                None => {}
             }
             return false;
         }
@@ -95,7 +118,11 @@ impl<'a> Pair<'a> {
     /// Returns the reason why the trigger of a fill must stay.
     fn fill_hold(&self, own: &Column, link: &Link) -> Option<Verdict> {
         let old_columns = || link.down.iter().find_map(|old| self.retirement_hold(old, &own.name));
-        Verdict::waits(&self.without_value(own)).or_else(old_columns)
+        // The trigger also stands between a version that writes NULL and one that can't read it.
+        let is_required = self.is_required_by_any(own);
+        let writers =
+            self.users(&own.name, |used| used.is_none_or(|used| used.is_nullable && is_required));
+        Verdict::waits(&writers).or_else(old_columns)
     }
 
     /// Notes when a blank column gets its declared form.
@@ -123,7 +150,8 @@ impl<'a> Pair<'a> {
         let added =
             self.own.columns.iter().filter(|field| self.actual.column(&field.name).is_none());
         let names = self.actual.columns.iter().chain(added).map(|column| &column.name);
-        let inputs = names.filter(|name| mentions(sql, name)).cloned().collect();
+        let own_part = without_other_tables(sql, [&self.own.name, &self.actual.name]);
+        let inputs = names.filter(|name| mentions(&own_part, name)).cloned().collect();
         let target = self.own.column(column).or(self.actual.column(column));
         let sql =
             target.map_or(sql.to_owned(), |target| self.kind().stored(sql, &self.capacity(target)));
@@ -140,7 +168,11 @@ impl<'a> Pair<'a> {
     fn filling(&self, own: &'a Column) -> (Link, Filling) {
         let stored = self.link(&own.name);
         let is_new = stored.map_or(self.actual.column(&own.name).is_none(), Link::fills_new_column);
-        let value = self.formula(&own.name, own.fill.as_deref().unwrap_or_default(), !own.nullable);
+        let value = self.formula(
+            &own.name,
+            own.fill.as_deref().unwrap_or_default(),
+            self.is_required_by_any(own),
+        );
         let removed = Vec::from_iter(
             value.inputs.iter().filter(|input| is_new && !self.is_declared(input)).cloned(),
         );
@@ -193,6 +225,11 @@ impl<'a> Pair<'a> {
             )
         };
         (link, Filling { value, removed, awaited, twins, down, siblings })
+    }
+
+    fn is_required_by_any(&self, own: &Column) -> bool {
+        !own.nullable
+            || !self.users(&own.name, |used| used.is_some_and(|used| !used.is_nullable)).is_empty()
     }
 
     fn is_optional_for_all(&self, column: &str) -> bool {
@@ -267,10 +304,8 @@ impl<'a> Pair<'a> {
             if self.links.iter().any(is_other) {
                 return Some(format!("an earlier change of `{old}` must be finished first"));
             }
-            if own.nullable && self.actual.column(old).is_some_and(Column::has_default) {
-                return Some(format!(
-                    "the default of `{old}` hides which of the two an insert has set"
-                ));
+            if let Some(problem) = self.hiding_default(own, std::slice::from_ref(old)) {
+                return Some(problem);
             }
         }
         let is_unlike = |sibling: &&Formula| {
@@ -285,6 +320,13 @@ impl<'a> Pair<'a> {
         Some(format!(
             "`{other}` replaces some of the same columns, but not all in the same release"
         ))
+    }
+
+    /// Names a replaced column whose default would take the place of the field's `None`.
+    fn hiding_default(&self, own: &Column, replaced: &[String]) -> Option<String> {
+        let has_default = |old: &&String| self.actual.column(old).is_some_and(Column::has_default);
+        let old = replaced.iter().find(has_default).filter(|_| own.nullable)?;
+        Some(format!("the default of `{old}` hides which of the two an insert has set"))
     }
 
     /// Whether a formula can fail, or give `NULL` for a required column, as far as its words show.

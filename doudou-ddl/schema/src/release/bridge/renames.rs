@@ -192,18 +192,26 @@ impl<'a> Pair<'a> {
 
     /// Decides about a later change of the nullability or the default, while a rename is unfinished.
     fn change_twins(&mut self, own: &Column, old: &Column) {
-        let names = [&own.name, &old.name];
-        let allows_null = |used: &TableUse| {
-            names.iter().any(|name| used.column(name).is_some_and(|used| used.is_nullable))
-        };
         if own.nullable && old.has_default() || !own.has_plain_default() {
             let steps = "its default hides which of its two names an insert has set; finish the rename first";
             self.need(format!("change `{}`", own.name), Verdict::refused(steps));
         } else if own.nullable && !old.nullable {
             self.make_optional(own, &old.name);
-        } else if !own.nullable && old.nullable && self.applied().any(|(_, used)| allows_null(used))
-        {
-            let steps = "may write NULL, which this version can't read; finish the rename first";
+        } else {
+            self.require_linked(own, old, &own.name);
+        }
+    }
+
+    /// Decides about a required field whose column `old` is linked to `new`, and may have `NULL`.
+    pub(super) fn require_linked(&mut self, own: &Column, old: &Column, new: &str) {
+        let allows_null = |used: &TableUse| {
+            [&*old.name, new]
+                .iter()
+                .any(|name| used.column(name).is_some_and(|used| used.is_nullable))
+        };
+        if !own.nullable && old.nullable && self.applied().any(|(_, used)| allows_null(used)) {
+            let steps =
+                "may write NULL, which this version can't read; finish the earlier change first";
             let verdict = match Verdict::unless_used(&self.having(allows_null), steps) {
                 Verdict::Now => Verdict::Left("follows when the rename is finished".to_owned()),
                 refusal => refusal,

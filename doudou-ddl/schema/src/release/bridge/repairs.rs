@@ -2,7 +2,7 @@
 
 use super::state::Pair;
 use crate::dialect::Health;
-use crate::release::difference::Verdict;
+use crate::release::difference::{Difference, Verdict};
 use crate::release::link::{Action, Link, Stage};
 
 impl Pair<'_> {
@@ -12,7 +12,12 @@ impl Pair<'_> {
         fault.or((link.is_suspect && link.stage == Stage::Open).then_some(Health::Sound))
     }
 
-    pub(super) fn note_fault(&mut self, link: &Link, health: Health, verdict: Verdict) {
+    pub(super) fn note_fault(
+        &mut self,
+        link: &Link,
+        health: Health,
+        verdict: Verdict,
+    ) -> &mut Difference {
         let state = match health {
             Health::Lost => "is missing or disabled",
             Health::Broken => {
@@ -26,6 +31,7 @@ impl Pair<'_> {
         difference.caution = Some(format!("`{}` {state}", link.name()));
         difference.is_needed = is_needed;
         difference.is_repair = true;
+        difference
     }
 
     /// Handles the links of renames, which need no expression, and names the fills of other structs.

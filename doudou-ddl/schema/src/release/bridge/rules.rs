@@ -80,13 +80,13 @@ impl<'a> Pair<'a> {
         {
             return;
         }
-        let needing = self.having(|used| {
-            match texts.iter().find(|text| used.rules.contains(text)) {
-Some(text) => !used.means(text, &meaning),
-// A version without the key expects no action.
-None => matches!(rule, Rule::Foreign(key) if effect(key.on_delete).or(effect(key.on_update)).is_some()),
-}
-        });
+        // A version without the key expects no action.
+        let acts = |key: &ForeignKey| effect(key.on_delete).or(effect(key.on_update)).is_some();
+        let needing =
+            self.having(|used| match texts.iter().find(|text| used.rules.contains(text)) {
+                Some(text) => !used.means(text, &meaning),
+                None => matches!(rule, Rule::Foreign(key) if acts(key)),
+            });
         let Some(waits) = Verdict::waits(&needing).filter(|_| !has_twin || rule.restricts()) else {
             return;
         };
@@ -145,8 +145,13 @@ None => matches!(rule, Rule::Foreign(key) if effect(key.on_delete).or(effect(key
     fn add_rule(&mut self, rule: Rule<'a>, texts: &[String; 2]) {
         let change = format!("add the {}", texts[0]);
         let violating = self.having(|used| {
+            let acts_alike = |text| {
+                !matches!(rule, Rule::Foreign(_))
+                    || used.meanings.is_none()
+                    || used.means(text, &of_rule(rule))
+            };
             rule.restricts()
-                && !texts.iter().any(|text| used.rules.contains(text))
+                && !texts.iter().any(|text| used.rules.contains(text) && acts_alike(text))
                 && !self.leaves_null(used, rule)
         });
         if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Primary) {

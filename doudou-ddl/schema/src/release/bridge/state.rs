@@ -22,6 +22,8 @@ pub(super) struct Pair<'a> {
     pub(super) table: Table,
     /// The columns that get their values only after this plan.
     pub(super) unfilled: Vec<&'a str>,
+    /// Whether a later version has declared the table.
+    pub(super) is_superseded: bool,
     pub(super) bridge: Bridge,
 }
 
@@ -43,6 +45,7 @@ impl<'a> Pair<'a> {
                 .collect(),
             table: Table { columns: Vec::new(), ..own.clone() },
             unfilled: Vec::new(),
+            is_superseded: false,
             bridge: Bridge::default(),
         }
     }
@@ -108,6 +111,13 @@ impl<'a> Pair<'a> {
     /// Returns the link that gives a column its values.
     pub(super) fn link(&self, column: &str) -> Option<&'a Link> {
         self.links.iter().copied().find(|link| link.writes(column))
+    }
+
+    /// Returns the name of a column, and its other name during a rename.
+    pub(super) fn names(&self, column: &str) -> Vec<String> {
+        let mut twins = self.links.iter().filter_map(|link| Some([link.twin()?, &*link.target]));
+        let names = twins.find(|names| names.contains(&column)).map_or(vec![column], Vec::from);
+        names.into_iter().map(str::to_owned).collect()
     }
 
     pub(super) fn capacity(&self, column: &Column) -> Capacity {

@@ -40,9 +40,13 @@ pub(super) fn superseded(
     let mut rest = if situation.has_ancestor { pair.add_novelties() } else { own.clone() };
     pair.refuse_longer_rows();
     pair.repair_links();
-    // If the later version declares a missing rule too, it is postponed, and was not removed.
+    // If the later version or a running one declares a missing rule, it is postponed, and was not removed.
     let is_shared = |rule: &Rule<'_>| {
-        successor.table(own).is_some_and(|used| used.rules.contains(&rule.text()))
+        let running = pair.applied().filter(|(version, _)| version.needed_for.is_some());
+        running
+            .map(|(_, used)| used)
+            .chain(successor.table(own))
+            .any(|used| used.rules.contains(&rule.text()))
     };
     Rule::all(own).filter(is_shared).for_each(|rule| rule.remove_from(&mut rest));
     let Bridge { differences, tasks, .. } = Pair::new(situation, &rest, actual).preview();

@@ -116,6 +116,7 @@ impl Pair<'_> {
 
     /// Returns the decisions for a table that belongs to a later version, without ending its links.
     pub(super) fn preview(mut self) -> Bridge {
+        self.is_superseded = true;
         let alias = self.rename_table();
         self.compare_parts(alias);
         self.bridge

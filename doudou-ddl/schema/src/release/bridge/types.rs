@@ -19,13 +19,15 @@ impl Pair<'_> {
         let has_labels = matches!((&column.ty, &actual.ty), (Type::Enum { .. }, Type::Enum { .. }))
             && matches!((&was, &is), (Capacity::Labels(_), Capacity::Labels(_)))
             && column.sql_type.is_none();
-        let mut needing = self.users_and_outsiders(&actual.name);
-        needing.retain(|version| {
-            let used = version.table(self.own).and_then(|table| table.column(&actual.name));
-            used.is_some_and(|used| {
-                !is.holds(&used.holds) || self.changes_meaning(&used.holds, &is)
-            })
-        });
+        let mut needing = Vec::new();
+        for name in self.names(&actual.name) {
+            needing.extend(self.users_and_outsiders(&name).into_iter().filter(|version| {
+                let used = version.table(self.own).and_then(|table| table.column(&name));
+                used.is_some_and(|used| {
+                    !is.holds(&used.holds) || self.changes_meaning(&used.holds, &is)
+                })
+            }));
+        }
         if widens && narrows && !has_labels
             || !needing.is_empty() && self.changes_meaning(&was, &is)
         {
@@ -46,11 +48,7 @@ impl Pair<'_> {
             has_labels && self.kind().has_named_enums() && self.situation.role == Role::Recorded;
         let delay = (self.delay_undoing(&needing, &column.name))
             .or_else(|| replaces_type.then(|| Verdict::Left("needs `doudou ddl sync`".to_owned())))
-            .or_else(|| {
-                self.is_fixed_by_view().then(|| {
-                    Verdict::Left("follows when the table's rename is finished".to_owned())
-                })
-            });
+            .or_else(|| self.delay_for_view());
         let table = self.actual.full_name();
         let difference =
             self.note(change, delay.clone().unwrap_or(Verdict::Now)).costs(cost::COPIES);
@@ -94,6 +92,11 @@ impl Pair<'_> {
             }
             _ => false,
         }
+    }
+
+    pub(super) fn delay_for_view(&self) -> Option<Verdict> {
+        let reason = "follows when the table's rename is finished";
+        self.is_fixed_by_view().then(|| Verdict::Left(reason.to_owned()))
     }
 
     fn is_fixed_by_view(&self) -> bool {

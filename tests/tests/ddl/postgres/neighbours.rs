@@ -92,7 +92,7 @@ async fn a_generated_column_is_stored_if_it_cannot_be_virtual() {
 #[tokio::test]
 #[ignore = "run by `tests/run --soak`; it needs PostgreSQL 18"]
 async fn a_not_null_that_is_not_valid_is_drift() {
-let server = servers().iter().find(|server| server.version >= 18).expect("PostgreSQL 18 runs");
+    let server = servers().iter().find(|server| server.version >= 18).expect("PostgreSQL 18 runs");
     let database = server.database("unvalidated").await;
     database.run(&format!("{TABLE}; ALTER TABLE t ADD NOT NULL n NOT VALID")).await.unwrap();
     let mut connection = connect(&database.url).await;

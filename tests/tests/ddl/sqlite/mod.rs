@@ -18,7 +18,8 @@ use crate::sync::{Outcome, structs};
 
 /// The tables and rows of a server's database.
 pub(crate) struct State {
-    pub(crate) schema: Schema, pub(crate) rows: Rows<Shown>,
+    pub(crate) schema: Schema,
+    pub(crate) rows: Rows<Shown>,
 }
 
 impl State {

@@ -96,7 +96,11 @@ async fn operate(db: &Db<Tenant>, operation: u32, seed: u64) -> String {
 
 /// Names an expected error. A reference to the neighbour violates another key than one to nothing.
 fn kind(error: &Error) -> &'static str {
-match error { Error::NotFound { .. } => "NotFound", Error::ForeignKey { .. } => "ForeignKey", _ => panic!("{error}") }
+    match error {
+        Error::NotFound { .. } => "NotFound",
+        Error::ForeignKey { .. } => "ForeignKey",
+        _ => panic!("{error}"),
+    }
 }
 
 async fn fill(pool: &Db, has_neighbour: bool) {

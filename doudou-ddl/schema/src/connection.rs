@@ -141,6 +141,16 @@ impl Connection {
         each!(self, own => own.attempt(doing, sql).await)
     }
 
+    /// Returns the statements that make those after them compute values as the service's writes do.
+    pub(crate) fn like_writers(&self) -> String {
+        #[cfg(feature = "postgres")]
+        #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
+        if let Self::Postgres(own) = self {
+            return own.zone_of_writers();
+        }
+        String::new()
+    }
+
     /// Runs statements, and returns the rows of the last. They wait only briefly for a lock, and are
     /// then repeated from the first. `doing` names the work in an error.
     ///

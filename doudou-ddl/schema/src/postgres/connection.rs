@@ -67,6 +67,12 @@ impl Connection {
         })
     }
 
+    /// Returns the statement that gives a transaction the time zone of the service's own writes.
+    pub(crate) fn zone_of_writers(&self) -> String {
+        let set = |zone: &String| format!("SET LOCAL TimeZone = {}; ", super::names::string(zone));
+        self.options.time_zone.as_ref().map(set).unwrap_or_default()
+    }
+
     /// Returns the major and the minor version of the server.
     #[must_use]
     pub fn version(&self) -> (u32, u32) {

@@ -57,8 +57,9 @@ impl Backfill {
         let set = self.set(dialect, table);
         let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();
         let table = dialect.table(&table.full_name());
+        let settings = connection.like_writers();
         if key.is_empty() {
-            let update = dialect.batch(&table, &set, "1 = 1", &condition, true);
+            let update = settings + &dialect.batch(&table, &set, "1 = 1", &condition, true);
             return connection.query(&doing, &update).await.map(|_| true);
         }
         let names: Vec<_> = key.iter().map(|column| dialect.identifier(&column.name)).collect();
@@ -86,7 +87,8 @@ impl Backfill {
                 Some(last) => format!("{after} AND {}", dialect.bound(&names, last, false)),
                 None => after.clone(),
             };
-            let batch = dialect.batch(&table, &set, &range, &condition, size == 1);
+            let batch =
+                settings.clone() + &dialect.batch(&table, &set, &range, &condition, size == 1);
             let start = Instant::now();
             if size == 1 {
                 connection.query(&doing, &batch).await?;

@@ -146,12 +146,11 @@ impl Connection {
 
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let writes = !self.link()?.only_reads(&script.text);
-        // These statements can commit a part of their work.
+        // These statements can commit a part of their work. The server may have a limit of its own.
         let mut words =
             script.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let commits_early = self.depth == 0
             && writes
-            && self.held.as_ref().is_some_and(|(_, place)| place.0.timeout.is_some())
             && words.any(|word| {
                 ["CALL", "COMMIT", "CONCURRENTLY"].iter().any(|own| word.eq_ignore_ascii_case(own))
             });

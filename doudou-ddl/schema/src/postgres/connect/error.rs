@@ -106,7 +106,17 @@ fn describe_driver_error(error: &sqlx::Error) -> String {
 /// Describes a failed login.
 pub(super) fn of_login(error: &sqlx::Error, options: &Options) -> String {
     let text = describe(error);
-    let (database, user) = (identifier(&options.database), identifier(&options.user));
+    let database = identifier(&options.database);
+    let user = identifier(&options.user);
+    // The driver doesn't fall back to the raw text, as libpq does, and doesn't escape the name.
+    if text.to_lowercase().contains("saslprep") {
+        return "the driver can't log in with this name or password; choose a password without \
+                control characters, emoji and mixed writing directions"
+            .to_owned();
+    }
+    if has_state(error, PROTOCOL_VIOLATION) && options.user.contains([',', '=']) {
+        return format!("{text}; the driver can't log in as a role with `,` or `=` in its name");
+    }
     match error.as_database_error().and_then(DatabaseError::code).as_deref() {
         Some("3D000") => {
             format!("there is no such database; create it: CREATE DATABASE {database} OWNER {user}")

@@ -10,18 +10,19 @@
 
 use std::any::Any;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection, SqlStr};
+use tokio::sync::Notify;
 
 use super::execute::Memory;
 use super::local::Local;
 use super::server::{self, Identity, Server};
 use super::{errors, handwritten};
 use crate::driver::remote::{self, Tenure};
-use crate::driver::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Step};
+use crate::driver::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Source as _, Step};
 use crate::error::{Error, Index};
 use crate::sql::{Effect, Settings, Statement};
 use crate::table::Shape;
@@ -69,8 +70,10 @@ pub(super) struct Request {
 }
 
 impl Request {
-    fn is_setting(&self) -> bool {
-        self.text.as_str().get(..3).is_some_and(|start| start.eq_ignore_ascii_case("SET"))
+    /// Whether it must be able to come before the snapshot of its transaction.
+    fn precedes_snapshot(&self) -> bool {
+        let first = self.text.as_str().split_whitespace().next().unwrap_or_default();
+        ["SET", "LOCK"].iter().any(|word| first.eq_ignore_ascii_case(word))
     }
 }
 
@@ -125,6 +128,29 @@ impl PostgresLink {
         Ok(())
     }
 
+    /// Begins a transaction behind a pooler. One that has no session to give closes the connection.
+    /// Nothing has run then, so another connection takes its place within `DB_WAIT_MS`.
+    async fn begin_pooled(&mut self, sql: String) -> Result<(), Failure> {
+        let start = Instant::now();
+        let is_wrapping = self.is_wrapping;
+        loop {
+            let begun = match is_wrapping {
+                true => self.identify_after(sql.clone()).await,
+                false => self.send(sql.clone(), None).await,
+            };
+            let time_left = self.server.wait.checked_sub(start.elapsed());
+            let (Err(Failure { error: Error::Connection(_), .. }), Some(time_left)) =
+                (&begun, time_left)
+            else {
+                return begun;
+            };
+            let link = self.server.connect(time_left, &Notify::new()).await;
+            let link = link.map_err(|error| Failure { error, damage: Damage::Connection })?;
+            *self = *(link as Box<dyn Any>).downcast().expect("a server has one type of link");
+            self.is_wrapping = is_wrapping;
+        }
+    }
+
     async fn end(&mut self, sql: String, shape: Option<&'static Shape>) -> Result<(), Failure> {
         // The pooler may hand the session to another client at any moment from now on.
         self.identity.take_if(|_| self.is_pooled);
@@ -148,16 +174,17 @@ impl PostgresLink {
         loop {
             self.is_wrapping = is_wrapped;
             if is_wrapped && self.is_pooled {
-                Box::pin(self.identify_after(format!("BEGIN{}", self.prelude))).await?;
+                Box::pin(self.begin_pooled(format!("BEGIN{}", self.prelude))).await?;
             } else if self.guard == Some(Guard::Behind) {
                 self.send(format!("{RELEASE_GUARD}; {SET_GUARD}"), None).await?;
                 self.guard = Some(Guard::Current);
             }
-            // This takes the snapshot, after which `SET TRANSACTION` would fail.
+            // This takes the snapshot. After it, `SET TRANSACTION` would fail, and `LOCK` would not
+            // bring the latest rows.
             if self.is_pooled
                 && self.guard.is_some()
                 && self.identity.is_none()
-                && !request.is_setting()
+                && !request.precedes_snapshot()
             {
                 Box::pin(self.identify_after(String::new())).await?;
             }
@@ -301,7 +328,10 @@ impl Link for PostgresLink {
                     let level = level.map(|level| format!(" ISOLATION LEVEL {}", level.as_sql()));
                     let begun =
                         format!("BEGIN{}{}; {SET_GUARD}", level.unwrap_or_default(), self.prelude);
-                    self.send(begun, None).await?;
+                    match self.is_pooled {
+                        true => Box::pin(self.begin_pooled(begun)).await?,
+                        false => self.send(begun, None).await?,
+                    }
                 }
                 // A bare `COMMIT` of an aborted transaction would roll back without an error.
                 (Step::Commit, _) => self.end(format!("{RELEASE_GUARD}; COMMIT"), None).await?,

@@ -49,6 +49,6 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
     let _ = first.connection.close().await;
     let builder = Builder::new(PostgresDialect, &options.prefix);
     let remote = Remote::new(target.to_string(), builder, !first.is_read_only);
-    let server = Server::new(remote, target.clone(), first.is_pooled);
+    let server = Server::new(remote, target.clone(), first.is_pooled, options.wait);
     Ok(Pool::new(Box::new(Arc::new(server)), options.pool_size, options))
 }

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use doudou_schema::postgres::connect::{self, Opened, Outlook};
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
@@ -18,6 +19,8 @@ const AS_LOGIN_ROLE: &str = "SET LOCAL ROLE NONE";
 pub(super) struct Server {
     pub(super) remote: Remote,
     pub(super) target: connect::Options,
+    /// The time for which an operation waits for a connection.
+    pub(super) wait: Duration,
     /// Whether the last login met a pooler.
     expects_pooler: AtomicBool,
 }
@@ -54,8 +57,13 @@ pub(super) async fn is_read_only(link: &mut PgConnection) -> sqlx::Result<bool> 
 }
 
 impl Server {
-    pub(super) fn new(remote: Remote, target: connect::Options, is_pooled: bool) -> Self {
-        Self { remote, target, expects_pooler: is_pooled.into() }
+    pub(super) fn new(
+        remote: Remote,
+        target: connect::Options,
+        is_pooled: bool,
+        wait: Duration,
+    ) -> Self {
+        Self { remote, target, wait, expects_pooler: is_pooled.into() }
     }
 
     /// Opens a connection. One that leads to a pooler gives its statements no names.

@@ -1,7 +1,7 @@
 //! `PgBouncer` in transaction mode.
 
 use doudou_data_tests::domain::User;
-use doudou_db::{Db, Error, Filter, Result, sqlx};
+use doudou_db::{Db, Error, Filter, Isolation, Result, Transaction, sqlx};
 use doudou_schema::postgres::connect::{self, Outlook};
 
 use super::{pooled, until_waiting};
@@ -67,4 +67,67 @@ async fn a_full_pooler_is_waited_for() {
     let _held = [connect::open(&options).await.unwrap(), connect::open(&options).await.unwrap()];
     let (message, outlook) = connect::attempt(&options).await.unwrap_err();
     assert!(outlook == Outlook::Full && !message.contains("password"), "{message}");
+}
+
+#[tokio::test]
+async fn a_pooler_without_a_free_session_is_waited_for() {
+    let database = servers()[0].database("busy").await;
+    let (url, _pooler) = pooled(&database, "default_pool_size = 1\nquery_wait_timeout = 0.3");
+    let db = start(&url, &[("DB_WAIT_MS", "300000"), ("DB_SYNC", "off")]).await.unwrap();
+    let holder = start(&url, &[("DB_WAIT_MS", "300000"), ("DB_SYNC", "off")]).await.unwrap();
+    // Each pool gets an open connection, which the pooler closes when it has waited in vain.
+    for is_transaction in [false, true] {
+        holder.ping().await.unwrap();
+        db.ping().await.unwrap();
+        let (taken, is_taken) = tokio::sync::oneshot::channel();
+        let held = holder.transaction(async |holder| {
+            taken.send(()).unwrap();
+            holder.execute("SELECT pg_sleep(1.5)", ()).await
+        });
+        let waiting = async {
+            is_taken.await.unwrap();
+            match is_transaction {
+                true => db.transaction(async |db| db.ping().await).await,
+                false => db.ping().await,
+            }
+        };
+        tokio::try_join!(held, waiting).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_table_lock_comes_before_the_snapshot() {
+    let database = servers()[0].database("snapshot").await;
+    database.run("CREATE TABLE tally AS SELECT 0 AS n").await.unwrap();
+    let (url, _pooler) = pooled(&database, "");
+    let db = Db::connect(&url).await.unwrap();
+    let writer = Db::connect(&database.url).await.unwrap();
+    let (written, is_written) = tokio::sync::oneshot::channel();
+    let write = writer.transaction(async |writer| {
+        writer.execute("UPDATE tally SET n = 1", ()).await?;
+        written.send(()).unwrap();
+        until_waiting(&database, 1).await;
+        Ok::<_, Error>(())
+    });
+    let read = async {
+        is_written.await.unwrap();
+        let read = async |db: Db| {
+            db.execute("LOCK TABLE tally", ()).await?;
+            db.query::<i32>("SELECT n FROM tally", ()).await
+        };
+        Transaction::new().isolation(Isolation::RepeatableRead).run(&db, read).await
+    };
+    assert_eq!(tokio::try_join!(write, read).unwrap().1, [1]);
+}
+
+#[tokio::test]
+async fn a_procedure_that_the_server_stops_may_have_committed() {
+    let database = servers()[0].database("procedure").await;
+    let body = "BEGIN COMMIT; PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(60); END";
+    database
+        .run(&format!("CREATE PROCEDURE work() LANGUAGE plpgsql AS $$ {body} $$"))
+        .await
+        .unwrap();
+    let db = Db::connect(&database.url).await.unwrap();
+    fails!(db.execute("CALL work()", ()), Error::Unconfirmed);
 }

@@ -74,6 +74,8 @@ pub fn is_secret_name(name: &str) -> bool {
 fn is_secret_variable(name: &str) -> bool {
     is_secret_name(name)
         || VARIABLES.iter().any(|ending| strip_ending(name, ending).is_some())
+        // `PWD` alone is the shell's folder.
+        || name.to_ascii_uppercase().ends_with("_PWD")
         || name.starts_with("OTEL_") && name.ends_with("_HEADERS")
 }
 
@@ -81,9 +83,21 @@ fn is_secret_variable(name: &str) -> bool {
 pub fn is_confidential(name: &str, value: &str) -> bool {
     let mut assigned = value.rsplit('=').skip(1).map(str::trim_end);
     is_secret_variable(name)
-        || value.contains("PRIVATE KEY-----")
+        || looks_like_a_key(value)
         || has_password(value)
+        // Such an address has a key in the place of the user.
+        || strip_ending(name, "dsn").is_some() && value.starts_with("http") && value.contains('@')
         || assigned.any(is_secret_variable)
+}
+
+/// Returns whether a value is PEM, PEM encoded in base64, or the base64 body of a PEM section.
+pub fn looks_like_a_key(text: &str) -> bool {
+    let is_base64 = |letter: char| letter.is_ascii_alphanumeric() || "+/=\\ \r\n".contains(letter);
+    // A DER sequence starts with the byte 0x30.
+    let is_der = matches!(text.as_bytes(), [b'M', b'A'..=b'I', ..])
+        && text.len() >= 64
+        && text.chars().all(is_base64);
+    is_der || ["-----BEGIN", "-----END", "LS0tLS1CRUdJT"].iter().any(|mark| text.contains(mark))
 }
 
 /// Returns whether a value has a token, or an address with a password. It may lack a scheme.
@@ -107,7 +121,22 @@ pub fn hide(text: &str) -> String {
             None => out.extend(["://", part]),
         }
     }
+    let out = hide_keyword(&out);
     if out.contains(TOKEN_START) { hide_tokens(&out) } else { out }
+}
+
+/// Hides the value of `password=` in a connection string of keywords. It may be in single quotes.
+fn hide_keyword(text: &str) -> String {
+    const KEYWORD: &str = " password=";
+    let mut parts = text.split(KEYWORD);
+    let mut out = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let quoted =
+            part.strip_prefix('\'').map(|rest| rest.find("' ").map_or(part.len(), |at| at + 2));
+        let end = quoted.or_else(|| part.find(URL_ENDS)).unwrap_or(part.len());
+        out.extend([KEYWORD, HIDDEN, &part[end..]]);
+    }
+    out
 }
 
 /// Hides the secret parameters of the URL at the start of a text.
@@ -210,8 +239,22 @@ mod tests {
     }
 
     #[test]
+    fn keys_and_abbreviations_make_a_variable_confidential() {
+        for (name, value, expected) in [
+            ("SIGNING_PEM", "LS0tLS1CRUdJTiBQUklWQVRF", true),
+            ("DB_PWD", "a", true),
+            ("SENTRY_DSN", "https://key@example.com/1", true),
+            ("PWD", "/app", false),
+        ] {
+            assert_eq!(is_confidential(name, value), expected, "{name}");
+        }
+    }
+
+    #[test]
     fn passwords_and_tokens_are_hidden_in_any_text() {
         for (text, hidden) in [
+            ("host=h password=p user=u", "host=h password=*** user=u"),
+            ("host=h password='a b' user=u", "host=h password=*** user=u"),
             ("at postgres://u:a/b@host/db now", "at postgres://u:***@host/db now"),
             ("mysql://u:12/b?@c@a:1,b:2", "mysql://u:***@a:1,b:2"),
             ("postgres://h/db?password=p&user=u x", "postgres://h/db?password=***&user=u x"),

@@ -33,7 +33,7 @@ pub(crate) use notice::{NOTICE, json_line, notice};
 pub(crate) use overrides::Overrides;
 pub(crate) use parse::{duration, secret_keys};
 pub use secret::Secret;
-pub(crate) use secret::{looks_like_a_key, unless_secret};
+pub(crate) use secret::unless_secret;
 pub(crate) use setting::{
     Origin, Setting, all_settings, changed_variables, settings, value_warnings,
 };

@@ -36,22 +36,7 @@ impl fmt::Debug for Secret {
 
 /// Whether a value looks like a pasted key or like an address with a password.
 pub(super) fn may_hold_a_secret(text: &str) -> bool {
-    looks_like_a_key(text) || secret::has_password(text)
-}
-
-/// Whether the name or the value of a variable suggests a secret.
-pub(super) fn is_confidential(name: &str, text: &str) -> bool {
-    looks_like_a_key(text) || secret::is_confidential(name, text)
-}
-
-/// Whether a value is PEM, PEM encoded in base64, or the base64 body of a PEM section.
-pub(crate) fn looks_like_a_key(text: &str) -> bool {
-    let is_base64 = |c: char| c.is_ascii_alphanumeric() || "+/=\\ \r\n".contains(c);
-    // A DER sequence starts with the byte 0x30.
-    let is_der = matches!(text.as_bytes(), [b'M', b'A'..=b'I', ..])
-        && text.len() >= 64
-        && text.chars().all(is_base64);
-    is_der || ["-----BEGIN", "-----END", "LS0tLS1CRUdJT"].iter().any(|mark| text.contains(mark))
+    secret::looks_like_a_key(text) || secret::has_password(text)
 }
 
 /// Returns a setting's value for an error message, or `…` if it may hold a secret.

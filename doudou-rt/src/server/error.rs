@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use crate::Route;
-use crate::config::{ConfigError, looks_like_a_key};
+use crate::config::ConfigError;
 use crate::registry::JoinError;
 
 /// A failed start or an incomplete shutdown.
@@ -175,7 +175,7 @@ impl TlsError {
     pub(super) fn check_both(cert: &Path, key: &Path) -> Result<bool, Self> {
         let (cert_name, key_name) = ("GDD_TLS_CERT", "GDD_TLS_KEY");
         for (variable, file) in [(cert_name, cert), (key_name, key)] {
-            if looks_like_a_key(&file.to_string_lossy()) && !file.exists() {
+            if doudou_text::secret::looks_like_a_key(&file.to_string_lossy()) && !file.exists() {
                 return Err(Self::NotAFileName { variable });
             }
         }

@@ -7,7 +7,7 @@ use doudou_text::dotenv::{Entry, Files};
 use doudou_text::escape::OneLine;
 
 use super::{Format, secret_file};
-use crate::config::secret::{is_confidential, unless_secret};
+use crate::config::secret::unless_secret;
 use crate::config::{ConfigError, Origin, Setting};
 
 /// The declaration of a field.
@@ -108,7 +108,7 @@ impl<'a> Reader<'a> {
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Option<Option<T>> {
         let Field { name, doc, default } = *field;
-        let is_hidden = |text: &str| is_secret || is_confidential(name, text);
+        let is_hidden = |text: &str| is_secret || doudou_text::secret::is_confidential(name, text);
         let shown = |text: &str| (text.is_empty() || !is_hidden(text)).then(|| text.to_owned());
         let parse = |label: &str, text: &str| {
             parse(text).map_err(|reason| match shown(text) {

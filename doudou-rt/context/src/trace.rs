@@ -245,19 +245,12 @@ fn is_state(text: &str) -> bool {
         })
 }
 
-/// Whether `key` is a valid `name` or `tenant@system`.
+/// Whether `key` is valid by Trace Context Level 2, which admits all keys of Level 1.
 fn is_key(key: &str) -> bool {
-    let is_rest = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '_' | '-' | '*' | '/');
-    let is_name = |name: &str, longest: usize, digit_first: bool| {
-        name.len() <= longest
-            && name
-                .starts_with(|c: char| c.is_ascii_lowercase() || digit_first && c.is_ascii_digit())
-            && name.chars().all(is_rest)
-    };
-    match key.split_once('@') {
-        Some((tenant, system)) => is_name(tenant, 241, true) && is_name(system, 14, false),
-        None => is_name(key, 256, true),
-    }
+    let is_first = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    key.len() <= 256
+        && key.starts_with(is_first)
+        && key.chars().all(|letter| is_first(letter) || "_-*/@".contains(letter))
 }
 
 fn is_value(value: &str) -> bool {
@@ -335,7 +328,7 @@ mod tests {
         let parent = format!("00-{TRACE}-{PARENT}-01");
         let state = |lines: &[&str]| read(&[&parent], lines).unwrap().state().map(str::to_owned);
         let most = (0..32).map(|number| format!("k{number}=v")).collect::<Vec<_>>().join(",");
-        for valid in ["a=1", "a=1,b=2", "a=1 , b=2,", "0t@sys=x y", "a=!~", &most] {
+        for valid in ["a=1", "a=1,b=2", "a=1 , b=2,", "0t@sys=x y", "a@1=x", "a=!~", &most] {
             assert_eq!(state(&[valid]).as_deref(), Some(valid));
         }
         assert_eq!(state(&["a=1", "b=2", "c=3"]).as_deref(), Some("a=1,b=2,c=3"));
@@ -350,7 +343,6 @@ mod tests {
             "A=1",
             "a=1,a=2",
             "a=b=c",
-            "a@1=x",
             "@a=1",
             "é=1",
             &long,

@@ -104,7 +104,9 @@ impl Exporter for Otlp {
         let context = remote.map(|remote| Context::new().with_remote_span_context(remote));
         let result =
             sampler.should_sample(context.as_ref(), trace, "", &SpanKind::Server, &[], &[]);
-        let flags = u8::from(result.decision == SamplingDecision::RecordAndSample);
+        // The caller's flag for a random trace id is passed on.
+        let random = parent.map_or(0, |parent| parent.flags() & 2);
+        let flags = random | u8::from(result.decision == SamplingDecision::RecordAndSample);
         let state = parent.and_then(|parent| parent.state()?.parse().ok());
         TraceContext::of_recorded_span(trace.to_bytes(), ids.new_span_id().to_bytes(), flags, state)
     }
@@ -205,7 +207,7 @@ fn describe_root(
     let route = summary.route.split_once(' ').map(|(_, route)| route);
     attributes.extend(route.map(|route| KeyValue::new("http.route", route.to_owned())));
     attributes.extend([
-        KeyValue::new("http.request.method", name.clone()),
+        method(&name),
         KeyValue::new("url.path", path.to_owned()),
         KeyValue::new("url.scheme", scheme),
         KeyValue::new("client.address", peer.to_canonical().to_string()),
@@ -215,6 +217,26 @@ fn describe_root(
     (name, SpanKind::Server, attributes)
 }
 
+/// Returns the attribute for a method. The conventions have one value for all unknown ones.
+fn method(name: &str) -> KeyValue {
+    let mut known = "CONNECT DELETE GET HEAD OPTIONS PATCH POST PUT QUERY TRACE".split(' ');
+    KeyValue::new("http.request.method", known.find(|known| *known == name).unwrap_or("_OTHER"))
+}
+
+/// Replaces the strings in a statement, which handwritten SQL may have. The dialects differ in
+/// their escapes, so all from the first string to the last goes.
+fn without_texts(sql: &str) -> String {
+    let Some(start) = sql.find('\'').into_iter().chain(sql.find("$$")).min() else {
+        return sql.to_owned();
+    };
+    // The statement may be cut off within a string.
+    let is_closed = sql.matches('\'').count().is_multiple_of(2)
+        && !sql.contains(['\\', '…'])
+        && !sql.contains("$$");
+    let rest = sql.rsplit_once('\'').filter(|_| is_closed).map_or("", |(_, rest)| rest);
+    format!("{}?{rest}", &sql[..start])
+}
+
 /// Returns the name, kind and attributes of a span.
 fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValue>) {
     let first_word = span.name.split_whitespace().next().unwrap_or_default();
@@ -222,7 +244,7 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
         outcome(span.status, span.failed || span.status >= Some(400)).collect();
     match &*span.kind {
         "call" => {
-            attributes.push(KeyValue::new("http.request.method", first_word.to_owned()));
+            attributes.push(method(first_word));
             let authority = span.origin().and_then(|it| it.split_once("://")?.1.rsplit_once(':'));
             if let Some((host, port)) = authority {
                 let host = host.trim_matches(['[', ']']).to_owned();
@@ -233,9 +255,27 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
         }
         "statement" => {
             attributes.push(KeyValue::new("db.system.name", system.to_ascii_lowercase()));
-            attributes.push(KeyValue::new("db.query.text", span.name.clone()));
+            attributes.push(KeyValue::new("db.query.text", without_texts(&span.name)));
             (first_word, SpanKind::Client, attributes)
         }
         _ => (&span.name, SpanKind::Internal, attributes),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn strings_of_statements_and_unknown_methods_are_not_exported() {
+        for (sql, exported) in [
+            ("SELECT a FROM t WHERE b = $1", "SELECT a FROM t WHERE b = $1"),
+            ("SELECT a FROM t WHERE b = 'o''hara' LIMIT 1", "SELECT a FROM t WHERE b = ? LIMIT 1"),
+            ("SELECT 'a', 'cut off", "SELECT ?"),
+            ("SELECT $$secret$$", "SELECT ?"),
+        ] {
+            assert_eq!(without_texts(sql), exported);
+        }
+        assert_eq!(["GET", "get"].map(|name| method(name).value.to_string()), ["GET", "_OTHER"]);
     }
 }

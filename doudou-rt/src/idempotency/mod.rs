@@ -88,10 +88,6 @@ macro_rules! displayed {
             fn caller_id(&self) -> String {
                 self.to_string()
             }
-
-            fn caller_tenant(&self) -> CallerTenant {
-                CallerTenant::Implied
-            }
         }
     )*};
 }

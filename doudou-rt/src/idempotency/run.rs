@@ -62,6 +62,7 @@ impl Keyed {
     }
 
     async fn once(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
+        self.require_tenant(db)?;
         // The second round follows the removal of an expired record, or of a refusal.
         for _ in 0..2 {
             let key = match (db.transaction(|db| self.attempt(db, &mut work)).await, &self.key) {
@@ -87,6 +88,17 @@ impl Keyed {
         Ok(Err(retry_later(
             Problem::new(409).with_code("idempotency_key_in_use").with_detail(detail),
         )))
+    }
+
+    /// Refuses a key whose caller may act for several tenants.
+    fn require_tenant(&self, db: &Db) -> db::Result<()> {
+        let is_unstated = self.key.as_ref().is_some_and(|key| key.tenant == CallerTenant::Unstated);
+        if is_unstated && db.has_tenants() {
+            let reason = "a member of two tenants could get the other's recorded answer; give the \
+                          principal a type of your own, and implement `CallerId::caller_tenant`";
+            return Err(db::Error::Unsupported(reason.to_owned()));
+        }
+        Ok(())
     }
 
     /// Claims the key, runs the method and records its answer, all in the transaction `db`.
@@ -128,11 +140,8 @@ impl Keyed {
             other => other?,
         };
         let Some(key) = &self.key else { return Ok(response) };
-        if key.tenant == CallerTenant::Unstated && db.has_tenants() {
-            let reason = "a member of two tenants could get the other's recorded answer, so the work \
-                          was rolled back; implement `CallerId::caller_tenant` for the principal";
-            return Err(db::Error::Unsupported(reason.to_owned()).into());
-        }
+        // Without a sync, the method's own statements may be the first to show the tenants.
+        self.require_tenant(&db)?;
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(db::Error::Other)?.to_bytes();
         if body.len() > MAX_ANSWER {

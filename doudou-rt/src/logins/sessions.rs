@@ -265,7 +265,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     pub(super) async fn account(&self, row: &Row) -> Result<T> {
         let key = serde_json::from_str(&row.account).map_err(|_| invalid())?;
-        match self.table.0.get::<T>(key).await {
+        match self.table.0.checked_later().get::<T>(key).await {
             Err(db::Error::NotFound { .. }) => Err(invalid()),
             result => Ok(result?),
         }

@@ -32,7 +32,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        let stamp = self.stamp(&self.table.0.get::<T>(account).await?);
+        let stamp = self.stamp(&self.table.0.checked_later().get::<T>(account).await?);
         let account = &key;
         let detail = &digest(&[purpose, &stamp]);
         self.check_count(account, detail, MOST_TOKENS - 1).await?;

@@ -1,13 +1,18 @@
 //! Writes the row-level security that limits a role to the rows of one tenant.
 //!
-//! The policy is restrictive and concerns only that role. So older versions, backups and other
-//! people's policies work as before. The role gets its rights in the same transaction as the policy.
+//! The policy is restrictive and concerns only that role. So older versions and other people's
+//! policies work as before. The role gets its rights in the same transaction as the policy.
 
-use super::names::{identifier, qualified, string};
+use super::names::{clip, identifier, qualified, string};
 use crate::declared::{Table, TableName};
 
 /// The setting that has the tenant of a statement.
 pub const SETTING: &str = "doudou.tenant";
+
+/// A statement without rows that keeps the search path as it is for the rest of the transaction.
+/// Its `"$user"` would otherwise change with the role.
+pub const KEEP_PATH: &str = "SELECT 1 WHERE set_config('search_path', array_to_string(array(\
+    SELECT quote_ident(name) FROM unnest(current_schemas(false)) AS name), ','), true) IS NULL";
 
 /// Returns the expression for the stored table of a struct. During a rename, its name is a view.
 fn stored(table: &Table) -> String {
@@ -22,6 +27,9 @@ fn stored(table: &Table) -> String {
 #[must_use]
 pub fn missing_statements(table: &Table, role: &str) -> String {
     let grantee = identifier(role);
+    // Another service, or the previous version, may have another role.
+    let policy = format!("doudou_only_{role}");
+    let policy = clip(&policy);
     let role = string(role);
     let mut steps = Vec::new();
     // A statement has the name of an object between its two parts.
@@ -38,13 +46,18 @@ pub fn missing_statements(table: &Table, role: &str) -> String {
         let rule = format!(
             " AS RESTRICTIVE TO {grantee} USING (current_user <> {role} OR {column}::text = current_setting('{SETTING}', true))"
         );
-        let policies = "SELECT FROM pg_policy WHERE polrelid = own.oid";
         let lacks_rule = format!(
-            "own WHERE NOT EXISTS ({policies} AND polname = 'doudou_tenant' AND {}::regrole = ANY (polroles))",
-            string(&grantee)
+            "own WHERE NOT EXISTS (SELECT FROM pg_policy p \
+             JOIN pg_depend ON classid = 'pg_policy'::regclass AND objid = p.oid \
+             JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid \
+             WHERE polrelid = own.oid AND polname = {} AND {}::regrole = ANY (polroles) AND attname = {})",
+            string(policy),
+            string(&grantee),
+            string(clip(&tenant.name))
         );
-        step(["DROP POLICY IF EXISTS doudou_tenant ON ", "name", ""], lacks_rule.clone());
-        step(["CREATE POLICY doudou_tenant ON ", "name", &rule], lacks_rule);
+        let policy = identifier(policy);
+        step([&format!("DROP POLICY IF EXISTS {policy} ON "), "name", ""], lacks_rule.clone());
+        step([&format!("CREATE POLICY {policy} ON "), "name", &rule], lacks_rule);
         // A table that has row-level security already keeps its own rules for everybody.
         let is_open = "own WHERE NOT relrowsecurity";
         step(["DROP POLICY IF EXISTS doudou_all ON ", "name", ""], is_open.to_owned());
@@ -90,7 +103,7 @@ pub fn script(statements: &[String]) -> String {
 #[must_use]
 pub fn bypass_probe(table: &Table, role: &str) -> String {
     format!(
-        "SET LOCAL ROLE {}; SELECT 1 WHERE row_security_active({}) IS NOT TRUE",
+        "{KEEP_PATH}; SET LOCAL ROLE {}; SELECT 1 WHERE row_security_active({}) IS NOT TRUE",
         identifier(role),
         stored(table)
     )

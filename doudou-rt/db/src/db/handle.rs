@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use doudou_context::recording::{self, Kind};
@@ -18,8 +18,7 @@ use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
-use crate::sql::View;
-use crate::table::Shape;
+use crate::sql::{TenantTables, View};
 
 tokio::task_local! {
     /// Identities of the handles on which the running transactions were begun. Using one inside the
@@ -51,8 +50,7 @@ pub(super) struct Shared {
     pub(super) options: Options,
     pub(super) uses_returning: bool,
     pub(super) queue: Queue,
-    /// The known tables with tenants, which handwritten SQL must not use unawares.
-    pub(super) tenant_tables: RwLock<Vec<&'static Shape>>,
+    pub(super) tenant_tables: Arc<TenantTables>,
     /// The versions that stay recorded until the pool is closed.
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
@@ -89,7 +87,7 @@ impl Db {
             options,
             uses_returning: true,
             queue: Queue::default(),
-            tenant_tables: RwLock::default(),
+            tenant_tables: Arc::default(),
             started: Mutex::default(),
             cleanup: OnceLock::new(),
             job_state: OnceLock::new(),

@@ -67,7 +67,7 @@ impl Session<'_> {
         let is_pinned = matches!(self.lease, Lease::Nested(_));
         let text = self
             .builder
-            .bind_tenant(sql, &mut arguments, &self.shared.tenant_tables())?
+            .bind_tenant(sql, &mut arguments, &self.shared.tenant_tables.all())?
             .into_owned();
         let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
         let start = Instant::now();

@@ -33,8 +33,9 @@ impl Session<'_> {
         if self.builder.view.is_some() {
             statement.settings =
                 self.settings(self.builder.has_handwritten_query.load(Ordering::Relaxed))?;
-            if statement.shape.tenant().is_some() && !self.shared.knows(statement.shape) {
-                self.shared.learn_tenant_tables(*statement.shape.domain);
+            let known = &self.shared.tenant_tables;
+            if statement.shape.tenant().is_some() && !known.has(statement.shape) {
+                known.learn(*statement.shape.domain);
             }
         }
         let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());

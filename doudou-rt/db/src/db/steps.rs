@@ -67,7 +67,7 @@ impl Step {
                 let batch = move |db: Db| async move {
                     let cursor = position(&db, key).await?;
                     let Slice { items, next } =
-                        db.internal().slice("once", select.clone(), Some(&cursor), BATCH).await?;
+                        db.slice("once", select.clone(), Some(&cursor), BATCH).await?;
                     advance(&db, key, &cursor, next.as_deref()).await?;
                     if !items.is_empty() {
                         step(db, items).await?;

@@ -81,7 +81,7 @@ impl Db {
     /// Prepares a sync. `names` are those of the service and its version, if it is to be recorded.
     pub(super) fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
         let settings = &self.0.shared.options;
-        self.0.shared.learn_tenant_tables(tables);
+        self.0.shared.tenant_tables.learn(tables);
         let declared = tables.declared(&settings.prefix);
         let mut options = plan::Options::default();
         options.prefix.clone_from(&settings.prefix);
@@ -123,6 +123,11 @@ impl Db {
             ));
         }
         if sync.release.mode == Mode::Off && !sync.release.is_recorded() {
+            if self.0.shared.options.tenant_role.is_some() {
+                let mut connection = self.admin().await?;
+                Box::pin(self.limit_role(&mut connection, &sync)).await?;
+                connection.close().await.map_err(failed)?;
+            }
             return Ok(sync);
         }
         let db = self.clone();
@@ -165,12 +170,7 @@ impl Db {
             Ok(changed) => changed,
             Err(error) => self.restart_despite(error, sync).await?,
         };
-        if let Some(role) = &settings.tenant_role {
-            let applies = sync.release.mode == Mode::Apply;
-            backend::admin(&settings.target)?
-                .limit_role(&mut connection, sync.release.tables(), role, applies)
-                .await?;
-        }
+        self.limit_role(&mut connection, sync).await?;
         messages::log_pending(&survey);
         write_own_defaults(sync.tables, &survey);
         sync.conclude(&survey, has_failed, settings.window());
@@ -179,6 +179,15 @@ impl Db {
             sync.heartbeat = Some(sync.release.heartbeat(&connection));
         }
         connection.close().await.map_err(failed)
+    }
+
+    /// Creates or requires the policies for `DB_TENANT_ROLE`.
+    async fn limit_role(&self, connection: &mut Connection, sync: &Sync) -> Result<()> {
+        let settings = &self.0.shared.options;
+        let Some(role) = &settings.tenant_role else { return Ok(()) };
+        let applies = sync.release.mode == Mode::Apply;
+        let admin = backend::admin(&settings.target)?;
+        admin.limit_role(connection, sync.release.tables(), role, applies).await
     }
 
     /// Changes the tables, runs the steps, and makes the changes that waited for those. Returns the

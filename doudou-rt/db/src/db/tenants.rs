@@ -1,16 +1,15 @@
 //! Handles for one tenant, for all, and with settings of the server.
 
-use std::sync::{Arc, PoisonError, RwLockReadGuard};
+use std::sync::Arc;
 
 use doudou_context::{Current, recording};
 
-use super::handle::{Db, Handle, Shared};
+use super::handle::{Db, Handle};
 use super::session::Session;
 use super::tenancy::{AllTenants, Tenancy, Tenant};
 use crate::backend;
 use crate::error::{Error, Result};
 use crate::sql::{Reach, Settings, View};
-use crate::table::{Shape, Tables};
 use crate::value::Bound;
 
 impl<S: Tenancy> Db<S> {
@@ -78,10 +77,16 @@ impl Db {
         if let Reach::One(_, text) = &self.0.view.as_ref()?.reach { Some(text) } else { None }
     }
 
+    /// Whether this handle is from [`all_tenants`](Self::all_tenants).
+    #[doc(hidden)]
+    pub fn has_all_tenants(&self) -> bool {
+        self.0.view.as_ref().is_some_and(|view| matches!(view.reach, Reach::All))
+    }
+
     /// Whether the pool has synced or used a table with tenants.
     #[doc(hidden)]
     pub fn has_tenants(&self) -> bool {
-        !self.0.shared.tenant_tables().is_empty()
+        self.0.shared.tenant_tables.has_any()
     }
 
     /// Returns the same connection for doudou's own tables: without a tenant, its role or its checks.
@@ -105,29 +110,13 @@ impl Db {
     }
 }
 
-impl Shared {
-    pub(super) fn tenant_tables(&self) -> RwLockReadGuard<'_, Vec<&'static Shape>> {
-        self.tenant_tables.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn learn_tenant_tables(&self, tables: Tables) {
-        for shape in tables.0.iter().filter(|shape| shape.tenant().is_some() && !self.knows(shape))
-        {
-            self.tenant_tables.write().unwrap_or_else(PoisonError::into_inner).push(shape);
-        }
-    }
-
-    pub(super) fn knows(&self, shape: &Shape) -> bool {
-        self.tenant_tables().iter().any(|known| std::ptr::eq(*known, shape))
-    }
-}
-
 impl Session<'_> {
     /// Makes the following statements those of a handle.
     #[inline]
     pub(super) fn assume(&mut self, view: Option<&Arc<View>>) {
-        if view.is_some() || self.builder.view.is_some() {
-            self.builder = self.builder.with_view(view.cloned());
+        let tables = &self.shared.tenant_tables;
+        if view.is_some() || self.builder.view.is_some() || tables.has_any() {
+            self.builder = self.builder.with_view(view.cloned(), tables);
         }
     }
 

@@ -21,6 +21,9 @@ impl Session<'_> {
         let index = shape
             .index(index.name)
             .filter(|index| index.parts.iter().all(|part| part.prefix.is_none()));
+        // In an index that spans tenants, the probe could lock another tenant's row.
+        let tenant = self.builder.tenant(shape)?.map(|(column, _)| column);
+        let index = index.filter(|_| tenant.is_none_or(|column| upsert.columns.contains(&column)));
         let probe = index.and_then(|index| self.builder.conflict(shape, row, index));
         let Some(probe) = probe.filter(|_| !shape.key().is_empty()) else { return Ok(None) };
         self.begin().await?;

@@ -115,7 +115,7 @@ impl<T, R> Query<T, R> {
         let view = View { reach: Reach::All, ..View::default() };
         Ok(backend
             .builder()?
-            .with_view(Some(view.into()))
+            .with_view(Some(view.into()), &std::sync::Arc::default())
             .select(&self.clone().finish())?
             .into_sql())
     }

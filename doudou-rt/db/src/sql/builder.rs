@@ -14,7 +14,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 use super::cache::Texts;
 use super::dialect::{Capabilities, Dialect, Form};
 use super::shortcut::Shortcut;
-use super::tenant::{Settings, View};
+use super::tenant::{Settings, TenantTables, View};
 use crate::error::Index;
 use crate::table::{Column, Shape};
 use crate::value::Bound;
@@ -39,6 +39,8 @@ pub(crate) struct Builder {
     pub(super) texts: Arc<RwLock<Texts>>,
     /// A builder with a view serves one operation.
     pub(crate) view: Option<Arc<View>>,
+    /// The pool's tables with tenants, for a builder that serves one operation.
+    pub(super) tenant_tables: Option<Arc<TenantTables>>,
     /// Whether it has built a condition with a handwritten subquery.
     pub(crate) has_handwritten_query: AtomicBool,
 }
@@ -60,12 +62,17 @@ impl Builder {
             layouts: Arc::default(),
             texts: Arc::default(),
             view: None,
+            tenant_tables: None,
             has_handwritten_query: false.into(),
         })
     }
 
     /// Returns a builder that shares the texts of this one.
-    pub(crate) fn with_view(&self, view: Option<Arc<View>>) -> Arc<Self> {
+    pub(crate) fn with_view(
+        &self,
+        view: Option<Arc<View>>,
+        tables: &Arc<TenantTables>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             dialect: Arc::clone(&self.dialect),
             can: self.can,
@@ -73,6 +80,7 @@ impl Builder {
             layouts: Arc::clone(&self.layouts),
             texts: Arc::clone(&self.texts),
             view,
+            tenant_tables: Some(Arc::clone(tables)),
             has_handwritten_query: false.into(),
         })
     }

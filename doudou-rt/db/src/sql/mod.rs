@@ -23,5 +23,5 @@ pub(crate) use builder::{Builder, Effect, Layout, Statement};
 pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};
-pub(crate) use tenant::{Reach, Settings, View};
+pub(crate) use tenant::{Reach, Settings, TenantTables, View};
 pub(crate) use write::{InsertMode, KEEPS_TIMES};

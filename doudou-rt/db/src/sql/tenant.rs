@@ -4,8 +4,8 @@
 //! [`Builder::give_tenant`] or [`Builder::keep_tenant`]. All three fail without a [`Reach`].
 
 use std::borrow::Cow;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use doudou_schema::declared::Type;
 use sea_query::{BinOper, Expr, ExprTrait as _};
@@ -15,7 +15,7 @@ use super::scope::Scope;
 use super::tokens::{self, Kind, Token, is_at};
 use super::tree::{Change, Changes, Node, Right, Term};
 use crate::error::{Error, Result};
-use crate::table::Shape;
+use crate::table::{Shape, Tables};
 use crate::value::Bound;
 
 const PLACEHOLDER: &str = "{tenant}";
@@ -38,6 +38,36 @@ pub(crate) enum Reach {
     /// The id, and its text.
     One(Bound, Arc<str>),
     All,
+}
+
+/// The tables with tenants that a pool has synced or used. Handwritten SQL must not use them unawares.
+#[derive(Default)]
+pub(crate) struct TenantTables {
+    /// Spares a program without tenants the lock.
+    has_any: AtomicBool,
+    shapes: RwLock<Vec<&'static Shape>>,
+}
+
+impl TenantTables {
+    #[inline]
+    pub(crate) fn has_any(&self) -> bool {
+        self.has_any.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn all(&self) -> RwLockReadGuard<'_, Vec<&'static Shape>> {
+        self.shapes.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn has(&self, shape: &Shape) -> bool {
+        self.all().iter().any(|known| std::ptr::eq(*known, shape))
+    }
+
+    pub(crate) fn learn(&self, tables: Tables) {
+        for shape in tables.0.iter().filter(|shape| shape.tenant().is_some() && !self.has(shape)) {
+            self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
+            self.has_any.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 impl Builder {
@@ -209,17 +239,18 @@ impl Scope<'_> {
 
     /// Returns a handwritten condition. Only its subqueries can reach the rows of other tenants.
     pub(super) fn handwritten(&self, sql: &str, values: &[Bound]) -> Result<Expr> {
-        let mut tables = self.shape.domain.0;
+        let mut tables = self.shape.domain.0.to_vec();
+        self.builder.tenant_tables.iter().for_each(|known| tables.extend(known.all().iter()));
         let has_subquery = || {
             tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))
         };
         if tables.iter().any(|shape| shape.tenant().is_some()) && has_subquery() {
             self.builder.has_handwritten_query.store(true, Ordering::Relaxed);
         } else {
-            tables = &[];
+            tables.clear();
         }
         let mut values = values.to_vec();
-        let sql = self.builder.bind_tenant(sql, &mut values, tables)?;
+        let sql = self.builder.bind_tenant(sql, &mut values, &tables)?;
         self.dialect.condition(&sql, &values, &self.builder.table(self.shape))
     }
 }

@@ -126,6 +126,12 @@ impl<'a> Pair<'a> {
         if let Some(waits) =
             Verdict::waits(&self.dissenters(Aspect::Options, column, actual)).or_else(view)
         {
+            if column.is_tenant && column.collation != actual.collation {
+                let steps = "until then, ids that differ in case could be one tenant; release the \
+                             collation first, and add `tenant` after the rollback window";
+                let change = format!("change the collation of the tenant `{}`", column.name);
+                self.need(change, Verdict::refused(steps.to_owned()));
+            }
             meaning::copy_options(column, actual);
             self.postpone(
                 format!("change the collation or the options of `{}`", column.name),

@@ -1,6 +1,7 @@
 //! Gives an open transaction the settings of its next statement, and only those.
 
 use doudou_schema::postgres::names::string;
+use doudou_schema::postgres::policies::KEEP_PATH;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 use crate::sql::Settings;
@@ -52,6 +53,9 @@ impl Local {
         sql.extend(
             new.iter().map(|name| format!("SELECT current_setting({}, true);", string(name))),
         );
+        if wanted.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
+            sql.extend([KEEP_PATH, ";"]);
+        }
         sql.extend(wanted.iter().map(|(name, value)| set(name, Some(value))));
         let rows = link.fetch_all(AssertSqlSafe(sql)).await?;
         for (name, row) in new.into_iter().zip(&rows[self.originals.len()..]) {

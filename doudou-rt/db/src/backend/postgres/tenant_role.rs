@@ -23,8 +23,11 @@ pub(super) async fn limit(
     let failed = |error: plan::Error| Error::Schema(error.to_string());
     let name = identifier(role);
     connection.query(DOING, &format!("SET LOCAL ROLE {name}")).await.map_err(|_| {
-Error::Schema(format!("the login can't assume DB_TENANT_ROLE; run `CREATE ROLE {name}`, and `GRANT {name} TO` the login"))
-})?;
+        Error::Schema(format!(
+            "the login can't assume DB_TENANT_ROLE; run `CREATE ROLE {name}`, and \
+             `GRANT {name} TO` the login"
+        ))
+    })?;
     let mut left = Vec::new();
     // The policy of a table doesn't cover direct access to its partitions.
     for table in tables.iter().filter(|table| table.partition_of.is_none()) {

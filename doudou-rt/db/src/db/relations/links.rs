@@ -28,6 +28,7 @@ impl<S: Tenancy> Db<S> {
         to: Column<Link, W, R>,
         values: impl IntoIterator<Item: Assign<W>>,
     ) -> BoxFuture<'_, Result<()>> {
+        admit!(self, T);
         let db = admit!(self, Link);
         let bound = |change| match change {
             Change::To(value) => value,

@@ -152,6 +152,7 @@ impl<S: Tenancy> Db<S> {
         parents: Vec<P>,
         column: Column<C, V, P>,
     ) -> impl Future<Output = Result<Vec<(P, Vec<C>)>>> {
+        admit!(self, P);
         let db = admit!(self, C);
         async move {
             let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };

@@ -28,14 +28,22 @@ async fn state(db: &Db) -> String {
 async fn a_role_and_settings_hold_for_their_handle_only() {
     let server = &servers()[0];
     let pooler = server.pooler("");
-    server.run("CREATE ROLE walled; CREATE ROLE unwalled BYPASSRLS").await.unwrap();
+    server
+        .run("CREATE ROLE walled; CREATE ROLE second; CREATE ROLE unwalled BYPASSRLS")
+        .await
+        .unwrap();
     for address in [server.address().to_owned(), format!("127.0.0.1:{}", pooler.port)] {
         let database = server.database("walls").await;
+        // `"$user"` in the search path finds this schema, and would change with the role.
+        database.run("CREATE SCHEMA doudou").await.unwrap();
         let url = database.url.replace(server.address(), &address);
         fails!(start(&url, "missing", "apply"), Error::Schema(_), "CREATE ROLE");
         fails!(start(&url, "walled", "check"), Error::Schema(_), "CREATE POLICY");
         fails!(start(&url, "unwalled", "apply"), Error::Schema(_), "BYPASSRLS");
         start(&url, "walled", "apply").await.unwrap();
+        fails!(start(&url, "second", "off"), Error::Schema(_), "CREATE POLICY");
+        // Another role leaves the policy of the first one alone.
+        start(&url, "second", "apply").await.unwrap();
         let pool = start(&url, "walled", "check").await.unwrap();
         add_tickets(&pool).await;
         handwritten_sql_is_walled(&pool).await;

@@ -1,21 +1,21 @@
-//! Describes the jobs of a package, so that `doudou diff` can compare two versions.
+//! Describes the jobs and topics of a package, so that `doudou diff` can compare two versions.
 //!
-//! A stored job is a request from an older version, so each job becomes an OpenAPI document with one
+//! A stored job or event is a request from an older version, so each job and topic becomes an OpenAPI document with one
 //! operation, and the rules for requests apply.
 
 use quote::{ToTokens, format_ident};
 use serde_json::{Map, Value, json};
-use syn::{Item, ItemTrait, Meta, parse_quote};
+use syn::{Expr, GenericArgument, Item, ItemTrait, Meta, PathArguments, parse_quote};
 
 use crate::diagnostics::Severity;
 use crate::emit::{self, OpenApiVersion};
 use crate::model::{Type, ident_text};
-use crate::parse::job_syntax::{Declared, JobParam, JobSyntax, jobs_name, read_jobs};
+use crate::parse::job_syntax::{Declared, JobParam, jobs_name, read_jobs};
 use crate::parse::modules::{ModuleId, Modules};
 use crate::parse::{self, Options, cfg};
 use crate::{Builder, cargo};
 
-/// A method of a `#[jobs]` trait.
+/// A method of a `#[jobs]` trait, or a topic.
 #[derive(Debug)]
 pub struct StoredJob {
     /// The stored name, with that of the package.
@@ -24,6 +24,8 @@ pub struct StoredJob {
     pub location: String,
     /// Whether it has a schedule.
     pub is_scheduled: bool,
+    /// Whether it is a topic. Its only argument is the `event`.
+    pub is_topic: bool,
     /// An OpenAPI document whose only request body is the stored payload.
     pub document: String,
     /// The names and types of the arguments that have no schema, and so are missing in the document.
@@ -36,17 +38,67 @@ pub(crate) fn read(mut modules: Modules, package: &str, builder: &Builder) -> Ve
     let mut found = Vec::new();
     for module in modules.ids() {
         for item in modules.items(module).to_vec() {
-            let Item::Trait(item) = &*item else { continue };
-            let Some(name) = first_part(item, package) else { continue };
-            for job in read_jobs(item).0.iter().filter(|job| cfg::hold(&job.function.0.attrs)) {
+            for stored in stored_in(&item, package) {
                 let described;
-                (modules, described) =
-                    describe(modules, module, (&name, job), &builder.settings.options);
+                (modules, described) = describe(modules, module, stored, &builder.settings.options);
                 found.push(described);
             }
         }
     }
     found
+}
+
+/// A job or a topic as it is written.
+struct Stored<'a> {
+    kind: String,
+    ident: &'a syn::Ident,
+    arguments: Vec<(String, &'a syn::Type)>,
+    is_scheduled: bool,
+    is_topic: bool,
+}
+
+fn stored_in<'a>(item: &'a Item, package: &str) -> Vec<Stored<'a>> {
+    match item {
+        Item::Const(item) => Vec::from_iter(topic(&item.ident, &item.ty, &item.expr)),
+        Item::Static(item) => Vec::from_iter(topic(&item.ident, &item.ty, &item.expr)),
+        Item::Trait(item) => {
+            let Some(first) = first_part(item, package) else { return Vec::new() };
+            let jobs = read_jobs(item).0.into_iter().filter(|job| cfg::hold(&job.function.0.attrs));
+            let stored = jobs.map(|job| {
+                let arguments = job.params.iter().filter_map(|param| match param {
+                    JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
+                    _ => None,
+                });
+                Stored {
+                    kind: format!("{first}.{}", job.name),
+                    ident: &job.function.0.sig.ident,
+                    arguments: arguments.collect(),
+                    is_scheduled: job.schedule.is_some(),
+                    is_topic: false,
+                }
+            });
+            stored.collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Reads `NAME: Topic<T> = Topic::new("…")`. A name that is no literal counts by its expression.
+fn topic<'a>(ident: &'a syn::Ident, ty: &'a syn::Type, mut value: &Expr) -> Option<Stored<'a>> {
+    let syn::Type::Path(ty) = ty else { return None };
+    let last = ty.path.segments.last().filter(|last| last.ident == "Topic")?;
+    let PathArguments::AngleBracketed(generics) = &last.arguments else { return None };
+    let GenericArgument::Type(event) = generics.args.first()? else { return None };
+    while let Expr::MethodCall(call) = value {
+        value = &call.receiver;
+    }
+    let Expr::Call(new) = value else { return None };
+    let kind = match new.args.first()? {
+        Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(name), .. }) => name.value(),
+        other => other.to_token_stream().to_string(),
+    };
+    let arguments = vec![("event".to_owned(), event)];
+    Some(Stored { kind, ident, arguments, is_scheduled: false, is_topic: true })
 }
 
 /// Returns the first part of the names of a trait's jobs, if it has `#[jobs]`.
@@ -63,14 +115,9 @@ fn first_part(item: &ItemTrait, package: &str) -> Option<String> {
 fn describe(
     modules: Modules,
     module: ModuleId,
-    (first, job): (&str, &JobSyntax<'_>),
+    Stored { kind, ident, arguments, is_scheduled, is_topic }: Stored<'_>,
     options: &Options,
 ) -> (Modules, StoredJob) {
-    let arguments = job.params.iter().filter_map(|param| match param {
-        JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
-        _ => None,
-    });
-    let arguments: Vec<_> = arguments.collect();
     // As the values of a map, all types are plain JSON.
     let methods = arguments.iter().enumerate().map(|(at, (_, ty))| -> syn::TraitItemFn {
         let (name, path) = (format_ident!("argument_{at}"), format!("/{at}"));
@@ -110,15 +157,14 @@ fn describe(
         properties.insert(name, schema.unwrap_or_else(|| json!({})));
     }
     let schema = json!({ "type": "object", "properties": properties, "required": required });
-    let kind = format!("{first}.{}", job.name);
     document["paths"] = json!({ "/": { "post": {
         "operationId": kind,
         "requestBody": { "required": true, "content": { "application/json": { "schema": schema } } },
         "responses": { "204": { "description": "" } },
     } } });
-    let span = modules.span(module, job.function.0.sig.ident.span());
+    let span = modules.span(module, ident.span());
     let (line, column) = modules.sources.position(span);
     let location = format!("{}:{line}:{column}", modules.sources.name(span.file));
-    let is_scheduled = job.schedule.is_some();
-    (modules, StoredJob { kind, location, is_scheduled, document: document.to_string(), opaque })
+    let document = document.to_string();
+    (modules, StoredJob { kind, location, is_scheduled, is_topic, document, opaque })
 }

@@ -71,7 +71,7 @@ impl OtherPackage {
         builder.root(&self.0.dir)
     }
 
-    /// Returns the jobs of the library and of the binaries.
+    /// Returns the jobs and topics of the library and of the binaries.
     pub fn jobs(&self, builder: crate::Builder) -> Vec<StoredJob> {
         let (builder, mut jobs) = (self.adopt(builder), Vec::<StoredJob>::new());
         for root in self.crate_roots() {
@@ -81,7 +81,10 @@ impl OtherPackage {
             tree.extern_types = builder.settings.options.externs.keys().cloned().collect();
             if tree.load_root(&root).is_some() {
                 let mut found = crate::stored_jobs::read(tree, self.name(), &builder);
-                found.retain(|job| jobs.iter().all(|other| other.kind != job.kind));
+                found.retain(|job| {
+                    jobs.iter()
+                        .all(|other| (&other.kind, other.is_topic) != (&job.kind, job.is_topic))
+                });
                 jobs.append(&mut found);
             }
         }

@@ -32,6 +32,8 @@ pub mod server;
 mod service;
 #[cfg(feature = "client")]
 pub mod testing;
+#[cfg(feature = "topics")]
+pub mod topics;
 
 pub use body::Body;
 pub use body::base64::{self, Base64};

@@ -3,5 +3,6 @@
 fn main() {
     doudou_build::compile("bank.rs");
     doudou_build::configure().mock(true).compile("desk.rs");
+    doudou_build::compile("press.rs");
     doudou_ddl::compile("domain");
 }

@@ -1,8 +1,8 @@
-//! The tables of jobs and logins. Databases hold them for years, so a column must never change.
+//! The tables of jobs, logins and topics. Databases hold them for years, so a column must never change.
 
 use crate::Connection;
 use crate::declared::TableName;
-use crate::declared::names::{JOBS, KEYS, SCHEDULES, TURNS};
+use crate::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, SUBSCRIPTIONS, TURNS};
 use crate::dialect::Dialect;
 use crate::plan::Error;
 
@@ -12,7 +12,7 @@ struct Table {
     name: &'static str,
     /// `{name}` is the type of up to 190 characters, and `{text}` that of any text. `{key}` is like
     /// `{name}`, for values that are compared byte by byte and never read. `{place}` is a column
-    /// of that name that numbers the rows.
+    /// of that name that numbers the rows, and `{id}` a primary key that does.
     columns: &'static str,
     indexes: &'static [Index],
 }
@@ -21,11 +21,57 @@ struct Index {
     /// The end of its name.
     suffix: &'static str,
     columns: &'static str,
-    /// If set, the index is unique among the rows in which this column isn't `NULL`.
-    unique_with: Option<&'static str>,
+    is_unique: bool,
+    /// The rows that it needs, for the databases that have partial indexes.
+    condition: Option<&'static str>,
 }
 
-const TABLES: &[Table] = &[
+impl Index {
+    const fn plain(suffix: &'static str, columns: &'static str) -> Self {
+        Self { suffix, columns, is_unique: false, condition: None }
+    }
+
+    const fn unique(self) -> Self {
+        Self { is_unique: true, ..self }
+    }
+
+    const fn only(self, condition: &'static str) -> Self {
+        Self { condition: Some(condition), ..self }
+    }
+}
+
+/// A feature of doudou-rt that has tables of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feature {
+    /// Jobs, schedules and idempotency keys.
+    Jobs,
+    /// Sessions, API keys and failed logins.
+    Logins,
+    /// Events and subscriptions.
+    Topics,
+}
+
+impl Feature {
+    /// Returns the name of the cargo feature.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Jobs => "jobs",
+            Self::Logins => "logins",
+            Self::Topics => "topics",
+        }
+    }
+
+    fn tables(self) -> &'static [Table] {
+        match self {
+            Self::Jobs => OF_JOBS,
+            Self::Logins => OF_LOGINS,
+            Self::Topics => OF_TOPICS,
+        }
+    }
+}
+
+const OF_JOBS: &[Table] = &[
     Table {
         name: JOBS,
         columns: "id {name} NOT NULL PRIMARY KEY, kind {name} NOT NULL, format integer NOT NULL, \
@@ -33,8 +79,8 @@ const TABLES: &[Table] = &[
                   created_at bigint NOT NULL, due_at bigint, lease bigint, \
                   attempts integer NOT NULL, errors {text}",
         indexes: &[
-            Index { suffix: "due", columns: "kind, format, due_at", unique_with: None },
-            Index { suffix: "key", columns: "unique_key, kind", unique_with: Some("unique_key") },
+            Index::plain("due", "kind, format, due_at"),
+            Index::plain("key", "unique_key, kind").unique().only("unique_key IS NOT NULL"),
         ],
     },
     Table {
@@ -47,16 +93,41 @@ const TABLES: &[Table] = &[
         name: KEYS,
         columns: "id {name} NOT NULL PRIMARY KEY, fingerprint {name} NOT NULL, \
                   answer {text} NOT NULL, expires_at bigint NOT NULL",
-        indexes: &[Index { suffix: "expiry", columns: "expires_at", unique_with: None }],
+        indexes: &[Index::plain("expiry", "expires_at")],
     },
     Table {
         name: TURNS,
         columns: "id {name} NOT NULL PRIMARY KEY, kind {name} NOT NULL, line {name} NOT NULL, \
                   job {name} NOT NULL, format integer NOT NULL, state integer NOT NULL, {place}",
+        indexes: &[Index::plain("line", "line, place"), Index::plain("state", "state, kind, line")],
+    },
+];
+
+const OF_LOGINS: &[Table] = &[Table {
+    name: LOGINS,
+    columns: "id {name} NOT NULL PRIMARY KEY, kind {name} NOT NULL, holder {name}, parent {name}, \
+              account {text}, detail {text}, created_at bigint NOT NULL, expires_at bigint NOT NULL",
+    indexes: &[Index::plain("holder", "holder, kind"), Index::plain("expiry", "expires_at")],
+}];
+
+const OF_TOPICS: &[Table] = &[
+    Table {
+        name: EVENTS,
+        columns: "{id}, topic {name} NOT NULL, place bigint, mark bigint NOT NULL, \
+                  line {name} NOT NULL, payload {text} NOT NULL, context {text} NOT NULL, \
+                  placed_at bigint, expires_at bigint",
         indexes: &[
-            Index { suffix: "line", columns: "line, place", unique_with: None },
-            Index { suffix: "state", columns: "state, kind, line", unique_with: None },
+            Index::plain("new", "topic, place, id").only("place IS NULL"),
+            Index::plain("place", "topic, place").unique().only("place IS NOT NULL"),
+            Index::plain("line", "line, place").only("place IS NOT NULL"),
         ],
+    },
+    Table {
+        name: SUBSCRIPTIONS,
+        columns: "id {name} NOT NULL PRIMARY KEY, last_event {name} NOT NULL, \
+                  complete_at bigint NOT NULL, holder bigint NOT NULL, held_until bigint NOT NULL, \
+                  is_gone integer NOT NULL, problem {text}",
+        indexes: &[],
     },
 ];
 
@@ -67,6 +138,8 @@ pub struct Missing {
     pub name: String,
     /// The statements that create it, separated by `;`.
     pub sql: String,
+    /// The feature that needs it.
+    pub feature: Feature,
     /// Whether every worker needs it. Otherwise only jobs with a key do.
     pub is_essential: bool,
 }
@@ -77,16 +150,18 @@ impl Table {
         let mut columns =
             self.columns.replace("{name}", short).replace("{key}", key).replace("{text}", text);
         columns = columns.replace("{place}", &dialect.counter("place"));
-        let (table, mut after) = (dialect.identifier(name), String::new());
-        for Index { suffix, columns: parts, unique_with } in self.indexes {
+        columns = columns.replace("{id}", &dialect.numbered_key("id"));
+        let table = dialect.identifier(name);
+        let mut after = String::new();
+        for Index { suffix, columns: parts, is_unique, condition } in self.indexes {
             let index = dialect.identifier(&format!("{name}_{suffix}"));
-            let unique = if unique_with.is_some() { "UNIQUE " } else { "" };
+            let unique = if *is_unique { "UNIQUE " } else { "" };
             if dialect.has_inline_indexes() {
                 columns += &format!(", {unique}INDEX {index} ({parts})");
             } else {
                 after +=
                     &format!(";\nCREATE {unique}INDEX IF NOT EXISTS {index} ON {table} ({parts})");
-                after.extend(unique_with.map(|column| format!(" WHERE {column} IS NOT NULL")));
+                after.extend(condition.map(|condition| format!(" WHERE {condition}")));
             }
         }
         format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}{after}")
@@ -97,25 +172,21 @@ async fn exists(connection: &mut Connection, name: &str) -> Result<bool, Error> 
     connection.exists(&TableName { namespace: None, name: name.to_owned() }).await
 }
 
-/// Returns the tables that are yet to be created.
+/// Returns the tables of a feature that are yet to be created.
 ///
 /// # Errors
 /// A query fails.
-pub async fn missing(connection: &mut Connection, prefix: &str) -> Result<Vec<Missing>, Error> {
-    missing_of(TABLES, connection, prefix).await
-}
-
-async fn missing_of(
-    tables: &[Table],
+pub async fn missing(
+    feature: Feature,
     connection: &mut Connection,
     prefix: &str,
 ) -> Result<Vec<Missing>, Error> {
     let mut missing = Vec::new();
-    for table in tables {
+    for table in feature.tables() {
         let name = format!("{prefix}{}", table.name);
         if !exists(connection, &name).await? {
             let sql = table.sql(connection.dialect(), &name);
-            missing.push(Missing { name, sql, is_essential: table.name != TURNS });
+            missing.push(Missing { name, sql, feature, is_essential: table.name != TURNS });
         }
     }
     Ok(missing)
@@ -135,34 +206,4 @@ pub async fn create(connection: &mut Connection, tables: &[Missing]) -> Result<(
         }
     }
     Ok(())
-}
-
-/// The table that doudou-rt's feature `logins` adds to those of jobs.
-const LOGINS: Table = Table {
-    name: crate::declared::names::LOGINS,
-    columns: "id {name} NOT NULL PRIMARY KEY, kind {name} NOT NULL, holder {name}, parent {name}, \
-              account {text}, detail {text}, created_at bigint NOT NULL, expires_at bigint NOT NULL",
-    indexes: &[
-        Index { suffix: "holder", columns: "holder, kind", unique_with: None },
-        Index { suffix: "expiry", columns: "expires_at", unique_with: None },
-    ],
-};
-
-/// Returns the table of logins if it is yet to be created.
-///
-/// # Errors
-/// A query fails.
-pub async fn missing_for_logins(
-    connection: &mut Connection,
-    prefix: &str,
-) -> Result<Vec<Missing>, Error> {
-    missing_of(&[LOGINS], connection, prefix).await
-}
-
-impl Missing {
-    /// Returns the feature that needs the table: `jobs` or `logins`.
-    #[must_use]
-    pub fn feature(&self) -> &'static str {
-        if self.name.ends_with(LOGINS.name) { "logins" } else { "jobs" }
-    }
 }

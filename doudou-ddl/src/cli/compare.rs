@@ -5,10 +5,10 @@ use std::fs;
 use std::time::Duration;
 
 use doudou_ddl::Parsed;
-use doudou_ddl::parse::{has_jobs, has_logins};
+use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::fills;
-use doudou_schema::jobs::{self, Missing};
+use doudou_schema::jobs::{self, Feature, Missing};
 use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
 
@@ -44,10 +44,9 @@ impl Compared<'_> {
     pub(crate) fn text(&self) -> String {
         let Pass { plan, allow, survey, .. } = &self.pass;
         let plan = text::plan(plan, allow, &|statement| self.connection.cost(statement));
-        let jobs = self
-            .for_jobs
-            .iter()
-            .map(|table| format!("create the table {} for {}\n\n", table.name, table.feature()));
+        let jobs = self.for_jobs.iter().map(|table| {
+            format!("create the table {} for {}\n\n", table.name, table.feature.name())
+        });
         let jobs = output::tame(&String::from_iter(jobs));
         format!("{}\n\n{jobs}{plan}{}", self.heading(), pending::text(survey, &self.forecast))
     }
@@ -131,8 +130,9 @@ pub(crate) async fn compare(
         fills.retain(|fill| !fill.is_readable(target.kind(), &declared.reads_zero));
         output::warn(fills.iter().map(ToString::to_string));
         selection::require_drops(&dropped, &pass, &declared.declared)?;
-        let mut for_jobs = match has_jobs(&domain::folder(session.common.domain.as_deref())?) {
-            true => jobs::missing(connection, &session.prefix).await?,
+        let folder = domain::folder(session.common.domain.as_deref())?;
+        let mut for_jobs = match has_jobs(&folder) {
+            true => jobs::missing(Feature::Jobs, connection, &session.prefix).await?,
             false => Vec::new(),
         };
         // The feature doesn't show whether the program has jobs, so their tables are no drift.
@@ -142,8 +142,10 @@ pub(crate) async fn compare(
             }));
         }
         let database = target.to_string();
-        if has_logins(&domain::folder(session.common.domain.as_deref())?) {
-            for_jobs.extend(jobs::missing_for_logins(connection, &session.prefix).await?);
+        let others =
+            [(has_logins(&folder), Feature::Logins), (has_topics(&folder), Feature::Topics)];
+        for (_, feature) in others.into_iter().filter(|(is_on, _)| *is_on) {
+            for_jobs.extend(jobs::missing(feature, connection, &session.prefix).await?);
         }
         then(Compared {
             declared,

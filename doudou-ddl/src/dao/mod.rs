@@ -89,11 +89,14 @@ fn generate(bindings: &Bindings) -> String {
     for table in &bindings.tables {
         code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
     }
-    code.push(match (bindings.has_jobs, bindings.has_logins) {
-        (_, true) => "]).with_logins();",
-        (true, false) => "]).with_jobs();",
-        (false, false) => "]);",
-    });
+    let features = [
+        (bindings.has_jobs, ".with_jobs()"),
+        (bindings.has_logins, ".with_logins()"),
+        (bindings.has_topics, ".with_topics()"),
+    ];
+    let calls: String =
+        features.iter().filter_map(|(is_on, call)| is_on.then_some(*call)).collect();
+    code.push(&format!("]){calls};"));
     let structs =
         bindings.tables.iter().map(|it| (it.table.full_name(), &*it.layout.path)).collect();
     // The rows of a partition without fields are read through its parent.

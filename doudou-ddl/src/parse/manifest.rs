@@ -41,7 +41,7 @@ pub fn database(domain: &Path) -> Kind {
 #[doc(hidden)]
 #[must_use]
 pub fn has_jobs(domain: &Path) -> bool {
-    has_feature(domain, "jobs") || has_logins(domain)
+    has_feature(domain, "jobs") || has_logins(domain) || has_topics(domain)
 }
 
 /// Whether the package of a domain enables doudou-rt's feature `logins`, which includes `jobs`.
@@ -49,6 +49,13 @@ pub fn has_jobs(domain: &Path) -> bool {
 #[must_use]
 pub fn has_logins(domain: &Path) -> bool {
     has_feature(domain, "logins")
+}
+
+/// Whether the package of a domain enables doudou-rt's feature `topics`, which includes `jobs`.
+#[doc(hidden)]
+#[must_use]
+pub fn has_topics(domain: &Path) -> bool {
+    has_feature(domain, "topics")
 }
 
 fn has_feature(domain: &Path, name: &str) -> bool {

@@ -77,7 +77,7 @@ use std::path::{Path, PathBuf};
 
 pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
-pub use manifest::{database, has_jobs, has_logins, has_wide_columns, ignored_tables};
+pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 pub(crate) use manifest::{depends_on, mapping, runtime_name};
 pub use mysql::parse;
 pub use names::{column_name, snake_case};

@@ -108,6 +108,13 @@ impl Context {
         }
     }
 
+    /// Keeps the facts that a job takes over from an event.
+    #[cfg(feature = "topics")]
+    pub(crate) fn inherited(self) -> Self {
+        let Self { request_id, traceparent, tracestate, key, tenant, .. } = self;
+        Self { request_id, traceparent, tracestate, key, tenant, ..Self::default() }
+    }
+
     pub(crate) fn of_tick(tick: i64) -> Self {
         Self { tick: Some(tick), ..Self::default() }
     }

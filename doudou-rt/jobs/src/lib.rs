@@ -1,4 +1,4 @@
-//! Jobs and schedules, stored in the database of the service.
+//! Jobs, schedules and topics, stored in the database of the service.
 //!
 //! This crate is an implementation detail of doudou-rt. Use `doudou_rt::jobs`: the other items
 //! here change without notice.
@@ -12,6 +12,8 @@ mod schedule;
 mod signals;
 mod store;
 mod testing;
+#[cfg(feature = "topics")]
+pub mod topics;
 mod worker;
 
 pub use context::Priority;

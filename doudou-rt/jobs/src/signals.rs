@@ -1,16 +1,17 @@
-//! Wakes workers after a job was committed. A lost signal only delays the job until the next poll.
+//! Wakes workers after a job was committed, and the readers of a topic after an event was. A lost
+//! signal only delays them until their next poll.
 //!
 //! Other processes are told after the commit, in a statement of its own. A `NOTIFY` inside the
 //! caller's transaction would take a lock that makes all such commits wait for each other.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use doudou_db::Db;
 use tokio::sync::broadcast;
 
-const CHANNEL: &str = "doudou_jobs";
 /// The time after a notification in which further commits are collected for the next one.
 const COLLECT: Duration = Duration::from_millis(4);
 /// The time after which a listener that has lost its connection tries again.
@@ -21,6 +22,9 @@ pub(crate) type Signal = (Arc<str>, Duration);
 
 /// The signals of one pool.
 pub(crate) struct Signals {
+    channel: &'static str,
+    /// Whether the signals of other processes don't arrive.
+    is_deaf: AtomicBool,
     sender: broadcast::Sender<Signal>,
     /// Identifies our own notifications.
     origin: String,
@@ -30,12 +34,26 @@ pub(crate) struct Signals {
 
 impl Default for Signals {
     fn default() -> Self {
-        let origin = format!("{:016x}", doudou_context::random());
-        Self { sender: broadcast::Sender::new(256), origin, unsent: Mutex::default() }
+        Self::new("doudou_jobs")
     }
 }
 
 impl Signals {
+    pub(crate) fn new(channel: &'static str) -> Self {
+        Self {
+            channel,
+            is_deaf: AtomicBool::new(false),
+            sender: broadcast::Sender::new(256),
+            origin: format!("{:016x}", doudou_context::random()),
+            unsent: Mutex::default(),
+        }
+    }
+
+    #[cfg(feature = "topics")]
+    pub(crate) fn is_deaf(&self) -> bool {
+        self.is_deaf.load(Ordering::Relaxed)
+    }
+
     pub(crate) fn subscribe(&self) -> broadcast::Receiver<Signal> {
         self.sender.subscribe()
     }
@@ -61,7 +79,8 @@ impl Signals {
         tokio::spawn(async move {
             while let Some(kinds) = self.take_unsent() {
                 for kind in kinds {
-                    let _ = db.execute(sql, (CHANNEL, format!("{} {kind}", self.origin))).await;
+                    let _ =
+                        db.execute(sql, (self.channel, format!("{} {kind}", self.origin))).await;
                 }
                 tokio::time::sleep(COLLECT).await;
             }
@@ -82,8 +101,12 @@ impl Signals {
                 self.wake(kind.into(), Duration::ZERO);
             }
         };
-        while let Err(error) = db.listen(CHANNEL, &receive).await {
-            tracing::debug!("cannot listen for jobs, so they are only polled for now: {error}");
+        loop {
+            self.is_deaf.store(false, Ordering::Relaxed);
+            let ended = db.listen(self.channel, &receive).await;
+            self.is_deaf.store(true, Ordering::Relaxed);
+            let Err(error) = ended else { return };
+            tracing::debug!(self.channel, "cannot listen, so only polls find news: {error}");
             tokio::time::sleep(RECONNECT).await;
         }
     }

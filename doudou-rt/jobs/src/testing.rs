@@ -49,12 +49,16 @@ impl TestWorker {
     }
 
     async fn start(worker: Worker, db: &Db, time: Option<i64>) -> Result<Self> {
-        let worker = worker.prepare(db).await?;
+        #[cfg_attr(not(feature = "topics"), allow(unused_mut))]
+        let mut worker = worker.prepare(db).await?;
         worker.store.freeze(time.unwrap_or(worker.store.time().await?));
+        #[cfg(feature = "topics")]
+        worker.subscribe(true).await?;
         worker.register().await.map(|()| Self(worker))
     }
 
-    /// Runs the jobs that are due, including those that they store. Returns the attempts in order.
+    /// Runs the jobs that are due, including those that they store, and those of the events that the
+    /// worker's subscriptions have yet to get. Returns the attempts in order.
     pub async fn run_due(&self) -> Vec<Run> {
         self.advance(Duration::ZERO).await
     }
@@ -121,6 +125,10 @@ impl TestWorker {
                     continue 'next;
                 }
                 times.extend(outlook.claim().filter(|time| *time > now));
+            }
+            #[cfg(feature = "topics")]
+            if worker.catch_up().await? {
+                continue;
             }
             return Ok(times.into_iter().min());
         }

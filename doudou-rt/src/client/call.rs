@@ -1,7 +1,7 @@
 //! The future returned by client methods.
 
-use super::exchange::{self, ReadMode};
-use super::{Answer, ClientError, Request};
+use super::exchange::ReadMode;
+use super::{Answer, ClientError, Request, resume};
 use crate::codec::Shape;
 use crate::{Problem, ProblemType};
 use std::fmt;
@@ -185,7 +185,7 @@ impl<T, E: ProblemType> Future for Call<T, E> {
         if let State::Waiting(request, mode) = &mut self.state {
             let mode = *mode;
             if let Some(request) = request.take() {
-                self.state = State::Running(exchange::begin(request, mode));
+                self.state = State::Running(resume::begin(request, mode));
             }
         }
         let (State::Running(exchange) | State::Mocked(exchange)) = &mut self.state else {

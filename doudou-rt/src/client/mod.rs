@@ -49,6 +49,7 @@ mod recorded;
 mod redirect;
 mod reply;
 mod request;
+mod resume;
 mod retry;
 mod spec;
 mod timeouts;

@@ -14,7 +14,7 @@ use std::task::{Context, Poll, ready};
 const FORM: &str = "application/x-www-form-urlencoded";
 
 /// A request body under construction.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum Payload {
     /// A content type and the encoded body.
     Bytes(&'static str, Bytes),
@@ -60,7 +60,7 @@ impl From<Source> for reqwest::Body {
 }
 
 /// The parts of a form, in the order in which they are sent.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Parts {
     boundary: String,
     body: PartsBody,

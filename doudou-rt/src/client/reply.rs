@@ -6,6 +6,7 @@ use super::balance::Pick;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
 use super::undecoded::{self, Undecoded};
+use crate::body::events::receiver::Resumption;
 use crate::body::shape;
 use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
@@ -51,8 +52,21 @@ impl fmt::Debug for Answer {
 enum Content {
     Whole(Bytes),
     Stream(Body),
+    /// The stream of a topic.
+    Resumable(Box<(Body, Resumption)>),
     /// The typed result of a mock, which needs no decoding.
     Mocked(Box<dyn Any + Send>),
+}
+
+impl Content {
+    fn into_stream(self) -> (Body, Option<Resumption>) {
+        match self {
+            Self::Whole(bytes) => (bytes.into(), None),
+            Self::Stream(body) => (body, None),
+            Self::Resumable(both) => (both.0, Some(both.1)),
+            Self::Mocked(_) => (Body::default(), None),
+        }
+    }
 }
 
 impl Answer {
@@ -120,8 +134,18 @@ impl Answer {
     pub fn into_bytes(self) -> Bytes {
         match self.content {
             Content::Whole(bytes) => bytes,
-            Content::Stream(_) | Content::Mocked(_) => Bytes::new(),
+            Content::Stream(_) | Content::Resumable(_) | Content::Mocked(_) => Bytes::new(),
         }
+    }
+
+    pub(super) fn into_body(self) -> Body {
+        self.content.into_stream().0
+    }
+
+    /// Lets the event stream in this answer continue in later ones.
+    pub(super) fn resumed_by(self, resumption: Resumption) -> Self {
+        let (body, _) = self.content.into_stream();
+        Self { content: Content::Resumable(Box::new((body, resumption))), ..self }
     }
 
     /// Keeps the request in flight until a streamed body ends.
@@ -167,7 +191,7 @@ impl Answer {
     fn bytes(&self) -> &[u8] {
         match &self.content {
             Content::Whole(bytes) => bytes,
-            Content::Stream(_) | Content::Mocked(_) => &[],
+            Content::Stream(_) | Content::Resumable(_) | Content::Mocked(_) => &[],
         }
     }
 
@@ -235,12 +259,7 @@ impl Answer {
 
     /// Converts the response to a download, which streams the body if it hasn't arrived yet.
     pub fn download(self) -> Download {
-        let body = match self.content {
-            Content::Whole(bytes) => bytes.into(),
-            Content::Stream(body) => body,
-            Content::Mocked(_) => Body::default(),
-        };
-        Download::received(&self.headers, body)
+        Download::received(&self.headers, self.content.into_stream().0)
     }
 
     /// Converts the response to an event stream, checking its content type.
@@ -255,12 +274,8 @@ impl Answer {
                 Error::custom(format_args!("the content type is `{found}`, not `{EVENTS}`"));
             return Err(self.wrong(wrong));
         }
-        let body = match self.content {
-            Content::Whole(bytes) => bytes.into(),
-            Content::Stream(body) => body,
-            Content::Mocked(_) => Body::default(),
-        };
-        Ok(EventStream::received(body, self.shape))
+        let (body, resumption) = self.content.into_stream();
+        Ok(EventStream::received(body, self.shape, resumption))
     }
 
     fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {

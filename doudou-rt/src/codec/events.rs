@@ -6,11 +6,12 @@
 use super::Rejection;
 use super::json::Writer;
 use super::reply::with_status;
+use crate::body::events::{Item, Source, X_STREAM_START};
 use crate::service::BoxFuture;
 use crate::service::admission::Validity;
 use crate::{Authenticate, Body, BoxError, EventStream, Problem, Response, Route, StreamError};
 use bytes::Bytes;
-use futures_util::{Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE, HeaderMap, HeaderValue};
 use http::request::Parts;
 use http_body::Frame;
@@ -34,6 +35,8 @@ const END_ID: &str = "doudou-end";
 /// The client that requests an event stream.
 pub struct Subscriber {
     is_event_source: bool,
+    /// The id after which it asks to continue.
+    last_id: Option<Box<[u8]>>,
     /// Ends with the client's credentials.
     expiry: Option<BoxFuture<Problem>>,
 }
@@ -50,7 +53,9 @@ impl Subscriber {
         let has = |name: &str, value: &str| headers.get(name).is_some_and(|found| found == value);
         let is_event_source =
             has(ACCEPT.as_str(), EVENT_STREAM) && has(CACHE_CONTROL.as_str(), "no-cache");
-        (!has("last-event-id", END_ID)).then_some(Self { is_event_source, expiry: None })
+        let last_id = headers.get("last-event-id").filter(|id| !id.is_empty());
+        let last_id = last_id.map(|id| id.as_bytes().into());
+        (!has("last-event-id", END_ID)).then_some(Self { is_event_source, last_id, expiry: None })
     }
 
     /// Limits the stream to the validity of the request's credentials.
@@ -78,12 +83,20 @@ impl Subscriber {
     ///
     /// # Errors
     ///
-    /// 500 for an invalid status code.
+    /// 500 for an invalid status code, and for a topic's stream that doesn't continue after the
+    /// client's last event.
     pub fn events<T: Serialize + 'static>(
         self,
         status: u16,
         events: EventStream<T>,
     ) -> Result<Response, Rejection> {
+        if let (Some(start), Some(last_id)) = (&events.start, &self.last_id)
+            && start.requested.as_deref().map(str::as_bytes) != Some(last_id)
+        {
+            let mistake = "a caller that reconnects would miss or repeat events; give the method \
+                           `#[header] last_event_id: Option<String>`, and pass it to the topic";
+            return Err(Problem::internal(&*BoxError::from(mistake)).into());
+        }
         respond(status, events, Some(self))
     }
 
@@ -115,35 +128,66 @@ fn respond<T: Serialize + 'static>(
     subscriber: Option<Subscriber>,
 ) -> Result<Response, Rejection> {
     let mut id_of = events.id_of.take();
-    let texts = events.map(move |value| {
-        let text = value.and_then(|value| {
-            let mut json = Writer::new(Vec::with_capacity(128));
-            value.serialize(&mut json)?;
-            message(json.buffer, id_of.as_mut().map(|id_of| id_of(&value)))
+    let start = events.start.take().map(|start| start.id);
+    let is_topic = start.is_some();
+    let texts = stream::poll_fn(move |context| events.poll_item(context)).map(move |item| {
+        let text = item.and_then(|Item { value, source }| match source.filter(|_| is_topic) {
+            Some(source) => topic_message(value.as_ref(), *source),
+            None => value.map_or_else(
+                || Ok(":\n\n".to_owned()),
+                |value| message(&value, id_of.as_mut().map(|id_of| id_of(&value))),
+            ),
         });
         text.map_err(StreamError::into_problem)
     });
-    let body = Events { texts, subscriber, ended: false, keep_alive: None };
+    // A client that loses its connection before the first event needs an id too.
+    let first = start.as_ref().map(|id| Ok(format!("id: {id}\n\n")));
+    let texts = stream::iter(first).chain(texts);
+    let body = Events { texts, subscriber, is_topic, ended: false, keep_alive: None };
     let mut response = with_status(status, Body::stream(body))?;
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(EVENT_STREAM));
+    if let Some(id) = start.and_then(|id| id.try_into().ok()) {
+        headers.insert(X_STREAM_START, id);
+    }
     disable_buffering(headers);
     Ok(response)
 }
 
-/// Formats the event of a value.
-fn message(mut json: Vec<u8>, id: Option<String>) -> Result<String, StreamError> {
-    // The white space of a `RawValue` may have line breaks, which would end the data.
+fn to_json(value: &impl Serialize) -> Result<Vec<u8>, StreamError> {
+    let mut json = Writer::new(Vec::with_capacity(128));
+    value.serialize(&mut json)?;
+    Ok(json.buffer)
+}
+
+/// Formats a field whose value is JSON.
+fn field(name: &str, mut json: Vec<u8>) -> Result<String, StreamError> {
+    // The white space of a `RawValue` may have line breaks, which would end the field.
     for byte in &mut json {
         *byte = b' '.max(*byte);
     }
     let json = str::from_utf8(&json).map_err(|error| StreamError::Broken(error.into()))?;
-    let Some(id) = id else { return Ok(format!("data: {json}\n\n")) };
+    Ok(format!("{name}: {json}\n"))
+}
+
+/// Formats the event of a value.
+fn message(value: &impl Serialize, id: Option<String>) -> Result<String, StreamError> {
+    let data = field("data", to_json(value)?)?;
+    let Some(id) = id else { return Ok(data + "\n") };
     if id.is_empty() || id.contains(char::is_control) || id.trim_ascii() != id || id == END_ID {
         let reason = format!("{id:?} can't be an event id; see `EventStream::with_ids`");
         return Err(StreamError::Broken(reason.into()));
     }
-    Ok(format!("data: {json}\nid: {id}\n\n"))
+    Ok(format!("{data}id: {id}\n\n"))
+}
+
+/// Formats a position of a topic, with its event if there is one.
+fn topic_message(value: Option<&impl Serialize>, source: Source) -> Result<String, StreamError> {
+    let Source { id, origin, json } = source;
+    let data = value.map(|value| json.map_or_else(|| to_json(value), |json| Ok(json.into_bytes())));
+    let data = data.map(|json| field("data", json?)).transpose()?.unwrap_or_default();
+    let origin = origin.map(|json| field("origin", json.into_bytes())).transpose()?;
+    Ok(format!("{data}{}id: {id}\n\n", origin.unwrap_or_default()))
 }
 
 fn error_event(problem: &Problem, id: Option<&str>) -> String {
@@ -165,6 +209,7 @@ pin_project! {
         #[pin]
         texts: S,
         subscriber: Option<Subscriber>,
+        is_topic: bool,
         ended: bool,
         // Keep-alive timer, created when the stream is first pending.
         keep_alive: Option<Pin<Box<Sleep>>>,
@@ -194,7 +239,9 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
             Poll::Ready(Some(Ok(text))) => text,
             Poll::Ready(Some(Err(problem))) => {
                 *this.ended = true;
-                error_event(&problem, this.subscriber.is_some().then_some(END_ID))
+                // Another replica, or this one later, may be able to continue a topic.
+                let is_final = !(*this.is_topic && problem.status == 503);
+                error_event(&problem, (this.subscriber.is_some() && is_final).then_some(END_ID))
             }
             Poll::Ready(None) => {
                 *this.ended = true;

@@ -44,6 +44,25 @@ pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFam
     }
     let mut families =
         [doudou_jobs::gather(), stored.collect(), oldest.collect(), retried.collect()].concat();
+    #[cfg(feature = "topics")]
+    families.extend(lags(queues).await?);
     families.retain(|family| !family.get_metric().is_empty());
     Ok(families)
+}
+
+/// Returns the metric of the subscriptions.
+#[cfg(feature = "topics")]
+async fn lags(queues: &[Queue]) -> prometheus::Result<Vec<MetricFamily>> {
+    let help = "Time since the moment up to which a subscription has all events.";
+    let lags = GaugeVec::new(Opts::new("subscription_lag_seconds", help), &["name"])?;
+    for queue in queues {
+        let Ok(Ok(standings)) = tokio::time::timeout(PATIENCE, queue.subscriptions()).await else {
+            tracing::warn!("the metrics lack the subscriptions, which can't be read now");
+            continue;
+        };
+        for standing in standings {
+            lags.with_label_values(&[&standing.name]).set(standing.lag as f64 / 1000.0);
+        }
+    }
+    Ok(lags.collect())
 }

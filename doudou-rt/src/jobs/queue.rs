@@ -39,6 +39,18 @@ impl Queue {
         self.runs(kind).then(|| redactor.text(&without_encoded_body(payload)))
     }
 
+    /// Returns the state of each subscription that this server follows.
+    #[cfg(feature = "topics")]
+    pub(crate) async fn subscriptions(
+        &self,
+    ) -> doudou_db::Result<Vec<doudou_jobs::topics::Standing>> {
+        let mut standings = Vec::new();
+        for name in Vec::from_iter(self.worker.subscriptions()) {
+            standings.extend(self.store.standing(name).await?);
+        }
+        Ok(standings)
+    }
+
     /// Counts the jobs of each kind that is stored or runs here.
     pub(crate) async fn counts(&self) -> doudou_db::Result<Vec<Count>> {
         let mut counts = self.store.counts().await?;

@@ -1,9 +1,10 @@
-//! The services that the tests of idempotency keys and stored calls use.
+//! The services that the tests of idempotency keys, stored calls and topics use.
 #![allow(missing_docs, missing_debug_implementations)]
 
 pub mod bank;
 pub mod desk;
 pub mod domain;
+pub mod press;
 
 doudou_rt::include_tables!(pub mod dao, "domain");
 

@@ -16,6 +16,8 @@ async fn serve() -> doudou_rt::Result<()> {
     let db = Db::from_env().await?;
     db.sync(dao::TABLES).await?;
     let (checkout, delivery) = checkout::server(db.clone(), BillingClient::from_env()?);
+    // The guide to tenants has added a table with tenants.
+    let shared = Db::clone(&db.all_tenants());
     let logins = accounts::app(&db)?;
     let server = Server::new((
         api::BookshopServer::new(App { db: db.clone() }),
@@ -31,7 +33,7 @@ async fn serve() -> doudou_rt::Result<()> {
         ),
         covers::server(std::env::temp_dir().join("doudou-covers"))?,
         bookshop::shelves::server(db.clone())?,
-        (quotes::server()?, sales::server(), stock::server(), visits::server()),
+        (quotes::server()?, sales::server(shared), stock::server(), visits::server()),
         (chores::server(db.clone()), billing::server(db.clone()), checkout),
     ));
     let server = server.jobs(delivery, db.clone());

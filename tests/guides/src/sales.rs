@@ -1,62 +1,69 @@
-use doudou_rt::{Error, EventStream, Result, Service};
-use futures_util::stream;
+use doudou_rt::topics::Topic;
+use doudou_rt::{EventStream, Result, Service, db::Db};
 use serde::{Deserialize, Serialize};
-use tokio::sync::broadcast;
+
+use crate::dao::book;
 
 doudou_rt::include_service!(pub mod api, "sales");
 
-#[doudou_rt::service]
-pub trait Sales {
-    /// Announces a sale.
-    async fn post_sale(&self, sale: Sale) -> Result<()>;
+const SALES: Topic<Sale> = Topic::new("bookshop.sales");
 
-    /// Sends each sale from now on.
-    async fn get_sales(&self) -> Result<EventStream<Sale>>;
-
-    /// Counts to three. A caller that reconnects continues after its last number.
-    async fn get_numbers(&self, #[header] last_event_id: Option<u32>) -> Result<EventStream<u32>>;
-}
-
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Sale {
     pub title: String,
 }
 
-pub struct App {
-    sales: broadcast::Sender<Sale>,
+#[doudou_rt::service]
+pub trait Sales {
+    #[post("/shops/{shop}/sales")]
+    async fn sell(&self, shop: u64, sale: Sale) -> Result<()>;
+
+    /// Sends the sales of one shop.
+    #[get("/shops/{shop}/sales")]
+    async fn watch(
+        &self,
+        shop: u64,
+        #[header] last_event_id: Option<String>,
+    ) -> Result<EventStream<Sale>>;
+
+    /// Sends the sales of all shops, for other services.
+    #[get("/sales")]
+    async fn watch_all(&self, #[header] last_event_id: Option<String>)
+    -> Result<EventStream<Sale>>;
 }
+
+pub struct App(Db);
 
 impl Sales for App {
-    async fn post_sale(&self, sale: Sale) -> Result<()> {
-        // Sending fails only if there is no subscriber.
-        let _ = self.sales.send(sale);
-        Ok(())
+    async fn sell(&self, shop: u64, sale: Sale) -> Result<()> {
+        let work = async |db: Db| {
+            db.update_where(book::TITLE.eq(&sale.title), book::PRICE.increase(10)).await?;
+            SALES.publish(&db, shop, &sale).await
+        };
+        Ok(self.0.transaction(work).await?)
     }
 
-    async fn get_sales(&self) -> Result<EventStream<Sale>> {
-        let sales = stream::unfold(self.sales.subscribe(), |mut receiver| async move {
-            let sale = receiver.recv().await.map_err(|_| Error::unavailable("sales were missed"));
-            Some((sale, receiver))
-        });
-        Ok(EventStream::new(sales))
+    async fn watch(&self, shop: u64, last_event_id: Option<String>) -> Result<EventStream<Sale>> {
+        SALES.stream(&self.0, shop, last_event_id).await
     }
 
-    async fn get_numbers(&self, last_event_id: Option<u32>) -> Result<EventStream<u32>> {
-        let unseen = (1..=3).filter(|number| Some(*number) > last_event_id);
-        Ok(EventStream::from_iter(unseen).with_ids(|number| *number))
+    async fn watch_all(&self, last_event_id: Option<String>) -> Result<EventStream<Sale>> {
+        SALES.stream_all(&self.0, last_event_id).await
     }
 }
 
-pub fn server() -> impl Service {
-    api::SalesServer::new(App { sales: broadcast::Sender::new(100) })
+pub fn server(db: Db) -> impl Service {
+    api::SalesServer::new(App(db))
 }
 
-#[tokio::test]
-async fn a_subscriber_gets_a_sale() {
-    use futures_util::StreamExt;
+#[doudou_rt::jobs]
+pub trait Stocking {
+    async fn reorder(&self, db: Db, sale: Sale) -> Result<()>;
+}
 
-    let shop = api::SalesClient::from(doudou_rt::testing::client(server()));
-    let mut sales = shop.get_sales().await.unwrap();
-    shop.post_sale(Sale { title: "Emma".into() }).await.unwrap();
-    assert_eq!(sales.next().await.unwrap().unwrap().title, "Emma");
+/// Pass the result to `Server::jobs`.
+pub fn worker(shop: api::SalesClient, jobs: impl Stocking) -> doudou_rt::jobs::Worker {
+    let open = move |after| shop.watch_all(after);
+    let sales = doudou_rt::topics::subscribe("depot.sales", open, StockingJobs::reorder);
+    doudou_rt::jobs::Worker::from(sales).and(StockingWorker::new(jobs))
 }

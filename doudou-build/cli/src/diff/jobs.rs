@@ -1,4 +1,4 @@
-//! Finds the changes that the stored jobs of the old version would not survive.
+//! Finds the changes that the stored jobs and events of the old version would not survive.
 
 use std::path::Path;
 
@@ -11,33 +11,32 @@ use crate::output;
 
 /// Returns the breaking changes between two source folders. `prefix` precedes each file name.
 pub(super) fn changes(old: &Path, new: &Path, prefix: &str) -> Result<Vec<String>> {
-    let (old, new, mut changes) = (read(old), read(new), Vec::new());
-    for StoredJob { kind, document, opaque, is_scheduled, .. } in &old {
-        let Some(job) = new.iter().find(|job| job.kind == *kind) else {
-            let cure = "keep the method until none is left, or give its successor the old name with \
-                        `#[job(name = \"…\")]` or `#[jobs(name = \"…\")]`";
-            let ticks = if *is_scheduled { "ticks" } else { "jobs" };
-            changes.push(format!(
-                "the job `{kind}` was removed, so its stored {ticks} would never run; {cure}"
-            ));
+    let new = read(new);
+    let mut changes = Vec::new();
+    for old in &read(old) {
+        let StoredJob { kind, document, opaque, is_topic, .. } = old;
+        let Some(job) = new.iter().find(|job| job.kind == *kind && job.is_topic == *is_topic)
+        else {
+            changes.push(removal(old));
             continue;
         };
+        let (noun, rows) = if *is_topic { ("topic", "events") } else { ("job", "jobs") };
         let found =
             doudou_build::compat(document, &job.document).context("can't compare the jobs")?;
         let location = job.location.strip_prefix(prefix).unwrap_or(&job.location);
+        let subject = format!("{prefix}{location}: stored {rows} of `{kind}`");
         changes.extend(tooling::summarise(&found).iter().map(|change| {
-            let message = change.message.replace(" in requests", "");
-            format!("{prefix}{location}: stored jobs of `{kind}` would fail: {message}")
+            format!("{subject} would fail: {}", change.message.replace(" in requests", ""))
         }));
-        changes.extend(renames(document, &job.document).iter().map(|(old, new)| {
+        changes.extend(renames(old, job).iter().map(|(old, new)| {
             format!(
-                "{prefix}{location}: stored jobs of `{kind}` would lose `{old}`, if `{new}` is its \
-                 new name; keep the name, or add and remove the two in separate releases"
+                "{subject} would lose `{old}`, if `{new}` is its new name; keep the name, or add \
+                 and remove the two in separate releases"
             )
         }));
         for (name, ty) in opaque.iter().chain(job.opaque.iter().filter(|it| !opaque.contains(it))) {
             output::warning(format_args!(
-                "the argument `{name}` of the job `{kind}` isn't fully compared: `{ty}` has no \
+                "the argument `{name}` of the {noun} `{kind}` isn't fully compared: `{ty}` has no \
                  complete schema"
             ));
         }
@@ -45,13 +44,31 @@ pub(super) fn changes(old: &Path, new: &Path, prefix: &str) -> Result<Vec<String
     Ok(changes)
 }
 
-/// Pairs the removed arguments with the new optional ones, which would be `None` without an error.
-fn renames(old: &str, new: &str) -> Vec<(String, String)> {
-    let [old, new] = [old, new].map(|document| {
-        let document: Value = serde_json::from_str(document).unwrap_or_default();
-        document["paths"]["/"]["post"]["requestBody"]["content"]["application/json"]["schema"]
-            .clone()
-    });
+fn removal(StoredJob { kind, is_scheduled, is_topic, .. }: &StoredJob) -> String {
+    if *is_topic {
+        return format!(
+            "the topic `{kind}` was removed or renamed, so its readers would never get its stored \
+             events; keep it until all have moved to its successor"
+        );
+    }
+    let cure = "keep the method until none is left, or give its successor the old name with \
+                `#[job(name = \"…\")]` or `#[jobs(name = \"…\")]`";
+    let ticks = if *is_scheduled { "ticks" } else { "jobs" };
+    format!("the job `{kind}` was removed, so its stored {ticks} would never run; {cure}")
+}
+
+/// Returns the schema of a job's arguments, or of the fields of an event.
+fn fields(stored: &StoredJob) -> Value {
+    let document: Value = serde_json::from_str(&stored.document).unwrap_or_default();
+    let arguments =
+        &document["paths"]["/"]["post"]["requestBody"]["content"]["application/json"]["schema"];
+    let event = arguments["properties"]["event"]["$ref"].as_str().filter(|_| stored.is_topic);
+    event.and_then(|path| document.pointer(path.strip_prefix('#')?)).unwrap_or(arguments).clone()
+}
+
+/// Pairs the removed fields with the new optional ones, which would be `None` without an error.
+fn renames(old: &StoredJob, new: &StoredJob) -> Vec<(String, String)> {
+    let [old, new] = [old, new].map(fields);
     let only_in = |one: &Value, other: &Value| -> Vec<String> {
         let names = one["properties"].as_object().into_iter().flat_map(Map::keys);
         names.filter(|name| other["properties"].get(name).is_none()).cloned().collect()

@@ -1,4 +1,4 @@
-//! Finds the outboxes whose stored calls no worker of the new version would deliver.
+//! Finds the outboxes and subscriptions whose stored work no worker of the new version would continue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -9,26 +9,51 @@ use syn::{Attribute, Expr, ExprCall, ExprLit, ItemConst, ItemFn, ItemMod, Lit};
 use crate::files::{self, TextFile};
 use crate::output;
 
-/// Returns the breaking changes between two source folders.
-pub(super) fn changes(old: &Path, new: &Path) -> Vec<String> {
-    let [old, new] = [old, new].map(names);
-    if old.contains(&None) || new.contains(&None) {
-        output::warning(
-            "the name of an outbox isn't compared: it is no string literal or constant",
-        );
-    }
-    let changes = old.difference(&new).flatten().map(|name| {
-        format!(
-            "the outbox `{name}` was removed or renamed, so its stored calls would never be \
-             delivered; keep its worker until none is left"
-        )
-    });
-    changes.collect()
+/// A function whose first argument names stored work.
+struct Named {
+    function: &'static str,
+    arguments: usize,
+    noun: &'static str,
+    /// The result of a new name.
+    loss: &'static str,
 }
 
-/// Returns the names of a package's outboxes, with `None` for those that are computed.
-fn names(folder: &Path) -> BTreeSet<Option<String>> {
-    let mut found = Found::default();
+const NAMED: [Named; 2] = [
+    Named {
+        function: "outbox",
+        arguments: 2,
+        noun: "outbox",
+        loss: "its stored calls would never be delivered; keep its worker until none is left",
+    },
+    Named {
+        function: "subscribe",
+        arguments: 3,
+        noun: "subscription",
+        loss: "the events that it has yet to get would be missed; keep the name",
+    },
+];
+
+/// Returns the breaking changes between two source folders.
+pub(super) fn changes(old: &Path, new: &Path) -> Vec<String> {
+    let mut changes = Vec::new();
+    for named @ Named { noun, loss, .. } in &NAMED {
+        let [old, new] = [old, new].map(|folder| names(folder, named));
+        if old.contains(&None) || new.contains(&None) {
+            output::warning(format_args!(
+                "the name of one {noun} isn't compared: it is no string literal or constant"
+            ));
+        }
+        let lost = old.difference(&new).flatten();
+        changes.extend(
+            lost.map(|name| format!("the {noun} `{name}` was removed or renamed, so {loss}")),
+        );
+    }
+    changes
+}
+
+/// Returns the names that a package passes to a function, with `None` for those that are computed.
+fn names(folder: &Path, named: &'static Named) -> BTreeSet<Option<String>> {
+    let mut found = Found { named, arguments: Vec::new(), constants: BTreeMap::new() };
     for path in files::rust_files(&folder.join("src")) {
         if let Ok(file) = TextFile::read(&path).and_then(|file| file.parse_rust()) {
             found.visit_file(&file);
@@ -45,9 +70,9 @@ fn names(folder: &Path) -> BTreeSet<Option<String>> {
     values.map(text).collect()
 }
 
-#[derive(Default)]
 struct Found {
-    /// The first argument of each call of `outbox`.
+    named: &'static Named,
+    /// The first argument of each call of the function.
     arguments: Vec<Expr>,
     /// The values of all constants, by their names.
     constants: BTreeMap<String, Vec<Expr>>,
@@ -68,7 +93,10 @@ fn is_test(attributes: &[Attribute]) -> bool {
 
 impl Visit<'_> for Found {
     fn visit_expr_call(&mut self, call: &ExprCall) {
-        if call.args.len() == 2 && last_name(&call.func).is_some_and(|name| name == "outbox") {
+        let Named { function, arguments, .. } = self.named;
+        if call.args.len() == *arguments
+            && last_name(&call.func).is_some_and(|name| name == *function)
+        {
             self.arguments.push(call.args[0].clone());
         }
         visit::visit_expr_call(self, call);

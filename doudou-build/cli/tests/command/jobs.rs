@@ -95,6 +95,51 @@ fn diff_reports_renames_that_lose_stored_work() {
     }
 }
 
+const SALES: &str = r#"
+use doudou_rt::{EventStream, Result, topics::{Topic, subscribe}};
+
+#[doudou_rt::service]
+pub trait Shop {
+    async fn get_sales(&self, #[header] last_event_id: Option<String>) -> Result<EventStream<Sale>>;
+}
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct Sale { pub title: String, pub note: Option<String>, pub payment: Payment }
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub enum Payment { Card, Cash }
+
+const SALES: Topic<Sale> = Topic::new("shop.sales").keep(WEEK);
+
+fn workers() {
+    let _ = subscribe("shop.ranking", open, handle);
+}
+"#;
+
+#[test]
+fn diff_reports_what_stored_events_and_subscribers_would_not_survive() {
+    let folder = Folder::project("shop");
+    folder.write("src/svc.rs", SALES);
+    folder.run(0, "git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a");
+    for (old, new, code, text) in [
+        ("title: String", "title: String, pub tax: Option<u32>", 0, "0 breaking"),
+        (
+            "title: String",
+            "title: String, pub tax: u32",
+            1,
+            "stored events of `shop.sales` would fail",
+        ),
+        ("Card, Cash", "Card", 1, "stored events of `shop.sales` would fail"),
+        ("Card, Cash", "Card, Cash, Voucher", 1, "Voucher"),
+        ("note:", "text:", 1, "would lose `note`"),
+        ("shop.sales", "shop.orders", 1, "the topic `shop.sales` was removed or renamed"),
+        ("shop.ranking", "shop.charts", 1, "the subscription `shop.ranking` was removed"),
+    ] {
+        folder.write("src/svc.rs", &SALES.replace(old, new));
+        folder.expect(code, "doudou diff", &[text]);
+    }
+}
+
 #[test]
 fn ddl_creates_the_tables_of_jobs_and_never_prunes_them() {
     let folder = Folder::project("shop");

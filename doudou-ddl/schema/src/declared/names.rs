@@ -31,8 +31,14 @@ pub const KEYS: &str = "doudou_keys";
 /// The table that orders the jobs of each key, without the prefix.
 pub const TURNS: &str = "doudou_turns";
 
+/// The table of the events of topics, without the prefix.
+pub const EVENTS: &str = "doudou_events";
+
+/// The table of the subscriptions to topics, without the prefix.
+pub const SUBSCRIPTIONS: &str = "doudou_subscriptions";
+
 /// Our tables whose names take the prefix.
-const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS];
+const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCRIPTIONS];
 
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]

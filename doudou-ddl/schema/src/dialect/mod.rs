@@ -111,6 +111,11 @@ pub(crate) trait Dialect: Sync {
         format!("{name} bigint NOT NULL")
     }
 
+    /// Returns the definition of a primary key that the database numbers.
+    fn numbered_key(&self, name: &str) -> String {
+        format!("{name} integer PRIMARY KEY")
+    }
+
     /// Whether `CREATE TABLE` declares the indexes. Otherwise they follow in the same transaction.
     fn has_inline_indexes(&self) -> bool {
         false

@@ -47,6 +47,10 @@ impl Dialect for MySql {
         format!("{name} bigint NOT NULL AUTO_INCREMENT, INDEX ({name})")
     }
 
+    fn numbered_key(&self, name: &str) -> String {
+        format!("{name} bigint NOT NULL AUTO_INCREMENT PRIMARY KEY")
+    }
+
     fn names(&self) -> (&'static str, &'static str) {
         ("varchar(190)", "varbinary(760)")
     }

@@ -33,6 +33,8 @@ pub(crate) struct Bindings {
     pub(crate) has_jobs: bool,
     /// Whether it needs the table of logins beside those.
     pub(crate) has_logins: bool,
+    /// Whether it needs the tables of topics beside those of jobs.
+    pub(crate) has_topics: bool,
 }
 
 /// A table and its struct.
@@ -129,6 +131,7 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
     Ok(Bindings {
         has_jobs: manifest::has_jobs(domain),
         has_logins: manifest::has_logins(domain),
+        has_topics: manifest::has_topics(domain),
         tables,
         values: binder.values.into_values().flatten().collect(),
         diagnostics,

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use doudou_schema::Kind;
+use doudou_schema::jobs::Feature;
 
 use super::handle::Db;
 use super::own_tables;
@@ -88,15 +89,15 @@ impl Db {
         backend::admin(&self.0.shared.options.target)?.listen(channel, receive).await
     }
 
-    /// Creates the tables of jobs where a [`release`](Self::release) would, or else requires them.
-    pub async fn prepare_jobs(&self) -> Result<()> {
+    /// Creates the tables of a feature where a [`release`](Self::release) would, or else requires them.
+    pub async fn prepare_for(&self, feature: Feature) -> Result<()> {
         let db = self.pool();
         // A task of its own returns the connection in order, even if the caller is cancelled.
         let task = tokio::spawn(async move {
             let options = &db.0.shared.options;
             let mut connection = db.admin().await?;
             let applies = options.is_sync_unset || options.sync == SyncMode::Apply;
-            let result = own_tables::require_jobs(&mut connection, options, applies).await;
+            let result = own_tables::require(feature, &mut connection, options, applies).await;
             connection.close().await.map_err(failed).and(result)
         });
         task.await.map_err(failed)?

@@ -1,7 +1,7 @@
-//! Creates the tables of jobs and logins, or requires them where no table may be changed.
+//! Creates the tables of jobs, logins and topics, or requires them where no table may be changed.
 
 use doudou_schema::Connection;
-use doudou_schema::jobs::{self, Missing};
+use doudou_schema::jobs::{self, Feature};
 
 use super::sync::failed;
 use super::sync_messages::command;
@@ -16,50 +16,42 @@ pub(super) async fn sync(
     options: &Options,
     applies: bool,
 ) -> Result<()> {
-    let Tables(_, has_jobs, has_logins) = tables;
-    // The program may have no jobs, so only the start of a worker requires their tables.
-    if has_jobs && let Err(problem) = require_jobs(connection, options, applies).await {
-        tracing::warn!("jobs and idempotency keys are unavailable: {problem}");
-    }
-    if has_logins {
-        let missing =
-            jobs::missing_for_logins(connection, &options.prefix).await.map_err(failed)?;
-        provide(connection, &missing, options, applies).await?;
+    for feature in tables.features() {
+        match require(feature, connection, options, applies).await {
+            // The program may have no jobs, so only the start of a worker requires their tables.
+            Err(problem) if feature == Feature::Jobs => {
+                tracing::warn!("jobs and idempotency keys are unavailable: {problem}");
+            }
+            other => other?,
+        }
     }
     Ok(())
 }
 
-pub(super) async fn require_jobs(
+pub(super) async fn require(
+    feature: Feature,
     connection: &mut Connection,
     options: &Options,
     applies: bool,
 ) -> Result<()> {
-    let missing = jobs::missing(connection, &options.prefix).await.map_err(failed)?;
-    match provide(connection, &missing, options, applies).await {
+    let missing = jobs::missing(feature, connection, &options.prefix).await.map_err(failed)?;
+    let command = command(options);
+    let provided = match missing.first() {
+        Some(table) if !applies => Err(Error::Schema(format!(
+            "{} need the table `{}`, which is missing or may not be read; run {command}, or start \
+             with DB_SYNC=apply",
+            feature.name(),
+            table.name
+        ))),
+        _ => jobs::create(connection, &missing)
+            .await
+            .map_err(|error| failed(format!("{error}; run {command} with an account that may"))),
+    };
+    match provided {
         Err(error) if !missing.iter().any(|table| table.is_essential) => {
             tracing::warn!("jobs with a key can't be stored: {error}");
             Ok(())
         }
         other => other,
-    }
-}
-
-async fn provide(
-    connection: &mut Connection,
-    missing: &[Missing],
-    options: &Options,
-    applies: bool,
-) -> Result<()> {
-    let command = command(options);
-    match missing.first() {
-        Some(table) if !applies => Err(Error::Schema(format!(
-            "{} need the table `{}`, which is missing or may not be read; run {command}, or start \
-             with DB_SYNC=apply",
-            table.feature(),
-            table.name
-        ))),
-        _ => jobs::create(connection, missing)
-            .await
-            .map_err(|error| failed(format!("{error}; run {command} with an account that may"))),
     }
 }

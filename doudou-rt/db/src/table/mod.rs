@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::{OnceLock, PoisonError, RwLock};
 
 use doudou_schema::declared::{self, ForeignKey, Index};
+use doudou_schema::jobs::Feature;
 
 pub(crate) use column::{Column, Definition, Initial, Type};
 
@@ -41,30 +42,44 @@ pub trait Keyed: Table {
 #[derive(Debug, Clone, Copy)]
 pub struct Tables(
     pub(crate) &'static [&'static Shape],
-    /// Whether the tables of jobs belong to them.
-    pub(crate) bool,
-    /// Whether the table of logins does.
-    pub(crate) bool,
+    /// A bit for each [`Feature`] whose tables belong to them.
+    u8,
 );
 
 impl Tables {
     #[doc(hidden)]
     pub const fn new(shapes: &'static [&'static Shape]) -> Self {
-        Self(shapes, false, false)
+        Self(shapes, 0)
     }
 
     /// Adds the tables of jobs.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_jobs(self) -> Self {
-        Self(self.0, true, self.2)
+        self.with(Feature::Jobs)
     }
 
     /// Adds the tables of jobs and logins.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_logins(self) -> Self {
-        Self(self.0, true, true)
+        self.with_jobs().with(Feature::Logins)
+    }
+
+    /// Adds the tables of jobs and topics.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_topics(self) -> Self {
+        self.with_jobs().with(Feature::Topics)
+    }
+
+    const fn with(self, feature: Feature) -> Self {
+        Self(self.0, self.1 | 1 << feature as u8)
+    }
+
+    pub(crate) fn features(self) -> impl Iterator<Item = Feature> {
+        let all = [Feature::Jobs, Feature::Logins, Feature::Topics];
+        all.into_iter().filter(move |feature| self.1 & 1 << *feature as u8 != 0)
     }
 
     pub(crate) fn declared(self, prefix: &str) -> Vec<declared::Table> {

@@ -30,6 +30,10 @@ pub(super) struct Dialect {
     pub(super) tune: Option<&'static str>,
     /// The statement that sends a payload to a channel.
     pub(super) notify: Option<&'static str>,
+    /// A condition that holds for one transaction at a time, and doesn't wait. Its argument
+    /// identifies the lock. The lock of a paused process ends after some seconds.
+    #[cfg_attr(not(feature = "topics"), allow(dead_code))]
+    pub(super) try_lock: Option<&'static str>,
     pub(super) has_one_writer: bool,
 }
 
@@ -54,6 +58,10 @@ const POSTGRES: Dialect = Dialect {
          set_config('synchronous_commit', CASE WHEN ? THEN 'off' END, true)",
     ),
     notify: Some("SELECT pg_notify(?, ?)"),
+    try_lock: Some(
+        "(SELECT pg_try_advisory_xact_lock(hashtextextended(?, 0)) \
+         AND set_config('idle_in_transaction_session_timeout', '5s', true) <> '')",
+    ),
     has_one_writer: false,
 };
 
@@ -70,6 +78,7 @@ const MYSQL: Dialect = Dialect {
     forces_indexes: true,
     tune: None,
     notify: None,
+    try_lock: None,
     has_one_writer: false,
 };
 
@@ -86,6 +95,7 @@ const SQLITE: Dialect = Dialect {
     forces_indexes: false,
     tune: None,
     notify: None,
+    try_lock: None,
     has_one_writer: true,
 };
 

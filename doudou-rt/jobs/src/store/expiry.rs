@@ -15,14 +15,22 @@ impl Store {
     /// Deletes the rows of a table whose `expires_at` has passed, by their `id`. That happens in
     /// the background, and at most once a minute.
     pub fn expire(&self, table: &'static str) {
+        self.expire_with(table, move |store| async move { store.expire_now(table).await });
+    }
+
+    /// Like [`expire`](Self::expire), with the function that deletes the rows.
+    pub(super) fn expire_with<F>(&self, table: &'static str, delete: impl FnOnce(Self) -> F)
+    where
+        F: Future<Output = Result<()>> + Send + 'static,
+    {
         let mut expired = lock(&self.shared.expired);
         if expired.get(table).is_some_and(|last| last.elapsed() < INTERVAL) {
             return;
         }
         expired.insert(table, Instant::now());
-        let store = Self::of(&self.db.pool());
+        let deletion = delete(Self::of(&self.db.pool()));
         tokio::spawn(in_background(async move {
-            if let Err(error) = store.expire_now(table).await {
+            if let Err(error) = deletion.await {
                 tracing::warn!("cannot delete the expired rows of `{table}`: {error}");
             }
         }));

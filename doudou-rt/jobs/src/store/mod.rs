@@ -9,6 +9,8 @@ mod actions;
 mod batch;
 mod claims;
 mod dialect;
+#[cfg(feature = "topics")]
+pub(crate) mod events;
 mod expiry;
 mod format;
 mod insert;
@@ -16,6 +18,8 @@ mod outlook;
 mod recurring;
 mod results;
 mod schedules;
+#[cfg(feature = "topics")]
+pub(crate) mod subscriptions;
 mod survey;
 mod turns;
 mod unique;
@@ -26,7 +30,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Transaction, Value};
-use doudou_schema::declared::names::{JOBS, KEYS, SCHEDULES, TURNS};
+use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, SCHEDULES, TURNS};
+use doudou_schema::jobs::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -76,7 +81,7 @@ fn may_be_one_row(error: &doudou_db::Error) -> bool {
 
 /// Creates the tables of jobs, or requires them if `DB_SYNC` forbids changes.
 pub async fn prepare(db: &Db) -> Result<()> {
-    db.prepare_jobs().await
+    db.prepare_for(Feature::Jobs).await
 }
 
 /// An entry of the column `errors`.
@@ -127,6 +132,9 @@ struct Shared {
     frozen: Mutex<Option<i64>>,
     /// The time at which each table's expired rows were last deleted.
     expired: Mutex<HashMap<&'static str, Instant>>,
+    /// See [`Store::topic_state`].
+    #[cfg(feature = "topics")]
+    topics: std::sync::OnceLock<Arc<dyn std::any::Any + Send + Sync>>,
 }
 
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -199,7 +207,11 @@ impl Store {
         let target = if self.dialect.forces_indexes { self.table(table) } else { String::new() };
         // If the primary key has all columns of the statement, InnoDB may scan all of it despite the
         // hint, and wait for the rows of open transactions.
-        let always = if table == KEYS { "fingerprint <> '-'" } else { "format >= 0" };
+        let always = match table {
+            KEYS => "fingerprint <> '-'",
+            EVENTS => "mark >= 0",
+            _ => "format >= 0",
+        };
         format!("DELETE {target} FROM {} WHERE {always} AND", self.by_id(table))
     }
 
@@ -224,6 +236,13 @@ impl Store {
 
     pub(crate) fn signals(&self) -> &Arc<Signals> {
         &self.shared.signals
+    }
+
+    /// Returns the state that the topics keep for this pool. It must not hold a handle.
+    #[cfg(feature = "topics")]
+    pub(crate) fn topic_state<T: Default + Send + Sync + 'static>(&self) -> Arc<T> {
+        let state = self.shared.topics.get_or_init(|| Arc::new(T::default()));
+        Arc::clone(state).downcast().expect("the state has only one type")
     }
 
     /// Returns the number of jobs that may have a transaction at the same time.

@@ -2,6 +2,8 @@
 
 mod attempt;
 mod running;
+#[cfg(feature = "topics")]
+mod subscriptions;
 mod supervisor;
 mod upkeep;
 
@@ -25,6 +27,8 @@ pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 #[must_use = "a worker does nothing until it is passed to `Server::jobs`"]
 pub struct Worker {
     kinds: Vec<Kind>,
+    #[cfg(feature = "topics")]
+    subscriptions: Vec<crate::topics::Subscription>,
     lease: Duration,
     poll: Duration,
     redact: Option<Redact>,
@@ -33,15 +37,25 @@ pub struct Worker {
 impl Default for Worker {
     fn default() -> Self {
         // The poll leaves room for the heartbeat of `Db::release` within one query a second.
-        let (lease, poll) = (Duration::from_secs(30), Duration::from_millis(1020));
-        Self { kinds: Vec::new(), lease, poll, redact: None }
+        let poll = Duration::from_millis(1020);
+        Self {
+            kinds: Vec::new(),
+            #[cfg(feature = "topics")]
+            subscriptions: Vec::new(),
+            lease: Duration::from_secs(30),
+            poll,
+            redact: None,
+        }
     }
 }
 
 impl Worker {
     /// Adds the jobs of another worker.
     pub fn and(mut self, other: impl Into<Self>) -> Self {
-        self.kinds.extend(other.into().kinds);
+        let other = other.into();
+        self.kinds.extend(other.kinds);
+        #[cfg(feature = "topics")]
+        self.subscriptions.extend(other.subscriptions);
         self
     }
 
@@ -104,7 +118,14 @@ impl Worker {
         }
         prepare(db).await?;
         let store = Store::of(&db.pool());
-        Ok(Prepared { worker: self, ticks, own: store.clone(), store })
+        Ok(Prepared {
+            worker: self,
+            ticks,
+            own: store.clone(),
+            store,
+            #[cfg(feature = "topics")]
+            followers: Vec::new(),
+        })
     }
 }
 
@@ -124,6 +145,8 @@ pub(crate) struct Prepared {
     pub(crate) store: Store,
     /// The tables through the connections of the worker itself.
     own: Store,
+    #[cfg(feature = "topics")]
+    followers: Vec<Arc<crate::topics::Follower>>,
 }
 
 impl Prepared {

@@ -16,6 +16,9 @@ pub struct Running {
     prepared: Arc<Prepared>,
     /// The supervisor, once it was started.
     task: JoinSet<usize>,
+    /// The tasks of the subscriptions.
+    #[cfg(feature = "topics")]
+    following: JoinSet<()>,
     stop: Option<oneshot::Sender<Duration>>,
 }
 
@@ -31,8 +34,16 @@ impl Running {
     pub async fn prepare(worker: Worker, db: &Db) -> Result<Self> {
         let mut prepared = worker.prepare(db).await?;
         prepared.register().await?;
+        #[cfg(feature = "topics")]
+        prepared.subscribe(false).await?;
         prepared.own = prepared.store.for_worker().await;
-        Ok(Self { prepared: Arc::new(prepared), task: JoinSet::new(), stop: None })
+        Ok(Self {
+            prepared: Arc::new(prepared),
+            task: JoinSet::new(),
+            #[cfg(feature = "topics")]
+            following: JoinSet::new(),
+            stop: None,
+        })
     }
 
     /// Begins to run jobs in the background.
@@ -41,6 +52,8 @@ impl Running {
             let (stop, stopped) = oneshot::channel();
             self.task.spawn(Supervisor::new(Arc::clone(&self.prepared)).run(stopped));
             self.stop = Some(stop);
+            #[cfg(feature = "topics")]
+            self.prepared.follow(&mut self.following);
         }
     }
 
@@ -48,6 +61,11 @@ impl Running {
     /// them back, and returns their number.
     pub async fn stop(mut self, grace: Duration) -> usize {
         let _ = self.stop.map(|stop| stop.send(grace));
+        #[cfg(feature = "topics")]
+        {
+            self.following.shutdown().await;
+            let _ = tokio::time::timeout(Duration::from_secs(1), self.prepared.hand_over()).await;
+        }
         let aborted = self.task.join_next().await.and_then(Result::ok).unwrap_or(0);
         let Prepared { own, store, .. } = &*self.prepared;
         if !own.db.is_same_handle(&store.db) {

@@ -3,13 +3,13 @@
 #[cfg(any(feature = "client", test))]
 mod parser;
 #[cfg(any(feature = "client", test))]
-mod receiver;
+pub(crate) mod receiver;
 
 use crate::{BoxError, Error, Problem, ProblemType};
 use futures_util::{Stream, StreamExt, stream};
 use std::fmt;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 /// A stream of values that a service sends one by one, as server-sent events.
 ///
@@ -22,7 +22,8 @@ use std::task::{Context, Poll};
 /// the server shuts down, it reconnects; see [`with_ids`](Self::with_ids).
 ///
 /// A client reads it as a [`Stream`] of results that ends at the first error. Dropping it closes
-/// the connection.
+/// the connection. If the stream of a topic breaks, the client reconnects and resumes it, with up
+/// to ten attempts in a row.
 ///
 /// ```
 /// use doudou_rt::{Error, EventStream};
@@ -44,11 +45,39 @@ pub struct EventStream<T> {
     /// The remaining events; `None` after an error.
     items: Option<Items<T>>,
     pub(crate) id_of: Option<IdOf<T>>,
+    /// Set on a server, for the stream of a topic.
+    pub(crate) start: Option<Box<Start>>,
 }
+
+/// The beginning of a topic's stream.
+pub(crate) struct Start {
+    /// The id that the method has passed to the topic.
+    pub(crate) requested: Option<String>,
+    /// The id of the position before the first event.
+    pub(crate) id: String,
+}
+
+/// A value of a stream, a position in a topic, or both.
+pub(crate) struct Item<T> {
+    pub(crate) value: Option<T>,
+    pub(crate) source: Option<Box<Source>>,
+}
+
+/// The place of an item in its topic.
+pub(crate) struct Source {
+    pub(crate) id: String,
+    /// The facts for subscriptions, in a stream of all keys.
+    pub(crate) origin: Option<String>,
+    /// The text to send in place of the value. It may have fields of a later version.
+    pub(crate) json: Option<String>,
+}
+
+/// The response header that marks the stream of a topic. It has the id before the first event.
+pub(crate) const X_STREAM_START: &str = "x-stream-start";
 
 type IdOf<T> = Box<dyn FnMut(&T) -> String + Send>;
 
-type Items<T> = Pin<Box<dyn Stream<Item = Result<T, StreamError>> + Send>>;
+type Items<T> = Pin<Box<dyn Stream<Item = Result<Item<T>, StreamError>> + Send>>;
 
 /// The error that ended an event stream early.
 #[derive(Debug, thiserror::Error)]
@@ -103,11 +132,54 @@ impl<T> EventStream<T> {
         self,
         mut id_of: impl FnMut(&T) -> I + Send + 'static,
     ) -> Self {
-        Self { id_of: Some(Box::new(move |event| id_of(event).to_string())), ..self }
+        Self { id_of: Some(Box::new(move |event| id_of(event).to_string())), start: None, ..self }
     }
 
-    fn of(items: impl Stream<Item = Result<T, StreamError>> + Send + 'static) -> Self {
-        Self { items: Some(Box::pin(items)), id_of: None }
+    /// Leaves out the values for which `keeps` returns `false`, such as those that the caller may
+    /// not see. Unlike a filter of the [`Stream`], it keeps the ids.
+    ///
+    /// ```
+    /// let even = doudou_rt::EventStream::from_iter(1..=10).retain(|number| number % 2 == 0);
+    /// ```
+    #[must_use]
+    pub fn retain(self, mut keeps: impl FnMut(&T) -> bool + Send + 'static) -> Self
+    where
+        T: 'static,
+    {
+        let items = self.items.map(|mut items| -> Items<T> {
+            Box::pin(stream::poll_fn(move |context| {
+                loop {
+                    match ready!(items.as_mut().poll_next(context)) {
+                        Some(Ok(Item { value: Some(value), .. })) if !keeps(&value) => {}
+                        item => return Poll::Ready(item),
+                    }
+                }
+            }))
+        });
+        Self { items, ..self }
+    }
+
+    fn of(values: impl Stream<Item = Result<T, StreamError>> + Send + 'static) -> Self {
+        Self::of_items(values.map(|value| Ok(Item { value: Some(value?), source: None })))
+    }
+
+    pub(crate) fn of_items(
+        items: impl Stream<Item = Result<Item<T>, StreamError>> + Send + 'static,
+    ) -> Self {
+        Self { items: Some(Box::pin(items)), id_of: None, start: None }
+    }
+
+    /// Returns the next item, also if it has no value.
+    pub(crate) fn poll_item(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Item<T>, StreamError>>> {
+        let Some(items) = &mut self.items else { return Poll::Ready(None) };
+        let item = items.as_mut().poll_next(context);
+        if matches!(item, Poll::Ready(None | Some(Err(_)))) {
+            self.items = None;
+        }
+        item
     }
 }
 
@@ -123,12 +195,12 @@ impl<T> Stream for EventStream<T> {
     type Item = Result<T, StreamError>;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let Some(items) = &mut self.items else { return Poll::Ready(None) };
-        let item = items.as_mut().poll_next(context);
-        if matches!(item, Poll::Ready(None | Some(Err(_)))) {
-            self.items = None;
+        loop {
+            let Some(item) = ready!(self.poll_item(context)) else { return Poll::Ready(None) };
+            if let Some(value) = item.map(|item| item.value).transpose() {
+                return Poll::Ready(Some(value));
+            }
         }
-        item
     }
 }
 

@@ -12,7 +12,11 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 pub(super) struct Event {
     /// The `event` field, or an empty string.
     pub(super) kind: String,
-    pub(super) data: String,
+    /// `None` if the event only sets the id.
+    pub(super) data: Option<String>,
+    pub(super) id: Option<String>,
+    /// The field that a topic adds for subscriptions.
+    pub(super) origin: Option<String>,
 }
 
 /// An incremental event parser.
@@ -55,7 +59,9 @@ impl Parser {
     }
 
     fn extend_line(&mut self, bytes: &[u8]) -> Result<(), TooLarge> {
-        if self.event.data.len() + self.line.len() + bytes.len() > LARGEST_EVENT {
+        if self.event.data.as_ref().map_or(0, String::len) + self.line.len() + bytes.len()
+            > LARGEST_EVENT
+        {
             return Err(TooLarge);
         }
         self.line.extend_from_slice(bytes);
@@ -70,8 +76,8 @@ impl Parser {
         let line = String::from_utf8_lossy(line);
         if line.is_empty() {
             let mut event = std::mem::take(&mut self.event);
-            // Remove the trailing line break. An event without data isn't dispatched.
-            if event.data.pop().is_some() {
+            // Remove the trailing line break.
+            if event.data.as_mut().and_then(String::pop).is_some() || event.id.is_some() {
                 self.events.push_back(event);
             }
         } else {
@@ -80,7 +86,9 @@ impl Parser {
             let value = value.strip_prefix(' ').unwrap_or(value);
             match name {
                 "event" => value.clone_into(&mut self.event.kind),
-                "data" => self.event.data.extend([value, "\n"]),
+                "data" => self.event.data.get_or_insert_default().extend([value, "\n"]),
+                "id" => self.event.id = Some(value.to_owned()),
+                "origin" => self.event.origin = Some(value.to_owned()),
                 _ => {}
             }
         }

@@ -1,54 +1,164 @@
-//! Decodes the events of a response.
+//! Decodes the events of a response, and resumes the stream of a topic if it breaks.
 
 use super::parser::{Event, Parser};
-use super::{EventStream, StreamError};
+use super::{EventStream, Item, Source, StreamError};
 use crate::body::shape::{Shape, decode};
+use crate::service::BoxFuture;
 use crate::{Body, BoxError, Problem};
 use futures_util::stream;
 use http_body_util::BodyExt;
 use serde::de::DeserializeOwned;
+use std::time::Duration;
+
+/// The most attempts in a row to resume a stream.
+const ATTEMPTS: u32 = 10;
+/// The pause before the first attempt. Each later one doubles.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+
+/// The means to continue the stream of a topic.
+pub(crate) struct Resumption {
+    /// The id of the last position that was received.
+    pub(crate) last_id: String,
+    /// Requests the events after an id.
+    pub(crate) reopen: Reopen,
+    /// Whether each request gets a current token, so that one can follow an expired one.
+    pub(crate) renews_token: bool,
+}
+
+type Reopen = Box<dyn FnMut(&str) -> BoxFuture<Result<Body, StreamError>> + Send>;
 
 struct Receiver {
     body: Body,
     parser: Parser,
+    resumption: Option<Resumption>,
+    /// The attempts to resume since the stream last made progress.
+    attempts: u32,
+    /// Whether the next event is the first of its response, which only repeats the position.
+    is_at_start: bool,
+}
+
+/// The way in which a response ended early.
+enum Break {
+    Final(StreamError),
+    Resumable(StreamError),
+}
+
+/// Whether another attempt may succeed.
+fn is_transient(error: &StreamError) -> bool {
+    !matches!(error, StreamError::Problem(problem) if !matches!(problem.status.as_u16(), 429 | 502..=504))
 }
 
 impl Receiver {
-    /// Returns the data of the next event. An incomplete last event is discarded.
-    async fn next(&mut self) -> Result<Option<String>, StreamError> {
+    /// Returns the next event of the current response. An incomplete last event is discarded.
+    async fn read(&mut self) -> Result<Option<Event>, Break> {
+        let broken = |error: BoxError| Break::Resumable(StreamError::Broken(error));
         loop {
-            while let Some(Event { kind, data }) = self.parser.events.pop_front() {
-                match &*kind {
-                    "" | "message" => return Ok(Some(data)),
-                    "error" => return Err(error(&data)),
+            while let Some(event) = self.parser.events.pop_front() {
+                match (&*event.kind, &event.data) {
+                    ("" | "message", _) => return Ok(Some(event)),
+                    ("error", Some(data)) => return Err(self.judge(data, event.id.is_some())),
+                    ("end", _) if self.resumption.is_some() => return Ok(None),
                     // Unknown event types are ignored.
                     _ => {}
                 }
             }
-            let Some(frame) = self.body.frame().await else { return Ok(None) };
-            if let Ok(data) = frame.map_err(StreamError::Broken)?.into_data() {
-                self.parser.feed(&data).map_err(|error| StreamError::Broken(error.into()))?;
+            let Some(frame) = self.body.frame().await else {
+                let cut_off = || Err(broken("the stream broke off before its end".into()));
+                return self.resumption.as_ref().map_or(Ok(None), |_| cut_off());
+            };
+            if let Ok(data) = frame.map_err(broken)?.into_data() {
+                let too_large = |error| Break::Final(StreamError::Broken(Box::new(error)));
+                self.parser.feed(&data).map_err(too_large)?;
             }
         }
     }
-}
 
-fn error(data: &str) -> StreamError {
-    match serde_json::from_str::<Problem>(data) {
-        Ok(problem) => StreamError::Problem(problem),
-        Err(_) => StreamError::Broken(BoxError::from(data)),
+    /// Converts an `error` event. The service gives it an id if the stream can't be resumed.
+    fn judge(&self, data: &str, has_id: bool) -> Break {
+        let Ok(problem) = serde_json::from_str::<Problem>(data) else {
+            return Break::Final(StreamError::Broken(BoxError::from(data)));
+        };
+        let renews = self.resumption.as_ref().is_some_and(|resumption| resumption.renews_token);
+        let is_curable = renews && problem.status == 401;
+        let error = StreamError::Problem(problem);
+        if !has_id && (is_curable || is_transient(&error)) {
+            Break::Resumable(error)
+        } else {
+            Break::Final(error)
+        }
+    }
+
+    async fn next(&mut self) -> Result<Option<Event>, StreamError> {
+        loop {
+            match self.read().await {
+                Ok(Some(mut event)) => {
+                    if !std::mem::take(&mut self.is_at_start) {
+                        self.attempts = 0;
+                    }
+                    match (&mut self.resumption, &event.id) {
+                        (Some(resumption), Some(id)) => resumption.last_id.clone_from(id),
+                        _ => event.id = None,
+                    }
+                    return Ok(Some(event));
+                }
+                Ok(None) => return Ok(None),
+                Err(Break::Final(error)) => return Err(error),
+                Err(Break::Resumable(error)) => Box::pin(self.resume(error)).await?,
+            }
+        }
+    }
+
+    /// Replaces the response. Fails with the last error if that isn't possible.
+    async fn resume(&mut self, mut error: StreamError) -> Result<(), StreamError> {
+        self.body = Body::empty();
+        self.parser = Parser::default();
+        self.is_at_start = true;
+        while let Some(Resumption { last_id, reopen, .. }) = &mut self.resumption
+            && self.attempts < ATTEMPTS
+        {
+            let pause = LONGEST_PAUSE.min(FIRST_PAUSE * (1 << self.attempts));
+            self.attempts += 1;
+            // The readers of a stopped replica must not all return at the same moment.
+            let shortened = pause / 1000 * (doudou_context::random() % 500) as u32;
+            tokio::time::sleep(pause - shortened).await;
+            match reopen(last_id).await {
+                Ok(body) => {
+                    self.body = body;
+                    return Ok(());
+                }
+                Err(refusal) if is_transient(&refusal) => error = refusal,
+                Err(refusal) => return Err(refusal),
+            }
+        }
+        Err(error)
     }
 }
 
 impl<T: DeserializeOwned> EventStream<T> {
     /// Creates a stream from a response body. With a `shape`, each event has a work limit.
-    pub(crate) fn received(body: Body, shape: Option<&'static Shape>) -> Self {
-        let receiver = Receiver { body, parser: Parser::default() };
-        Self::of(stream::unfold(receiver, move |mut receiver| async move {
-            let item = match receiver.next().await.transpose()? {
-                Ok(data) => decode(data.as_bytes(), shape).map_err(StreamError::Decode),
-                Err(error) => Err(error),
-            };
+    pub(crate) fn received(
+        body: Body,
+        shape: Option<&'static Shape>,
+        resumption: Option<Resumption>,
+    ) -> Self {
+        let receiver = Receiver {
+            body,
+            parser: Parser::default(),
+            resumption,
+            attempts: 0,
+            is_at_start: true,
+        };
+        Self::of_items(stream::unfold(receiver, move |mut receiver| async move {
+            let item = receiver.next().await.transpose()?.and_then(
+                |Event { data, id, origin, .. }| {
+                    let value = data.map(|data| decode(data.as_bytes(), shape)).transpose()?;
+                    Ok(Item {
+                        value,
+                        source: id.map(|id| Box::new(Source { id, origin, json: None })),
+                    })
+                },
+            );
             Some((item, receiver))
         }))
     }

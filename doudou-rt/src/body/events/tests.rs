@@ -13,7 +13,7 @@ async fn read<T: DeserializeOwned>(text: &[u8], size: usize) -> Vec<Result<T, St
         .map(|piece| Ok::<_, BoxError>(Frame::data(Bytes::copy_from_slice(piece))))
         .collect();
     let body = Body::stream(StreamBody::new(stream::iter(frames)));
-    EventStream::received(body, None).collect().await
+    EventStream::received(body, None, None).collect().await
 }
 
 async fn sent<T: serde::Serialize + 'static>(events: EventStream<T>) -> Bytes {
@@ -25,8 +25,13 @@ async fn sent<T: serde::Serialize + 'static>(events: EventStream<T>) -> Bytes {
 fn events_are_the_same_however_they_are_cut() {
     let text = "\u{feff}data: a\ndata:b\r\ndata:  c\r\r: comment\n:\n\nevent: x\nid: 7\nretry: 1\n\
                 data\n\n\ndata: é\nevent: first\nevent: last\nunknown: y\n\r\ndata: unfinished\n";
-    let event = |kind: &str, data: &str| Event { kind: kind.to_owned(), data: data.to_owned() };
-    let expected = [event("", "a\nb\n c"), event("x", ""), event("last", "é")];
+    let event = |kind: &str, data: &str| Event {
+        kind: kind.to_owned(),
+        data: Some(data.to_owned()),
+        ..Event::default()
+    };
+    let with_id = Event { id: Some("7".to_owned()), ..event("x", "") };
+    let expected = [event("", "a\nb\n c"), with_id, event("last", "é")];
     for line_end in ["\n", "\r\n", "\r", ""] {
         let text = match line_end {
             "" => text.to_owned(),

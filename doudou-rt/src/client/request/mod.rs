@@ -64,6 +64,7 @@ impl fmt::Debug for Request {
     }
 }
 
+#[derive(Clone)]
 struct Inner {
     transport: Transport,
     method: Method,
@@ -343,6 +344,15 @@ impl Request {
             body,
             overrides_timeout: false,
         })
+    }
+
+    pub(super) fn copy(&self) -> Self {
+        Self { inner: self.inner.clone() }
+    }
+
+    /// Returns a copy if the request is safe to repeat.
+    pub(super) fn repeatable(&self) -> Option<Self> {
+        self.inner.options.is_idempotent(&self.inner.method).then(|| self.copy())
     }
 
     pub(super) fn transport(&self) -> &Transport {

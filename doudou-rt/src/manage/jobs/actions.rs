@@ -38,7 +38,9 @@ async fn set_paused(queue: &Queue, kind: &str, is_paused: bool) -> doudou_db::Re
 /// Answers a request for `jobs/{path}`.
 pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -> Response {
     let Some(
-        (target @ "all", action @ ("pause" | "resume")) | (target, action @ ("retry" | "cancel")),
+        (target @ "all", action @ ("pause" | "resume"))
+        | (target @ "subscription", action @ "skip")
+        | (target, action @ ("retry" | "cancel")),
     ) = path.split_once('/')
     else {
         return not_found("there is no such page");
@@ -52,6 +54,9 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
         return Problem::new(403)
             .with_detail("this request came from another site")
             .into_response();
+    }
+    if action == "skip" {
+        return skip(queues, head).await;
     }
     let target = percent_decode_str(target).decode_utf8_lossy();
     let is_one_job =
@@ -94,14 +99,39 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
             "jobs were changed on the management page"
         );
     }
-    let accepted = head.headers.get(ACCEPT).and_then(|it| it.to_str().ok()).unwrap_or_default();
-    if accepted.contains("text/html") {
-        let mut response = with_headers([(LOCATION, "../../jobs")], "");
-        *response.status_mut() = StatusCode::SEE_OTHER;
-        response
+    if let Some(page) = back_to_page(head) {
+        page
     } else if jobs == 0 && !matches!(&*target, "failed" | "waiting") {
         not_found("no such job is stored; a running one can't be retried")
     } else {
         json_response(&serde_json::json!({ "jobs": jobs }))
     }
+}
+
+/// Returns the redirect to the page, if a browser has sent the request.
+fn back_to_page(head: &Parts) -> Option<Response> {
+    head.headers.get(ACCEPT)?.to_str().ok()?.contains("text/html").then(|| {
+        let mut response = with_headers([(LOCATION, "../../jobs")], "");
+        *response.status_mut() = StatusCode::SEE_OTHER;
+        response
+    })
+}
+
+/// Answers a request for `jobs/subscription/skip?name=…`.
+#[cfg_attr(not(feature = "topics"), allow(unused_variables, clippy::unused_async))]
+async fn skip(queues: &[Queue], head: &Parts) -> Response {
+    #[cfg(feature = "topics")]
+    for queue in queues {
+        let name = super::parameter(head, "name").unwrap_or_default();
+        match super::subscriptions::skip(queue, &name).await {
+            Ok(false) => {}
+            Ok(true) => {
+                tracing::warn!(name, "a subscription skips its lost events, as the page was asked");
+                let skipped = || json_response(&serde_json::json!({ "skipped": name }));
+                return back_to_page(head).unwrap_or_else(skipped);
+            }
+            Err(error) => return Problem::new(503).with_detail(error).into_response(),
+        }
+    }
+    back_to_page(head).unwrap_or_else(|| not_found("no subscription of this name has lost events"))
 }

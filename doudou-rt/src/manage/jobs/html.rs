@@ -31,17 +31,17 @@ pub(in crate::manage) fn page(frame: &Frame, views: &Views<'_>) -> Response {
     with_headers(headers, frame.html("jobs", HEAD, &main, ""))
 }
 
-fn encoded(text: &str) -> String {
+pub(super) fn encoded(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
-fn button(action: &str, label: &str) -> Html {
+pub(super) fn button(action: &str, label: &str) -> Html {
     let button = Html::element("button", [], &Html::text(label));
     Html::element("form", [("method", &"post"), ("action", &action)], &button)
 }
 
 /// Renders content that a click on `summary` reveals.
-fn folded(summary: &Html, content: &Html) -> Html {
+pub(super) fn folded(summary: &Html, content: &Html) -> Html {
     let mut both = Html::element("summary", [], summary);
     both.push(content);
     Html::element("details", [], &both)
@@ -68,6 +68,8 @@ impl View<'_> {
             html.push(&Html::heading("Schedules"));
             html.push(&Html::table(["Job", "Schedule", "Time zone", "Next tick"], schedules));
         }
+        #[cfg(feature = "topics")]
+        html.push(&self.subscriptions.html());
         for ((state, name), jobs) in STATES.iter().zip(&self.lists) {
             if jobs.is_empty() && matches!(state, State::Scheduled | State::Done) {
                 continue;

@@ -2,6 +2,8 @@
 
 mod actions;
 mod html;
+#[cfg(feature = "topics")]
+mod subscriptions;
 
 use std::time::{Duration, SystemTime};
 
@@ -35,6 +37,8 @@ pub(super) struct View<'a> {
     counts: Vec<Count>,
     /// Some jobs in each of [`STATES`].
     lists: Vec<Vec<Listed>>,
+    #[cfg(feature = "topics")]
+    subscriptions: subscriptions::Subscriptions,
 }
 
 pub(super) type Views<'a> = Vec<doudou_db::Result<View<'a>>>;
@@ -81,7 +85,14 @@ impl<'a> View<'a> {
         for (state, _) in STATES {
             lists.push(queue.store.list(state, kind, LISTED).await?);
         }
-        Ok(Self { queue, now: queue.store.time().await?, counts: queue.counts().await?, lists })
+        Ok(Self {
+            queue,
+            now: queue.store.time().await?,
+            counts: queue.counts().await?,
+            lists,
+            #[cfg(feature = "topics")]
+            subscriptions: subscriptions::Subscriptions::read(queue).await?,
+        })
     }
 
     /// Returns the start of a job's redacted arguments.
@@ -137,6 +148,10 @@ impl<'a> View<'a> {
                 })
             };
             all[name] = jobs.iter().map(job).collect();
+        }
+        #[cfg(feature = "topics")]
+        {
+            all["subscriptions"] = self.subscriptions.json();
         }
         all
     }

@@ -1,4 +1,4 @@
-//! Idempotency keys and stored calls, on SQLite and on real servers.
+//! Idempotency keys, stored calls and topics, on SQLite and on real servers.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 /// Defines tests that each run on an empty database of every kind.
@@ -29,7 +29,10 @@ mod proxy;
 mod retries;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
+#[path = "../../../src/skip.rs"]
+mod skip;
 mod stored;
+mod topics;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

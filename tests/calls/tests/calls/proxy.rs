@@ -14,6 +14,8 @@ pub(crate) struct Proxy {
     dropped: AtomicU32,
     /// The number of next connections that get a maintenance page.
     pub(crate) lies: AtomicU32,
+    /// Breaks the open connections.
+    pub(crate) cut: tokio::sync::Notify,
     /// Chooses the responses to lose by their number, from 0.
     drops: fn(u32) -> bool,
 }
@@ -23,7 +25,15 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let (target, responses, dropped, lies) = Default::default();
-        let proxy = Arc::new(Self { url, target, responses, dropped, lies, drops });
+        let proxy = Arc::new(Self {
+            url,
+            target,
+            responses,
+            dropped,
+            lies,
+            cut: Default::default(),
+            drops,
+        });
         let own = Arc::clone(&proxy);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
@@ -42,8 +52,12 @@ impl Proxy {
         self.dropped.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn responses(&self) -> u32 {
+        self.responses.load(Ordering::Relaxed)
+    }
+
     pub(crate) async fn wait_for_response(&self) {
-        crate::until("a response", async || self.responses.load(Ordering::Relaxed) > 0).await;
+        crate::until("a response", async || self.responses() > 0).await;
     }
 
     async fn relay(self: Arc<Self>, mut client: TcpStream) -> Option<()> {
@@ -80,6 +94,7 @@ impl Proxy {
         tokio::select! {
             _ = tokio::io::copy(&mut from_client, &mut to_server) => None,
             end = responses => end,
+            () = self.cut.notified() => None,
         }
     }
 }

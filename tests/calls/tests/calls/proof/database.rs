@@ -1,4 +1,4 @@
-//! The databases of both banks, on a private server that can crash.
+//! The databases of two services, on a private server that can crash.
 
 use std::path::PathBuf;
 

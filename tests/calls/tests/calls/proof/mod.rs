@@ -7,6 +7,7 @@
 
 mod database;
 mod process;
+mod topics;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,7 +27,7 @@ use tokio::time::sleep;
 
 use crate::until;
 use database::Database;
-use process::{Bank, LEASE};
+use process::{LEASE, Replicas};
 
 const ACCOUNTS: i32 = 20;
 const CUSTOMERS: u64 = 6;
@@ -136,7 +137,7 @@ async fn lock_a_call(url: &str) {
 }
 
 /// Stores a job that kills its process, and checks that it fails alone.
-async fn poison(url: &str, bank: &mut Bank) {
+async fn poison(url: &str, bank: &mut Replicas) {
     let db = Db::connect(url).await.unwrap();
     let id = Job::new("poison", &()).later(&db).await.unwrap().unwrap();
     let mut failed: Vec<String> = Vec::new();
@@ -187,8 +188,10 @@ async fn prove(database: Database) {
         db.insert_many(&accounts).await.unwrap();
         db.close().await;
     }
-    let mut banks =
-        [Bank::new("east", &database.urls[0]).await, Bank::new("west", &database.urls[1]).await];
+    let mut banks = [
+        Replicas::new("east", &database.urls[0]).await,
+        Replicas::new("west", &database.urls[1]).await,
+    ];
     let nodes = [banks[0].nodes(), banks[1].nodes()];
     for (bank, other) in banks.iter_mut().zip(nodes.iter().rev()) {
         bank.start(other).await;
@@ -245,7 +248,7 @@ async fn prove(database: Database) {
     let answered = std::mem::take(&mut *load.answered.lock().unwrap());
     check(&dbs, &answered).await;
     check_order(&dbs, &answered).await;
-    let dropped: u32 = banks.iter().map(Bank::dropped).sum();
+    let dropped: u32 = banks.iter().map(Replicas::dropped).sum();
     let committed = answered.iter().filter(|it| it.is_committed).count();
     assert!(dropped > 0 && 0 < committed && committed < answered.len());
     println!(

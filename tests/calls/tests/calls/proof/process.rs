@@ -1,4 +1,4 @@
-//! The processes of a bank: this test program, started again.
+//! The processes of a service: this test program, started again.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -16,14 +16,14 @@ use doudou_rt::registry::StaticList;
 
 use crate::proxy::{Proxy, serve};
 
-/// Has the bank's name, its database and the nodes of the other bank, one on each line.
+/// Has the service's name, its database and the nodes of the other service, one on each line.
 const ORDERS: &str = "DOUDOU_BANK_PROCESS";
 
 /// Short, so that the calls of a dead or paused process are soon taken over.
 pub(super) const LEASE: Duration = Duration::from_secs(1);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn is_a_bank_if_the_proof_asks_for_one() {
+async fn is_a_replica_if_a_proof_asks_for_one() {
     let Ok(orders) = std::env::var(ORDERS) else { return };
     let [name, url, nodes] = orders.lines().collect::<Vec<_>>()[..] else { panic!("{orders}") };
     std::thread::spawn(|| {
@@ -31,6 +31,9 @@ async fn is_a_bank_if_the_proof_asks_for_one() {
         std::process::exit(0);
     });
     let db = Db::connect(url).await.unwrap();
+    if ["press", "archive"].contains(&name) {
+        return super::topics::run_replica(name, db, nodes).await;
+    }
     let other = BankClient::discover(nodes.parse::<StaticList>().unwrap()).unwrap();
     // Each process has another token.
     let other = other.with_bearer(&format!("{name}:{}", std::process::id()));
@@ -55,12 +58,12 @@ impl Drop for Process {
     }
 }
 
-pub(super) struct Bank {
+pub(super) struct Replicas {
     orders: String,
     nodes: Vec<(Arc<Proxy>, Option<Process>)>,
 }
 
-impl Bank {
+impl Replicas {
     pub(super) async fn new(name: &str, url: &str) -> Self {
         let mut nodes = Vec::new();
         for _ in 0..3 {
@@ -92,7 +95,7 @@ impl Bank {
         for &node in nodes {
             let mut command = Command::new(std::env::current_exe().unwrap());
             command
-                .args(["is_a_bank_if_the_proof_asks_for_one", "--nocapture"])
+                .args(["is_a_replica_if_a_proof_asks_for_one", "--nocapture"])
                 .env(ORDERS, &self.orders);
             let command =
                 command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -107,7 +110,7 @@ impl Bank {
                 lines.count()
             });
             let address = address.await.unwrap();
-            assert!(address.is_some(), "a bank didn't start: {}", errors.join().unwrap());
+            assert!(address.is_some(), "a replica didn't start: {}", errors.join().unwrap());
             self.nodes[node].0.lead_to(address);
             self.nodes[node].1 = Some(process);
         }
@@ -120,6 +123,11 @@ impl Bank {
                 self.replace(&[node]).await;
             }
         }
+    }
+
+    /// Breaks the connections to a process.
+    pub(super) fn cut(&self, node: usize) {
+        self.nodes[node].0.cut.notify_waiters();
     }
 
     /// Makes the proxies answer some connections with a maintenance page.

@@ -3,11 +3,15 @@
 mod neighbour;
 mod walls;
 
+use std::time::Duration;
+
 use doudou_data_tests::tenants::dao::{TABLES, comment, plan, quota, theme, ticket};
 use doudou_data_tests::tenants::desk::{Comment, Ticket};
-use doudou_data_tests::tenants::{adopted_dao, single_dao};
+use doudou_data_tests::tenants::{adopted_dao, single, single_dao};
 use doudou_db::{Condition, Db, Error, parent};
-use doudou_jobs::{Job, cancel};
+use doudou_jobs::topics::{Entry, Topic};
+use doudou_jobs::{Attempt, Failure, Job, Kind, TestWorker, Worker, cancel};
+use doudou_schema::release::{Verdict, compare};
 use futures_util::future::join_all;
 use uuid::Uuid;
 
@@ -16,7 +20,7 @@ async fn databases() -> Vec<Db> {
     let mysql = crate::server::servers().iter().map(|server| &*server.url);
     let postgres = crate::production::servers().iter().map(|server| &*server.url);
     let urls = ["sqlite::memory:"].into_iter().chain(mysql).chain(postgres);
-    join_all(urls.map(|url| Db::test_on(url, TABLES.with_jobs()))).await
+    join_all(urls.map(|url| Db::test_on(url, TABLES.with_topics()))).await
 }
 
 fn new_ticket(id: i64) -> ticket::New {
@@ -88,6 +92,10 @@ async fn a_missing_or_doubtful_tenant_is_refused() {
             db.count(Condition::<Ticket>::raw(&format!("id IN ({all})"), ())),
             Error::Unsupported(_)
         );
+        // The table of this condition is in a domain without tenants.
+        let raw = || Condition::<single::Topic>::raw(&format!("id IN ({all})"), ());
+        fails!(db.count(raw()), Error::Unsupported(_), "org = {tenant}");
+        fails!(pool.count(raw()), Error::Unsupported(_), "db.tenant(id)");
         assert_eq!(db.all_tenants().query::<i64>(all, ()).await.unwrap().len(), 4);
         let own = "SELECT id FROM ticket WHERE score = ? AND org = {tenant} AND number = ?";
         assert_eq!(db.query::<i64>(own, (0, 1)).await.unwrap(), [101]);
@@ -108,6 +116,56 @@ async fn jobs_and_schedules_belong_to_their_tenant() {
         assert!(!job().unschedule(&other, "daily").await.unwrap());
         assert!(job().unschedule(&one, "daily").await.unwrap());
     }
+}
+
+#[tokio::test]
+async fn keys_of_jobs_count_within_their_tenant_and_a_job_has_no_tenant_of_its_own() {
+    for pool in databases().await {
+        let failing = Kind::new("report", async |attempt: Attempt| {
+            let error = attempt.db().query::<i64>("SELECT id FROM ticket", ()).await.unwrap_err();
+            Err(Failure::retry(error))
+        });
+        let in_transaction = Kind::new("other", async |attempt: Attempt| {
+            Ok(attempt.db().query::<i64>("SELECT id FROM ticket", ()).await.map(drop)?)
+        });
+        let worker = Worker::default().with(failing).with(in_transaction.in_transaction());
+        let worker = TestWorker::new(worker, &pool).await;
+        for id in [1, 1, 2] {
+            Job::new("report", &()).later(&pool.tenant(id)).key("line").await.unwrap();
+        }
+        Job::new("other", &()).later(&pool.tenant(1)).await.unwrap();
+        // The second job of the first tenant waits for the retry of its first.
+        let runs = worker.run_due().await;
+        assert_eq!(runs.len(), 3);
+        assert!(runs.iter().all(|run| run.error.as_ref().unwrap().contains("db.tenant(id)")));
+    }
+}
+
+#[tokio::test]
+async fn keys_of_topics_count_within_their_tenant() {
+    let topic = Topic { name: "updates", keep: Duration::from_hours(1) };
+    for pool in databases().await {
+        for id in [2, 1] {
+            topic.publish(&pool.tenant(id), "key".into(), id.to_string()).await.unwrap();
+        }
+        let mut reader = topic.read(&pool.tenant(1), Some("key"), Some("since-0")).await.unwrap();
+        assert!(matches!(reader.next().await, Ok(Entry::Event(event)) if event.payload == "1"));
+        fails!(topic.publish(&pool, "key".into(), "0".into()), Error::Unsupported(_), "db.tenant");
+        assert!(topic.read(&pool, Some("key"), None).await.is_err());
+        assert!(topic.read(&pool.tenant(1), None, None).await.is_err());
+        assert!(topic.read(&pool.all_tenants(), None, None).await.is_ok());
+    }
+}
+
+#[tokio::test]
+async fn a_step_reads_all_tenants_only_on_request() {
+    let pool = crate::releases::connect("sqlite::memory:", &[]).await;
+    let release = async |db: &Db| {
+        let release = db.release(TABLES, "desk", "1.0.0");
+        release.once_per_batch("count", ticket::all(), async |_, _| Ok(())).await
+    };
+    fails!(release(&pool), Error::Schema(_), "db.all_tenants()");
+    release(&pool.all_tenants()).await.unwrap();
 }
 
 #[tokio::test]
@@ -136,4 +194,23 @@ async fn tables_with_rows_get_tenants_beside_the_running_version() {
         start(adopted_dao::TABLES, "2.0.0").await;
         fails!(new.insert(adopted_dao::reply::New { topic_id: 2 }), Error::ForeignKey { .. });
     }
+}
+
+#[test]
+fn a_tenant_is_refused_while_its_collation_would_wait() {
+    let declare = |attributes: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("domain.rs");
+        let source =
+            format!("#[derive(Table)] struct Theme {{ #[dd(pk{attributes})] site: String }}");
+        std::fs::write(&path, source).unwrap();
+        doudou_ddl::parse::declare(&path, "", doudou_schema::Kind::MySql).unwrap().declared
+    };
+    let exact = r#", collation = "utf8mb4_bin""#;
+    let is_refused = |old: &str| {
+        let new = declare(&format!(", tenant{exact}"));
+        let differences = compare(doudou_schema::Kind::MySql, &declare(old), "1.0.0", &new);
+        differences.iter().any(|found| matches!(found.verdict, Verdict::Refused(_)))
+    };
+    assert_eq!(["", exact].map(is_refused), [true, false]);
 }

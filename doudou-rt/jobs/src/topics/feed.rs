@@ -1,0 +1,285 @@
+//! Follows a topic for all readers of a process, and queues its events for each.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::{Arc, Mutex, Weak};
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
+use doudou_db::{Error, Result};
+use tokio::sync::broadcast::error::RecvError;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::numbering::Numbering;
+use crate::signals::Signals;
+use crate::store::events::{Event, Log, Position};
+use crate::store::lock;
+
+/// The interval of reads while no signals of other processes arrive.
+const POLL: Duration = Duration::from_millis(100);
+/// The interval of the search for events whose publisher died before it numbered them.
+const RESCUE: Duration = Duration::from_secs(1);
+/// The interval at which each reader learns the topic's position.
+const HEARTBEAT: Duration = Duration::from_secs(10);
+/// The most bytes of events that wait in a queue for one reader.
+pub(super) const LARGEST_QUEUE: usize = 256 << 10;
+
+/// Returns the approximate memory of an event, in bytes.
+pub(super) fn weight(event: &Event) -> usize {
+    event.payload.len() + event.context.len() + 160
+}
+
+/// The line that a reader follows, or `None` for all.
+type Line = Option<String>;
+
+/// The result of a read that several readers wait for.
+type Shared = Result<(), Arc<Error>>;
+
+/// Identifies a reader's queue.
+pub(super) struct Seat {
+    pub(super) line: Line,
+    number: u64,
+}
+
+struct Queue {
+    /// The queue has all events of its line after this position.
+    after: Position,
+    events: VecDeque<Arc<Event>>,
+    bytes: usize,
+    /// Whether the reader is to learn the topic's position once the queue is empty.
+    is_told: bool,
+    waker: Option<Waker>,
+}
+
+impl Queue {
+    fn wake(&mut self) {
+        self.waker.take().into_iter().for_each(Waker::wake);
+    }
+
+    /// Empties the queue, so that the reader takes the events up to a position from the table.
+    fn skip_to(&mut self, position: Position) {
+        self.after = position;
+        self.events = VecDeque::new();
+        self.bytes = 0;
+        self.wake();
+    }
+
+    fn push(&mut self, event: &Arc<Event>) {
+        self.bytes += weight(event);
+        if self.bytes > LARGEST_QUEUE {
+            return self.skip_to(event.position);
+        }
+        self.events.push_back(Arc::clone(event));
+        self.wake();
+    }
+}
+
+#[derive(Default)]
+struct State {
+    /// The last event that was read. It is `None` before the first read.
+    head: Option<Position>,
+    /// The database's time before the last refresh.
+    complete_at: i64,
+    queues: HashMap<Line, HashMap<u64, Queue>>,
+    seats: u64,
+}
+
+impl State {
+    fn all_queues(&mut self) -> impl Iterator<Item = &mut Queue> {
+        self.queues.values_mut().flat_map(HashMap::values_mut)
+    }
+}
+
+/// The next thing for a reader.
+pub(super) enum Next {
+    Event(Arc<Event>),
+    /// The reader has all events up to this position and time.
+    Complete(Position, i64),
+    /// The events up to this position are only in the table.
+    Behind(Position),
+    Closed,
+}
+
+pub(super) struct Feed {
+    pub(super) log: Log,
+    numbering: Arc<Numbering>,
+    state: Mutex<State>,
+    /// The start and the result of the last refresh. Each read holds this lock.
+    refreshed: tokio::sync::Mutex<Option<(Instant, Shared)>>,
+    _listener: Arc<JoinSet<()>>,
+}
+
+impl Feed {
+    pub(super) fn start(
+        numbering: Arc<Numbering>,
+        log: Log,
+        signals: Arc<Signals>,
+        listener: Arc<JoinSet<()>>,
+    ) -> Arc<Self> {
+        let topic = log.topic;
+        let feed = Arc::new(Self {
+            log,
+            numbering,
+            state: Mutex::default(),
+            refreshed: tokio::sync::Mutex::default(),
+            _listener: listener,
+        });
+        tokio::spawn(follow(Arc::downgrade(&feed), topic, signals));
+        feed
+    }
+
+    /// Reads all events that were committed before the call. Concurrent calls share the work.
+    pub(super) async fn refresh(&self) -> Shared {
+        let called = Instant::now();
+        let mut refreshed = self.refreshed.lock().await;
+        if let Some((_, result)) = refreshed.as_ref().filter(|(began, _)| *began > called) {
+            return result.clone();
+        }
+        let began = Instant::now();
+        let work = async {
+            let time = self.log.store.time().await?;
+            let is_complete = self.numbering.run(&self.log).await?;
+            self.read().await?;
+            if is_complete {
+                lock(&self.state).complete_at = time;
+            }
+            Ok(())
+        };
+        let result = work.await.map_err(Arc::new);
+        *refreshed = Some((began, result.clone()));
+        result
+    }
+
+    async fn read(&self) -> Result<()> {
+        loop {
+            let head = lock(&self.state).head;
+            let batch = match head {
+                Some(head) => self.log.after(head).await?,
+                None => None,
+            };
+            let Some((events, has_more)) = batch else {
+                // After a restore or a long pause, each reader finds out whether it can go on.
+                let head = self.log.head().await?;
+                let mut state = lock(&self.state);
+                state.head = Some(head);
+                state.all_queues().for_each(|queue| queue.skip_to(head));
+                return Ok(());
+            };
+            self.distribute(events);
+            if !has_more {
+                return Ok(());
+            }
+            // Readers that keep up empty their queues meanwhile.
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn distribute(&self, events: Vec<Event>) {
+        let mut state = lock(&self.state);
+        for event in events.into_iter().map(Arc::new) {
+            state.head = Some(event.position);
+            for line in [Some(event.line.clone()), None] {
+                let queues = state.queues.get_mut(&line).into_iter().flat_map(HashMap::values_mut);
+                queues.for_each(|queue| queue.push(&event));
+            }
+        }
+    }
+
+    /// Adds a queue. Returns it with the position after which it has all events.
+    pub(super) fn enter(&self, line: Line) -> (Seat, Position) {
+        let mut state = lock(&self.state);
+        state.seats += 1;
+        let seat = Seat { line, number: state.seats };
+        let after = state.head.unwrap_or_default();
+        let queue = Queue { after, events: VecDeque::new(), bytes: 0, is_told: true, waker: None };
+        state.queues.entry(seat.line.clone()).or_default().insert(seat.number, queue);
+        (seat, after)
+    }
+
+    pub(super) fn leave(&self, seat: &Seat) {
+        let mut state = lock(&self.state);
+        if let Some(queues) = state.queues.get_mut(&seat.line)
+            && queues.remove(&seat.number).is_some()
+            && queues.is_empty()
+        {
+            state.queues.remove(&seat.line);
+        }
+    }
+
+    /// Returns the next thing for a reader that has all events up to `position`.
+    pub(super) fn poll(&self, seat: &Seat, position: Position, waker: &Waker) -> Poll<Next> {
+        let State { head, complete_at, queues, .. } = &mut *lock(&self.state);
+        let queue = queues.get_mut(&seat.line).and_then(|queues| queues.get_mut(&seat.number));
+        let queue = queue.expect("a queue exists as long as its seat");
+        Poll::Ready(if queue.after != position {
+            Next::Behind(queue.after)
+        } else if let Some(event) = queue.events.pop_front() {
+            queue.after = event.position;
+            queue.bytes -= weight(&event);
+            Next::Event(event)
+        } else if std::mem::take(&mut queue.is_told) {
+            queue.skip_to(head.unwrap_or_default());
+            Next::Complete(queue.after, *complete_at)
+        } else if self.log.store.db.is_closed() {
+            Next::Closed
+        } else {
+            queue.waker = Some(waker.clone());
+            return Poll::Pending;
+        })
+    }
+
+    /// Reads the new events, and does the periodic work that is due.
+    async fn step(&self, rescue: &mut Instant, heartbeat: &mut Instant) -> Shared {
+        let now = Instant::now();
+        if *heartbeat <= now {
+            self.refresh().await?;
+            *heartbeat = now + HEARTBEAT;
+            self.log.store.expire_events();
+            for queue in lock(&self.state).all_queues() {
+                queue.is_told = true;
+                queue.wake();
+            }
+            return Ok(());
+        }
+        if *rescue <= now {
+            *rescue = now + RESCUE;
+            self.numbering.run(&self.log).await?;
+        }
+        let _turn = self.refreshed.lock().await;
+        Ok(self.read().await?)
+    }
+}
+
+/// Runs a feed until its last reader is gone.
+async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
+    let mut received = signals.subscribe();
+    let mut rescue = Instant::now() + RESCUE;
+    let mut heartbeat = Instant::now() + HEARTBEAT;
+    let mut is_failing = false;
+    // The listener may not have begun yet, so the first wait is short.
+    let mut pause = POLL;
+    loop {
+        let signal = async {
+            while match received.recv().await {
+                Ok((name, _)) => *name != *topic,
+                Err(RecvError::Lagged(_) | RecvError::Closed) => false,
+            } {}
+        };
+        let _ = timeout_at(Instant::now() + pause, signal).await;
+        // One read serves all signals so far.
+        received = received.resubscribe();
+        let Some(feed) = feed.upgrade() else { return };
+        if feed.log.store.db.is_closed() {
+            return lock(&feed.state).all_queues().for_each(Queue::wake);
+        }
+        let result = feed.step(&mut rescue, &mut heartbeat).await;
+        if let Err(error) = &result {
+            if !is_failing {
+                tracing::warn!(topic, "streams wait, because the topic can't be read: {error}");
+            }
+            sleep(POLL).await;
+        }
+        is_failing = result.is_err();
+        pause = if signals.is_deaf() { POLL } else { RESCUE };
+    }
+}

@@ -1,0 +1,111 @@
+//! The engine of topics: events that are stored in a transaction, and read in one order.
+//!
+//! A publisher inserts an event, and `numbering` gives it its position after the commit. Each process
+//! that has readers follows the topic with one `feed`, which passes the events on by their keys. A
+//! `reader` that is behind its feed catches up from the table. A `subscription` turns the events of
+//! a stream into jobs.
+
+mod feed;
+mod hub;
+mod numbering;
+mod reader;
+mod subscription;
+
+use std::time::Duration;
+
+use doudou_db::__private::invalid;
+use doudou_db::{Db, Error, Result};
+
+use self::hub::Hub;
+pub use self::reader::{Entry, ReadError, Reader};
+pub(crate) use self::subscription::Follower;
+pub use self::subscription::{Deliveries, Delivery, Halt, Subscription};
+use crate::context::Context;
+use crate::job::within_tenant;
+pub use crate::store::events::{Event, Position};
+use crate::store::events::{Log, NewEvent};
+pub use crate::store::subscriptions::Standing;
+use crate::store::{LONGEST_NAME, Store, digest, millis};
+
+/// The size limit of an event, in bytes of JSON.
+const LARGEST: usize = 64 << 10;
+
+/// A topic without its type.
+#[derive(Debug, Clone, Copy)]
+pub struct Topic {
+    /// The stored name.
+    pub name: &'static str,
+    /// The time for which an event is kept.
+    pub keep: Duration,
+}
+
+impl Topic {
+    fn log(self, db: &Db) -> Log {
+        Log { store: Store::of(db), topic: self.name, keep: millis(self.keep) }
+    }
+
+    /// Returns the stored form of a key. It differs between the tenants of handles.
+    fn line(self, db: &Db, key: &str) -> Result<String> {
+        if key.chars().count() > LONGEST_NAME || key.contains('\0') {
+            return Err(invalid(format!(
+                "a key of the topic `{}` may have {LONGEST_NAME} characters, and no NUL",
+                self.name
+            )));
+        }
+        match db.tenant_id() {
+            Some(tenant) => Ok(digest(&[self.name, key, tenant])),
+            None => self.require_all_tenants(db).map(|()| digest(&[self.name, key])),
+        }
+    }
+
+    /// Refuses a plain handle in a database with tenants. Its caller may have forgotten the tenant.
+    fn require_all_tenants(self, db: &Db) -> Result<()> {
+        let cure = match db.tenant_id() {
+            Some(_) => "`stream_all` has the events of all tenants; use `db.all_tenants()`",
+            None if db.has_tenants() && !db.has_all_tenants() => {
+                "the database has tenants; use `db.tenant(id)`, or `db.all_tenants()`"
+            }
+            None => return Ok(()),
+        };
+        Err(Error::Unsupported(format!("cannot use the topic `{}`: {cure}", self.name)))
+    }
+
+    /// Stores an event through a pool or a transaction.
+    pub async fn publish(self, db: &Db, key: String, payload: String) -> Result<()> {
+        if payload.len() > LARGEST {
+            return Err(invalid(format!(
+                "an event of the topic `{}` has {} bytes as JSON, and the limit is 64 KiB; store \
+                 the data in a table, and publish its key",
+                self.name,
+                payload.len()
+            )));
+        }
+        let line = self.line(db, &key)?;
+        let mut context = Context::of_current_request();
+        context.key = Some(within_tenant(db, key));
+        context.tenant = db.tenant_id().map(str::to_owned);
+        let on_pool = self.log(&db.pool());
+        let committed = move || Hub::of(&on_pool).numbering(&on_pool).request(&on_pool);
+        self.log(db).insert(NewEvent { line, payload, context: context.write() }, committed).await
+    }
+
+    /// Returns the position of the last event that `db` sees.
+    pub async fn position(self, db: &Db) -> Result<Position> {
+        self.log(db).head().await
+    }
+
+    /// Opens a reader of one key or of all, after an event's id or else from now on.
+    pub async fn read(
+        self,
+        db: &Db,
+        key: Option<&str>,
+        after: Option<&str>,
+    ) -> Result<Reader, ReadError> {
+        let line = match key {
+            Some(key) => Some(self.line(db, key)?),
+            None => self.require_all_tenants(db).map(|()| None)?,
+        };
+        let log = self.log(&db.pool());
+        Reader::open(Hub::of(&log).feed(log), line, after).await
+    }
+}

@@ -1,0 +1,170 @@
+//! Reads the events of a key in order: from the table while it is behind, and then from its feed.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::future::poll_fn;
+use std::sync::Arc;
+
+use doudou_db::Error;
+
+use super::feed::{Feed, LARGEST_QUEUE, Next, Seat, weight};
+use super::subscription::Origin;
+use crate::store::events::{Event, Position};
+use crate::store::subscriptions::SINCE;
+
+/// The sizes of a page from the table. The first is small, because events may be large.
+const PAGES: [usize; 3] = [16, 64, 256];
+
+/// The reason why a reader can't go on.
+#[derive(Debug)]
+pub enum ReadError {
+    /// The id is no position.
+    Malformed,
+    /// Events after the position have expired, or the position was lost in a restore.
+    Gone,
+    /// The database failed. Concurrent readers may share one error.
+    Database(Arc<Error>),
+}
+
+impl From<Arc<Error>> for ReadError {
+    fn from(error: Arc<Error>) -> Self {
+        Self::Database(error)
+    }
+}
+
+impl From<Error> for ReadError {
+    fn from(error: Error) -> Self {
+        Self::Database(Arc::new(error))
+    }
+}
+
+/// A step of a reader.
+#[derive(Debug)]
+pub enum Entry {
+    /// The next event.
+    Event(Arc<Event>),
+    /// The reader has had all events up to this position, and up to this time of the database.
+    Complete(Position, i64),
+}
+
+impl Entry {
+    /// Returns the position that the reader has reached.
+    pub fn position(&self) -> Position {
+        match self {
+            Self::Event(event) => event.position,
+            Self::Complete(position, _) => *position,
+        }
+    }
+
+    /// Returns the facts that a subscription needs, as JSON.
+    pub fn origin(&self) -> String {
+        match self {
+            Self::Event(event) => Origin::write(event.placed_at, &event.context),
+            Self::Complete(_, time) => Origin::write(*time, "null"),
+        }
+    }
+}
+
+/// A reader of one key, or of a whole topic.
+pub struct Reader {
+    feed: Arc<Feed>,
+    seat: Seat,
+    start: Position,
+    /// The position up to which the events were returned or are in `page`.
+    position: Position,
+    page: VecDeque<Event>,
+    page_size: usize,
+}
+
+impl Reader {
+    pub(super) async fn open(
+        feed: Arc<Feed>,
+        line: Option<String>,
+        after: Option<&str>,
+    ) -> Result<Self, ReadError> {
+        let start = match after.map(|id| (id, id.strip_prefix(SINCE))) {
+            None => None,
+            Some((id, None)) => Some(Position::parse(id).ok_or(ReadError::Malformed)?),
+            Some((_, Some(time))) => {
+                Some(feed.log.position_at(time.parse().map_err(|_| ReadError::Malformed)?).await?)
+            }
+        };
+        // From now on, the feed is not behind any position that another replica has sent.
+        feed.refresh().await?;
+        let (seat, head) = feed.enter(line);
+        let start = start.unwrap_or(head);
+        let mut reader =
+            Self { feed, seat, start, position: start, page: VecDeque::new(), page_size: PAGES[0] };
+        if start != head {
+            reader.catch_up(head).await?;
+        }
+        Ok(reader)
+    }
+
+    /// Returns the position after which the reader began.
+    pub fn start(&self) -> Position {
+        self.start
+    }
+
+    /// Waits for the next entry.
+    pub async fn next(&mut self) -> Result<Entry, ReadError> {
+        loop {
+            if let Some(event) = self.page.pop_front() {
+                return Ok(Entry::Event(Arc::new(event)));
+            }
+            self.page.shrink_to_fit();
+            let next =
+                poll_fn(|context| self.feed.poll(&self.seat, self.position, context.waker()));
+            let entry = match next.await {
+                Next::Event(event) => Entry::Event(event),
+                Next::Complete(position, time) => Entry::Complete(position, time),
+                Next::Closed => return Err(Error::Connection("the pool is closed".into()).into()),
+                Next::Behind(until) => {
+                    Box::pin(self.catch_up(until)).await?;
+                    continue;
+                }
+            };
+            self.position = entry.position();
+            return Ok(entry);
+        }
+    }
+
+    /// Reads a page of the events up to a position.
+    async fn catch_up(&mut self, until: Position) -> Result<(), ReadError> {
+        let log = &self.feed.log;
+        let line = self.seat.line.as_deref();
+        let mut events = log.between(line, [self.position, until], self.page_size).await?;
+        // The page is whole if both of its ends exist after it was read.
+        if self.position.place > until.place || !log.keeps(self.position).await? {
+            return Err(ReadError::Gone);
+        }
+        if !log.keeps(until).await? {
+            // The feed is yet to notice a restore.
+            return Ok(self.feed.refresh().await?);
+        }
+        let mut bytes = 0;
+        let fitting = events.iter().take_while(|event| {
+            bytes += weight(event);
+            bytes <= LARGEST_QUEUE
+        });
+        let count = fitting.count().max(1);
+        let is_last = events.len() < self.page_size && count >= events.len();
+        events.truncate(count);
+        self.position = events.last().filter(|_| !is_last).map_or(until, |last| last.position);
+        self.page_size = PAGES.into_iter().find(|size| *size > count).unwrap_or(self.page_size);
+        self.page = events.into();
+        Ok(())
+    }
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        self.feed.leave(&self.seat);
+    }
+}
+
+impl fmt::Debug for Reader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reader").field("position", &self.position).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,229 @@
+//! Turns the events of a stream into jobs, exactly once each.
+
+use std::fmt;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use doudou_db::{Error, Result};
+use futures_util::{Stream, StreamExt as _};
+use serde::Deserialize;
+use tokio::time::{sleep, timeout};
+
+use crate::context::Context;
+use crate::job::{Job, check_name};
+use crate::store::subscriptions::Holder;
+use crate::store::{Due, New, Store, millis};
+
+/// The most events whose jobs are stored in one transaction.
+const BATCH: usize = 256;
+/// The pause after a problem.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The most bytes of a problem that are kept.
+const LONGEST_PROBLEM: usize = 2000;
+
+/// The facts that a stream of all keys sends beside each position.
+#[derive(Deserialize)]
+pub(super) struct Origin {
+    /// The time at which the event was numbered, or up to which the stream is complete.
+    at: i64,
+    /// An event's key, tenant and request. A position without an event has none.
+    context: Option<Context>,
+}
+
+impl Origin {
+    pub(super) fn write(at: i64, context: &str) -> String {
+        format!(r#"{{"at":{at},"context":{context}}}"#)
+    }
+}
+
+/// A position of a stream, with the job for its event.
+#[derive(Debug)]
+pub struct Delivery {
+    /// The id with which the stream continues after it.
+    pub id: String,
+    /// The result of [`Entry::origin`](super::Entry::origin).
+    pub origin: String,
+    /// `None` if there is no event, or nothing to do for it.
+    pub job: Option<Job>,
+}
+
+/// The reason why a subscription can't advance.
+#[derive(Debug)]
+pub struct Halt {
+    /// The message for the log and the management page.
+    pub problem: String,
+    /// Whether the next events no longer exist.
+    pub is_gone: bool,
+}
+
+impl From<Error> for Halt {
+    fn from(error: Error) -> Self {
+        Self { problem: error.to_string(), is_gone: false }
+    }
+}
+
+/// The deliveries after some id.
+pub type Deliveries = Pin<Box<dyn Stream<Item = Result<Delivery, Halt>> + Send>>;
+
+/// A durable subscription to a topic. Pass it to `Server::jobs`, or to a `TestWorker`.
+#[derive(Clone)]
+#[must_use = "a subscription does nothing until it is passed to `Server::jobs`"]
+pub struct Subscription {
+    pub(crate) name: String,
+    open: Arc<dyn Fn(String) -> Deliveries + Send + Sync>,
+    pub(crate) is_from_oldest: bool,
+}
+
+impl Subscription {
+    /// Creates a subscription from the function that opens its stream after an id.
+    #[doc(hidden)]
+    pub fn new(name: &str, open: impl Fn(String) -> Deliveries + Send + Sync + 'static) -> Self {
+        Self { name: name.to_owned(), open: Arc::new(open), is_from_oldest: false }
+    }
+
+    /// Makes a new subscription begin with the oldest event that the topic keeps. By default, it
+    /// begins with those that are published after its first start. This has no effect later.
+    pub fn from_oldest(self) -> Self {
+        Self { is_from_oldest: true, ..self }
+    }
+}
+
+impl fmt::Debug for Subscription {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Subscription").field(&self.name).finish()
+    }
+}
+
+/// The jobs of some deliveries.
+#[derive(Default)]
+struct Batch {
+    jobs: Vec<New>,
+    last_event: String,
+    complete_at: Option<i64>,
+    /// Whether the stream had no further event.
+    has_caught_up: bool,
+}
+
+impl Batch {
+    fn add(&mut self, Delivery { id, origin, job }: Delivery) -> Result<(), Halt> {
+        let Origin { at, context } = serde_json::from_str(&origin).map_err(|error| {
+            Error::Unsupported(format!("the origin of the event {id} is damaged: {error}"))
+        })?;
+        let has_event = context.is_some();
+        if let Some(job) = job {
+            let (kind, payload) = job.call?;
+            let context = context.unwrap_or_default().inherited();
+            check_name("key", context.key.as_deref(), &kind)?;
+            self.jobs.push(New::of(&kind, payload, context, Due::After(0)));
+        }
+        self.has_caught_up |= !has_event;
+        self.complete_at = self.complete_at.max(Some(at));
+        self.last_event = id;
+        Ok(())
+    }
+}
+
+/// A subscription in one process.
+#[derive(Debug)]
+pub(crate) struct Follower {
+    subscription: Subscription,
+    store: Store,
+    token: i64,
+    lease: Duration,
+}
+
+impl Follower {
+    /// Records the subscription if it is new.
+    pub(crate) async fn new(
+        subscription: Subscription,
+        store: Store,
+        lease: Duration,
+    ) -> Result<Self> {
+        let token = (doudou_context::random() >> 1).cast_signed();
+        let follower = Self { subscription, store, token, lease };
+        follower.row().register(follower.subscription.is_from_oldest).await?;
+        Ok(follower)
+    }
+
+    fn row(&self) -> Holder<'_> {
+        let Self { subscription, store, token, lease } = self;
+        Holder { store, name: &subscription.name, token: *token, lease: millis(*lease) }
+    }
+
+    /// Follows the stream whenever no other process does. `poll` is the time between two tries.
+    pub(crate) async fn run(&self, poll: Duration) {
+        let subscription = &*self.subscription.name;
+        loop {
+            if let Err(error) = self.take_turn().await {
+                tracing::warn!(subscription, "cannot reach the record of a subscription: {error}");
+            }
+            sleep(poll).await;
+        }
+    }
+
+    async fn take_turn(&self) -> Result<()> {
+        let Some((last_event, mut known)) = self.row().take().await? else { return Ok(()) };
+        let followed = self.follow(last_event, |_| {
+            known = None;
+            true
+        });
+        let Err(Halt { problem, is_gone }) = followed.await else { return Ok(()) };
+        // A database of any encoding can store ASCII.
+        let mut problem = problem.replace(|letter: char| letter == '\0' || !letter.is_ascii(), "?");
+        problem.truncate(LONGEST_PROBLEM);
+        if known.as_ref() != Some(&problem) {
+            tracing::error!(subscription = self.subscription.name, problem, "a subscription waits");
+        }
+        self.row().halt(&problem, is_gone, millis(PAUSE)).await
+    }
+
+    /// Stores the jobs of the events that exist now, for a test. Returns whether there were any.
+    pub(crate) async fn catch_up(&self) -> Result<bool> {
+        let Some((last_event, _)) = self.row().take().await? else { return Ok(false) };
+        let mut has_jobs = false;
+        let followed = self.follow(last_event, |batch| {
+            has_jobs |= !batch.jobs.is_empty();
+            !batch.has_caught_up
+        });
+        if let Err(Halt { problem, .. }) = followed.await {
+            let name = &self.subscription.name;
+            return Err(Error::Unsupported(format!("the subscription `{name}` waits: {problem}")));
+        }
+        self.release().await.map(|()| has_jobs)
+    }
+
+    /// Lets another process take over at once.
+    pub(crate) async fn release(&self) -> Result<()> {
+        self.row().release().await
+    }
+
+    /// Stores jobs until another process takes over, or `goes_on` returns `false` for a stored batch.
+    async fn follow(
+        &self,
+        mut last_event: String,
+        mut goes_on: impl FnMut(&Batch) -> bool,
+    ) -> Result<(), Halt> {
+        let mut batches = (self.subscription.open)(last_event.clone()).ready_chunks(BATCH);
+        let mut complete_at = None;
+        loop {
+            // An empty batch renews the lease.
+            let received =
+                timeout(self.lease / 3, batches.next()).await.unwrap_or(Some(Vec::new()));
+            let ended = || Error::Connection("the stream of events has ended".into());
+            let mut batch = Batch { last_event: last_event.clone(), ..Batch::default() };
+            let added =
+                received.ok_or_else(ended)?.into_iter().try_for_each(|next| batch.add(next?));
+            complete_at = complete_at.max(batch.complete_at);
+            let progress = batch.complete_at.and(complete_at);
+            if !self.row().advance([&last_event, &batch.last_event], &batch.jobs, progress).await? {
+                return Ok(());
+            }
+            let is_done = progress.is_some() && !goes_on(&batch);
+            if added.map(|()| is_done)? {
+                return Ok(());
+            }
+            last_event = batch.last_event;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Repeats the request of an event stream, so that the stream of a topic can be resumed.
+
+use http::HeaderValue;
+
+use super::call::Exchange;
+use super::exchange::{self, ReadMode};
+use super::reply::EVENTS;
+use super::{Answer, ClientError, Request};
+use crate::body::events::X_STREAM_START;
+use crate::body::events::receiver::Resumption;
+use crate::service::BoxFuture;
+use crate::{Body, StreamError};
+
+/// Starts a request. If its answer is the stream of a topic, that can be resumed.
+#[inline]
+pub(super) fn begin(request: Request, mode: ReadMode) -> Exchange {
+    match mode {
+        ReadMode::Declared(expected)
+            if expected.variants.iter().any(|variant| variant.media_type == EVENTS) =>
+        {
+            begin_events(request, mode)
+        }
+        _ => exchange::begin(request, mode),
+    }
+}
+
+fn begin_events(request: Request, mode: ReadMode) -> Exchange {
+    let Some(original) = request.repeatable() else { return exchange::begin(request, mode) };
+    let first = exchange::begin(request, mode);
+    Box::pin(async move {
+        let answer = first.await?;
+        let Some(last_id) = start_of(&answer) else { return Ok(answer) };
+        let renews_token = original.needs_token().is_some();
+        let reopen = Box::new(move |id: &str| reopen(original.copy(), mode, id));
+        Ok(answer.resumed_by(Resumption { last_id, reopen, renews_token }))
+    })
+}
+
+fn start_of(answer: &Answer) -> Option<String> {
+    Some(answer.headers.get(X_STREAM_START)?.to_str().ok()?.to_owned())
+}
+
+fn reopen(mut request: Request, mode: ReadMode, id: &str) -> BoxFuture<Result<Body, StreamError>> {
+    let id = HeaderValue::try_from(id);
+    Box::pin(async move {
+        let id = id.map_err(|error| StreamError::Broken(error.into()))?;
+        request.headers_mut().insert("last-event-id", id);
+        let answer = exchange::begin(request, mode).await.map_err(|error| match error.last() {
+            ClientError::Problem(problem) | ClientError::Service(problem) => {
+                StreamError::Problem(problem.clone())
+            }
+            _ => StreamError::Broken(error.to_string().into()),
+        })?;
+        // Any other answer, such as a proxy's page, wouldn't continue after the id.
+        let other = || StreamError::Broken("the new answer is not the stream of a topic".into());
+        start_of(&answer).map(|_| answer.into_body()).ok_or_else(other)
+    })
+}

@@ -1,0 +1,56 @@
+//! The subscriptions on the page of the jobs.
+
+use doudou_jobs::topics::Standing;
+use serde_json::{Value, json};
+
+use super::duration;
+use super::html::{button, encoded, folded};
+use crate::jobs::Queue;
+use crate::manage::html::Html;
+use crate::manage::times::Span;
+
+pub(super) struct Subscriptions(Vec<Standing>);
+
+impl Subscriptions {
+    pub(super) async fn read(queue: &Queue) -> doudou_db::Result<Self> {
+        queue.subscriptions().await.map(Self)
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let each = self.0.iter().map(|Standing { name, lag, problem, is_gone }| {
+            let lag = duration(*lag).as_secs();
+            json!({ "name": name, "lagSeconds": lag, "problem": problem, "eventsAreGone": is_gone })
+        });
+        each.collect()
+    }
+
+    pub(super) fn html(&self) -> Html {
+        if self.0.is_empty() {
+            return Html::default();
+        }
+        let rows = self.0.iter().map(|Standing { name, lag, problem, is_gone }| {
+            let skip =
+                button(&format!("jobs/subscription/skip?name={}", encoded(name)), "Skip for good");
+            let waits = |problem| Html::words([Html::badge("bad", "waits"), Html::text(problem)]);
+            [
+                Html::code(name),
+                Html::text(Span(duration(*lag))),
+                problem.as_ref().map(waits).unwrap_or_default(),
+                if *is_gone {
+                    folded(&Html::text("Skip the lost events"), &skip)
+                } else {
+                    Html::default()
+                },
+            ]
+        });
+        let mut html = Html::heading("Subscriptions");
+        html.push(&Html::table(["Subscription", "Lag", "Problem", "Actions"], rows));
+        html
+    }
+}
+
+/// Lets a subscription continue after events that are gone. Returns whether it had such a gap.
+pub(super) async fn skip(queue: &Queue, name: &str) -> doudou_db::Result<bool> {
+    let is_own = queue.worker.subscriptions().any(|own| own == name);
+    Ok(is_own && queue.store.skip_gone(name).await?)
+}

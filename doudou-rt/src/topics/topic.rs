@@ -1,0 +1,189 @@
+//! A topic with the type of its events.
+
+use std::fmt::{self, Display};
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use doudou_jobs::topics::{self as engine, Entry, ReadError};
+use futures_util::stream;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::body::events::{Item, Source, Start};
+use crate::db::{self, Db};
+use crate::{Error, EventStream, ProblemType as _, Result, StreamError};
+
+/// A named sequence of events of type `T`, in the database of the service.
+///
+/// Each event has a key, such as an organisation. With a tenant's handle, keys count within that
+/// tenant. In a database with tenants, a plain handle fails with `db::Error::Unsupported`.
+pub struct Topic<T> {
+    untyped: engine::Topic,
+    events: PhantomData<fn(T) -> T>,
+}
+
+impl<T> Topic<T> {
+    /// Declares a topic. `name` must stay the same in all releases, and differ from that of any
+    /// other topic in the database.
+    ///
+    /// # Panics
+    ///
+    /// If `name` is empty, has more than 190 bytes, or has surrounding spaces. In a constant, that
+    /// fails the build.
+    #[must_use]
+    pub const fn new(name: &'static str) -> Self {
+        assert!(
+            !name.is_empty() && name.len() <= 190 && name.trim_ascii().len() == name.len(),
+            "the name of a topic has 1 to 190 bytes, and no surrounding spaces"
+        );
+        let untyped = engine::Topic { name, keep: Duration::from_hours(7 * 24) };
+        Self { untyped, events: PhantomData }
+    }
+
+    /// Sets the time for which new events are kept. Default: 7 days.
+    ///
+    /// ```
+    /// # use doudou_rt::topics::Topic;
+    /// const TYPING: Topic<u64> = Topic::new("chat.typing").keep(std::time::Duration::from_mins(10));
+    /// ```
+    #[must_use]
+    pub const fn keep(mut self, time: Duration) -> Self {
+        self.untyped.keep = time;
+        self
+    }
+
+    /// Returns the id of the last event. Read it before you load a list, and let the caller pass it
+    /// as `last_event_id`: the stream then has every change that the list lacks, and perhaps some
+    /// that it has.
+    ///
+    /// # Errors
+    ///
+    /// The database fails.
+    pub async fn position(self, db: &Db) -> db::Result<String> {
+        Ok(self.untyped.position(db).await?.to_string())
+    }
+}
+
+impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
+    /// Stores an event under a key. If `db` is a transaction, the event exists exactly if that
+    /// commits. It waits for no other publisher, except for SQLite's single writer.
+    ///
+    /// # Errors
+    ///
+    /// `db::Error::Invalid` for more than 64 KiB of JSON, or a key of more than 190 characters.
+    /// `db::Error::Unsupported` for a value that couldn't be read back, such as NaN.
+    pub async fn publish(self, db: &Db, key: impl Display, event: &T) -> db::Result<()> {
+        let readable = |json: String| serde_json::from_str::<T>(&json).map(|_| json);
+        let payload = serde_json::to_string(event).and_then(readable).map_err(|error| {
+            db::Error::Unsupported(format!(
+                "an event of the topic `{}` can't be written as JSON and read back: {error}",
+                self.untyped.name
+            ))
+        })?;
+        self.untyped.publish(db, key.to_string(), payload).await
+    }
+
+    /// Returns the events of a key after `last_event_id`, or else those from now on. The stream
+    /// doesn't end, and has the same order on every replica.
+    ///
+    /// The id `since-0` stands for all events that are kept. With another number, it stands for
+    /// those from that time on, in milliseconds since 1970.
+    ///
+    /// # Errors
+    ///
+    /// 410 if events after the id have expired, or the id was lost in a restore of the database. 400
+    /// if it is no id, and 503 if the database can't be reached.
+    pub async fn stream(
+        self,
+        db: &Db,
+        key: impl Display,
+        last_event_id: Option<String>,
+    ) -> Result<EventStream<T>> {
+        self.open(db, Some(key.to_string()), last_event_id).await
+    }
+
+    /// Like [`stream`](Self::stream), with the events of all keys and tenants, for
+    /// [`subscribe`](super::subscribe). Each also has its key, tenant, request id and trace, so only
+    /// other services may call a method that returns it.
+    ///
+    /// # Errors
+    ///
+    /// Those of `stream`.
+    pub async fn stream_all(
+        self,
+        db: &Db,
+        last_event_id: Option<String>,
+    ) -> Result<EventStream<T>> {
+        self.open(db, None, last_event_id).await
+    }
+
+    async fn open(
+        self,
+        db: &Db,
+        key: Option<String>,
+        requested: Option<String>,
+    ) -> Result<EventStream<T>> {
+        let after = requested.as_deref().filter(|id| !id.is_empty());
+        let reader =
+            Box::pin(self.untyped.read(db, key.as_deref(), after)).await.map_err(refusal)?;
+        let start = Start { id: reader.start().to_string(), requested };
+        let has_all_keys = key.is_none();
+        let mut events =
+            EventStream::of_items(stream::unfold(reader, move |mut reader| async move {
+                let entry = reader.next().await.map_err(refusal);
+                let item = entry.and_then(|entry| self.item(&entry, has_all_keys));
+                Some((item.map_err(|error| StreamError::Problem(error.to_problem())), reader))
+            }));
+        events.start = Some(Box::new(start));
+        Ok(events)
+    }
+
+    fn item(self, entry: &Entry, has_all_keys: bool) -> Result<Item<T>> {
+        let id = entry.position().to_string();
+        let payload = if let Entry::Event(event) = entry { Some(&event.payload) } else { None };
+        let value =
+            payload.map(|json| serde_json::from_str(json)).transpose().map_err(|error| {
+                let topic = self.untyped.name;
+                // serde's message may quote a value.
+                let column = error.column();
+                tracing::error!(topic, id, column, "a stream waits at an event of another version");
+                Error::unavailable(format!("this version can't read the event {id} of `{topic}`"))
+            })?;
+        let origin = has_all_keys.then(|| entry.origin());
+        let json = payload.filter(|_| has_all_keys).cloned();
+        Ok(Item { value, source: Some(Box::new(Source { id, origin, json })) })
+    }
+}
+
+fn refusal(error: ReadError) -> Error {
+    use db::Error::{Connection, PoolTimeout, ReadOnly, Timeout, Unconfirmed};
+
+    match error {
+        ReadError::Malformed => Error::bad_request("the last event's id is not one of a topic"),
+        ReadError::Gone => Error::new(
+            410,
+            "the events after this id have expired, or were lost in a restore; load the data again",
+        ),
+        ReadError::Database(error) => match &*error {
+            Connection(_) | PoolTimeout | ReadOnly | Timeout | Unconfirmed => {
+                tracing::warn!("cannot read a topic: {error}");
+                Error::unavailable("the events can't be read now")
+            }
+            _ => std::sync::Arc::try_unwrap(error).map_or_else(Error::from, Error::from),
+        },
+    }
+}
+
+impl<T> Clone for Topic<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Topic<T> {}
+
+impl<T> fmt::Debug for Topic<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Topic").field(&self.untyped.name).finish()
+    }
+}

@@ -44,7 +44,7 @@ impl Name {
 
 #[derive(Clone, Debug, Serialize, Deserialize, JobArgs)]
 #[river(kind = "empty")]
-struct Empty {}
+pub struct Empty {}
 
 pub const KIND: &str = "empty";
 

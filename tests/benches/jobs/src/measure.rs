@@ -6,7 +6,7 @@ use sqlx::Row as _;
 use tokio::time::{sleep, timeout};
 
 use crate::Result;
-use crate::engines::{ALL, Engine, KIND, Name, Working};
+use crate::engines::{ALL, Empty, Engine, KIND, Name, Working};
 use crate::postgres_server::{Database, TestServer};
 use crate::table::{grouped, median, table};
 
@@ -142,7 +142,7 @@ pub async fn keys(server: &'static TestServer) -> Result<String> {
     const JOBS: usize = 3 * (KEYS - 1);
     async fn store(engine: &Engine, keys: impl Iterator<Item = usize>) -> Result<()> {
         let Engine::Doudou(db) = engine else { return Err("only doudou has keys".into()) };
-        let jobs = keys.map(|key| doudou_jobs::Job::new(KIND, &()).later(db).key(key));
+        let jobs = keys.map(|key| doudou_jobs::Job::new(KIND, &Empty {}).later(db).key(key));
         Ok(doudou_jobs::store_all(jobs).await.map(drop)?)
     }
     let mut cases = Vec::new();

@@ -17,7 +17,7 @@ async fn serve() -> doudou_rt::Result<()> {
     db.sync(dao::TABLES).await?;
     let (checkout, delivery) = checkout::server(db.clone(), BillingClient::from_env()?);
     // The guide to tenants has added a table with tenants.
-    let shared = Db::clone(&db.all_tenants());
+    let shared = (*db.all_tenants()).clone();
     let logins = accounts::app(&db)?;
     let server = Server::new((
         api::BookshopServer::new(App { db: db.clone() }),

@@ -11,7 +11,7 @@ use crate::signals::Signals;
 use crate::store::events::{Log, Round};
 
 /// The time after a round in which further commits are collected for the next one.
-const COLLECT: Duration = Duration::from_millis(4);
+const COLLECT: Duration = Duration::from_millis(8);
 /// The most rounds for which a reader waits.
 const MOST_ROUNDS: usize = 64;
 
@@ -62,7 +62,7 @@ impl Numbering {
         for _ in 0..MOST_ROUNDS {
             match log.number().await? {
                 Round::Idle => return Ok(true),
-                Round::Lost => sleep(COLLECT / 2).await,
+                Round::Lost => sleep(COLLECT / 4).await,
                 Round::Numbered { has_more } => {
                     log.announce(&self.signals);
                     if !has_more {

@@ -1124,7 +1124,8 @@ async function* subscribe<T>(
   let lastId = "";
   let hasValues = false;
   for (let failures = 0; ; failures++) {
-    let needsCredentials = false;
+    let isInterrupted = false;
+    let isAtStart = true;
     let renew: ReturnType<typeof renewalFor>;
     try {
       if (lastId) headers.set("last-event-id", utf8Bytes(lastId));
@@ -1134,21 +1135,23 @@ async function* subscribe<T>(
       for await (const { event, data, id } of readEvents(response)) {
         if (signal?.aborted) break;
         if (event === "end") return;
-        // The errors of the method itself have an id.
-        needsCredentials = event === "error" && id === undefined;
+        // An error after which the stream can't continue has an id.
+        isInterrupted = event === "error" && id === undefined;
         if (event === "error") throw toStreamError(response, data ?? "");
         hasValues ||= data !== undefined;
-        failures = 0;
+        // A topic begins each response with its position, which is no progress.
+        if (!isAtStart || data !== undefined) failures = 0;
+        isAtStart = false;
         lastId = id ?? lastId;
         if (data !== undefined && (!event || event === "message")) yield parseJson(data) as T;
       }
       throw new TypeError("the event stream broke off before its end");
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
-      needsCredentials &&= error instanceof ApiErrorOf && error.status === 401;
+      const needsCredentials = isInterrupted && error instanceof ApiErrorOf && error.status === 401;
       const isTransient =
         error instanceof ApiErrorOf
-          ? !response && [502, 503, 504].includes(error.status)
+          ? (!response || isInterrupted) && [502, 503, 504].includes(error.status)
           : !(error instanceof SyntaxError);
       // Without an id, a new request would repeat or skip events.
       const mayResume = needsCredentials ? lastId || !hasValues : isTransient && lastId;

@@ -130,9 +130,12 @@ fn respond<T: Serialize + 'static>(
     let mut id_of = events.id_of.take();
     let start = events.start.take().map(|start| start.id);
     let is_topic = start.is_some();
+    // Firefox ignores the id of an event without data.
+    let is_event_source = subscriber.as_ref().is_some_and(|client| client.is_event_source);
+    let no_value = if is_event_source { "event: position\ndata:\n" } else { "" };
     let texts = stream::poll_fn(move |context| events.poll_item(context)).map(move |item| {
         let text = item.and_then(|Item { value, source }| match source.filter(|_| is_topic) {
-            Some(source) => topic_message(value.as_ref(), *source),
+            Some(source) => topic_message(value.as_ref(), *source, no_value),
             None => value.map_or_else(
                 || Ok(":\n\n".to_owned()),
                 |value| message(&value, id_of.as_mut().map(|id_of| id_of(&value))),
@@ -141,7 +144,7 @@ fn respond<T: Serialize + 'static>(
         text.map_err(StreamError::into_problem)
     });
     // A client that loses its connection before the first event needs an id too.
-    let first = start.as_ref().map(|id| Ok(format!("id: {id}\n\n")));
+    let first = start.as_ref().map(|id| Ok(format!("{no_value}id: {id}\n\n")));
     let texts = stream::iter(first).chain(texts);
     let body = Events { texts, subscriber, is_topic, ended: false, keep_alive: None };
     let mut response = with_status(status, Body::stream(body))?;
@@ -182,10 +185,15 @@ fn message(value: &impl Serialize, id: Option<String>) -> Result<String, StreamE
 }
 
 /// Formats a position of a topic, with its event if there is one.
-fn topic_message(value: Option<&impl Serialize>, source: Source) -> Result<String, StreamError> {
+fn topic_message(
+    value: Option<&impl Serialize>,
+    source: Source,
+    no_value: &str,
+) -> Result<String, StreamError> {
     let Source { id, origin, json } = source;
     let data = value.map(|value| json.map_or_else(|| to_json(value), |json| Ok(json.into_bytes())));
-    let data = data.map(|json| field("data", json?)).transpose()?.unwrap_or_default();
+    let data = data.map(|json| field("data", json?)).transpose()?;
+    let data = data.as_deref().unwrap_or(no_value);
     let origin = origin.map(|json| field("origin", json.into_bytes())).transpose()?;
     Ok(format!("{data}{}id: {id}\n\n", origin.unwrap_or_default()))
 }

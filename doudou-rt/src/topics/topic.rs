@@ -87,7 +87,7 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
     /// doesn't end, and has the same order on every replica.
     ///
     /// The id `since-0` stands for all events that are kept. With another number, it stands for
-    /// those from that time on, in milliseconds since 1970.
+    /// those from that time on, in milliseconds since 1970, and fails if one has expired.
     ///
     /// # Errors
     ///

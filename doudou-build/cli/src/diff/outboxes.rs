@@ -12,6 +12,8 @@ use crate::output;
 /// A function whose first argument names stored work.
 struct Named {
     function: &'static str,
+    /// A text of each file that imports it, which tells it from other crates' functions.
+    import: &'static str,
     arguments: usize,
     noun: &'static str,
     /// The result of a new name.
@@ -21,12 +23,14 @@ struct Named {
 const NAMED: [Named; 2] = [
     Named {
         function: "outbox",
+        import: "outbox",
         arguments: 2,
         noun: "outbox",
         loss: "its stored calls would never be delivered; keep its worker until none is left",
     },
     Named {
         function: "subscribe",
+        import: "topics::",
         arguments: 3,
         noun: "subscription",
         loss: "the events that it has yet to get would be missed; keep the name",
@@ -55,8 +59,14 @@ pub(super) fn changes(old: &Path, new: &Path) -> Vec<String> {
 fn names(folder: &Path, named: &'static Named) -> BTreeSet<Option<String>> {
     let mut found = Found { named, arguments: Vec::new(), constants: BTreeMap::new() };
     for path in files::rust_files(&folder.join("src")) {
-        if let Ok(file) = TextFile::read(&path).and_then(|file| file.parse_rust()) {
-            found.visit_file(&file);
+        if let Ok(file) = TextFile::read(&path)
+            && let Ok(syntax) = file.parse_rust()
+        {
+            let earlier = found.arguments.len();
+            found.visit_file(&syntax);
+            if !file.text.contains(named.import) {
+                found.arguments.truncate(earlier);
+            }
         }
     }
     let values = found.arguments.iter().flat_map(|argument| {

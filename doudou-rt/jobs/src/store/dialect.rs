@@ -34,6 +34,9 @@ pub(super) struct Dialect {
     /// identifies the lock. The lock of a paused process ends after some seconds.
     #[cfg_attr(not(feature = "topics"), allow(dead_code))]
     pub(super) try_lock: Option<&'static str>,
+    /// A query that has a row if statements see uncommitted rows by default.
+    #[cfg_attr(not(feature = "topics"), allow(dead_code))]
+    pub(super) dirty_reads: Option<&'static str>,
     pub(super) has_one_writer: bool,
 }
 
@@ -62,6 +65,7 @@ const POSTGRES: Dialect = Dialect {
         "(SELECT pg_try_advisory_xact_lock(hashtextextended(?, 0)) \
          AND set_config('idle_in_transaction_session_timeout', '5s', true) <> '')",
     ),
+    dirty_reads: None,
     has_one_writer: false,
 };
 
@@ -79,6 +83,10 @@ const MYSQL: Dialect = Dialect {
     tune: None,
     notify: None,
     try_lock: None,
+    dirty_reads: Some(
+        "SHOW VARIABLES WHERE Variable_name IN ('tx_isolation', 'transaction_isolation') \
+         AND Value = 'READ-UNCOMMITTED'",
+    ),
     has_one_writer: false,
 };
 
@@ -96,6 +104,7 @@ const SQLITE: Dialect = Dialect {
     tune: None,
     notify: None,
     try_lock: None,
+    dirty_reads: None,
     has_one_writer: true,
 };
 

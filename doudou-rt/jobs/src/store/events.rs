@@ -136,6 +136,16 @@ impl Log {
         self.store.db.execute_then(&sql, arguments, committed).await.map(drop).map_err(explained)
     }
 
+    /// Refuses a server whose statements see rows that may yet be rolled back.
+    pub(crate) async fn require_committed_reads(&self) -> Result<()> {
+        let Some(sql) = self.store.dialect.dirty_reads else { return Ok(()) };
+        if self.store.db.query::<(String, String)>(sql, ()).await?.is_empty() {
+            return Ok(());
+        }
+        let cure = "topics need READ COMMITTED or a stricter level as the server's default";
+        Err(Error::Config(cure.to_owned()))
+    }
+
     /// Numbers the oldest committed events that have no place.
     pub(crate) async fn number(&self) -> Result<Round> {
         let Self { store, topic, keep } = self;
@@ -256,9 +266,11 @@ impl Log {
         self.select(index, 0, &rest, arguments).await
     }
 
-    /// Returns the position before the first kept event that was numbered at `time` or later.
-    pub(crate) async fn position_at(&self, time: i64) -> Result<Position> {
+    /// Returns the position before the first kept event that was numbered at `time` or later, and
+    /// whether such an event has expired.
+    pub(crate) async fn position_at(&self, time: i64) -> Result<(Position, bool)> {
         let first = self.first_from(1).await?.filter(|first| !first.is_first_ever());
+        let has_lost_some = first.as_ref().is_some_and(|expired| expired.placed_at >= time);
         let mut found = first.map(|event| event.position).unwrap_or_default();
         let mut end = self.head().await?.place;
         while found.place < end {
@@ -268,7 +280,7 @@ impl Log {
                 _ => end = middle - 1,
             }
         }
-        Ok(found)
+        Ok((found, has_lost_some))
     }
 }
 

@@ -10,6 +10,8 @@ use super::{New, Store};
 
 /// The start of an event id that stands for a time, which follows in milliseconds since 1970.
 pub(crate) const SINCE: &str = "since-";
+/// Like [`SINCE`], for a reader that accepts that some of those events have expired.
+pub(crate) const KEPT: &str = "kept-";
 
 /// The state of a subscription, for the management page and the metrics.
 #[derive(Debug)]
@@ -37,6 +39,10 @@ pub(crate) struct Holder<'a> {
 impl Holder<'_> {
     /// Records a new subscription, whose first event is the next one or the oldest.
     pub(crate) async fn register(&self, is_from_oldest: bool) -> Result<()> {
+        // An insert would wait for a paused process that has the row.
+        if self.store.standing(self.name).await?.is_some() {
+            return Ok(());
+        }
         let now = self.store.time().await?;
         let (insert, end) = self.store.dialect.insert_or_ignore;
         let sql = format!(
@@ -144,6 +150,6 @@ impl Store {
             "UPDATE {table} SET last_event = ?, problem = NULL, is_gone = 0, holder = 0, \
              held_until = 0 WHERE id = ? AND is_gone = 1 AND complete_at = ?"
         );
-        Ok(self.db.execute(&sql, (format!("{SINCE}{}", time + 1), name, time)).await? > 0)
+        Ok(self.db.execute(&sql, (format!("{KEPT}{}", time + 1), name, time)).await? > 0)
     }
 }

@@ -21,6 +21,10 @@ const POLL: Duration = Duration::from_millis(100);
 const RESCUE: Duration = Duration::from_secs(1);
 /// The interval at which each reader learns the topic's position.
 const HEARTBEAT: Duration = Duration::from_secs(10);
+/// The time without a successful read after which the readers are sent to other replicas.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The most bytes of recent events that all readers share.
+const LARGEST_RECENT: usize = 4 << 20;
 /// The most bytes of events that wait in a queue for one reader.
 pub(super) const LARGEST_QUEUE: usize = 256 << 10;
 
@@ -74,8 +78,46 @@ impl Queue {
     }
 }
 
+/// The last events of all lines. They spare the database the readers whose queues a burst has filled.
+#[derive(Default)]
+struct Recent {
+    /// The position before the first of them.
+    after: Position,
+    events: VecDeque<Arc<Event>>,
+    bytes: usize,
+}
+
+impl Recent {
+    fn push(&mut self, event: &Arc<Event>) {
+        self.bytes += weight(event);
+        self.events.push_back(Arc::clone(event));
+        while self.bytes > LARGEST_RECENT
+            && let Some(oldest) = self.events.pop_front()
+        {
+            self.bytes -= weight(&oldest);
+            self.after = oldest.position;
+        }
+    }
+
+    /// Returns the next step of a reader that is between two positions.
+    fn next(&self, line: Option<&str>, [position, until]: [Position; 2]) -> Next {
+        let seen = self.events.partition_point(|event| event.position.place <= position.place);
+        let last_seen = seen.checked_sub(1).map_or(self.after, |at| self.events[at].position);
+        if last_seen != position || position.place > until.place {
+            return Next::Behind(until);
+        }
+        let mut unseen =
+            self.events.range(seen..).take_while(|event| event.position.place <= until.place);
+        let found = unseen.find(|event| line.is_none_or(|line| line == event.line));
+        found.map_or(Next::Passed(until), |event| Next::Event(Arc::clone(event)))
+    }
+}
+
 #[derive(Default)]
 struct State {
+    recent: Recent,
+    /// Whether the database has been out of reach for long, or the pool is closed.
+    is_cut_off: bool,
     /// The last event that was read. It is `None` before the first read.
     head: Option<Position>,
     /// The database's time before the last refresh.
@@ -97,7 +139,9 @@ pub(super) enum Next {
     Complete(Position, i64),
     /// The events up to this position are only in the table.
     Behind(Position),
-    Closed,
+    /// The reader's line has no event up to this position.
+    Passed(Position),
+    CutOff,
 }
 
 pub(super) struct Feed {
@@ -162,6 +206,7 @@ impl Feed {
                 let head = self.log.head().await?;
                 let mut state = lock(&self.state);
                 state.head = Some(head);
+                state.recent = Recent { after: head, ..Recent::default() };
                 state.all_queues().for_each(|queue| queue.skip_to(head));
                 return Ok(());
             };
@@ -176,8 +221,10 @@ impl Feed {
 
     fn distribute(&self, events: Vec<Event>) {
         let mut state = lock(&self.state);
+        state.is_cut_off = false;
         for event in events.into_iter().map(Arc::new) {
             state.head = Some(event.position);
+            state.recent.push(&event);
             for line in [Some(event.line.clone()), None] {
                 let queues = state.queues.get_mut(&line).into_iter().flat_map(HashMap::values_mut);
                 queues.for_each(|queue| queue.push(&event));
@@ -208,11 +255,11 @@ impl Feed {
 
     /// Returns the next thing for a reader that has all events up to `position`.
     pub(super) fn poll(&self, seat: &Seat, position: Position, waker: &Waker) -> Poll<Next> {
-        let State { head, complete_at, queues, .. } = &mut *lock(&self.state);
+        let State { head, complete_at, queues, recent, is_cut_off, .. } = &mut *lock(&self.state);
         let queue = queues.get_mut(&seat.line).and_then(|queues| queues.get_mut(&seat.number));
         let queue = queue.expect("a queue exists as long as its seat");
         Poll::Ready(if queue.after != position {
-            Next::Behind(queue.after)
+            recent.next(seat.line.as_deref(), [position, queue.after])
         } else if let Some(event) = queue.events.pop_front() {
             queue.after = event.position;
             queue.bytes -= weight(&event);
@@ -220,12 +267,19 @@ impl Feed {
         } else if std::mem::take(&mut queue.is_told) {
             queue.skip_to(head.unwrap_or_default());
             Next::Complete(queue.after, *complete_at)
-        } else if self.log.store.db.is_closed() {
-            Next::Closed
+        } else if *is_cut_off {
+            Next::CutOff
         } else {
             queue.waker = Some(waker.clone());
             return Poll::Pending;
         })
+    }
+
+    /// Ends the streams that wait, so that their clients try another replica.
+    fn cut_off(&self) {
+        let mut state = lock(&self.state);
+        state.is_cut_off = true;
+        state.all_queues().for_each(Queue::wake);
     }
 
     /// Reads the new events, and does the periodic work that is due.
@@ -255,7 +309,7 @@ async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
     let mut received = signals.subscribe();
     let mut rescue = Instant::now() + RESCUE;
     let mut heartbeat = Instant::now() + HEARTBEAT;
-    let mut is_failing = false;
+    let mut failing_since = None;
     // The listener may not have begun yet, so the first wait is short.
     let mut pause = POLL;
     loop {
@@ -270,16 +324,21 @@ async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
         received = received.resubscribe();
         let Some(feed) = feed.upgrade() else { return };
         if feed.log.store.db.is_closed() {
-            return lock(&feed.state).all_queues().for_each(Queue::wake);
+            return feed.cut_off();
         }
         let result = feed.step(&mut rescue, &mut heartbeat).await;
         if let Err(error) = &result {
-            if !is_failing {
+            let since = failing_since.get_or_insert_with(|| {
                 tracing::warn!(topic, "streams wait, because the topic can't be read: {error}");
+                Instant::now()
+            });
+            if since.elapsed() >= PATIENCE {
+                feed.cut_off();
             }
             sleep(POLL).await;
+        } else {
+            failing_since = None;
         }
-        is_failing = result.is_err();
         pause = if signals.is_deaf() { POLL } else { RESCUE };
     }
 }

@@ -19,7 +19,8 @@ pub(super) struct Numbering {
     signals: Arc<Signals>,
     /// The commits that no round has followed yet. A task runs while there are any.
     requests: AtomicUsize,
-    turn: tokio::sync::Mutex<()>,
+    /// Each round holds this lock. It says whether the server has been checked.
+    turn: tokio::sync::Mutex<bool>,
 }
 
 impl Numbering {
@@ -58,7 +59,11 @@ impl Numbering {
         if log.numbers_at_once() {
             return Ok(true);
         }
-        let _turn = self.turn.lock().await;
+        let mut is_checked = self.turn.lock().await;
+        if !*is_checked {
+            log.require_committed_reads().await?;
+            *is_checked = true;
+        }
         for _ in 0..MOST_ROUNDS {
             match log.number().await? {
                 Round::Idle => return Ok(true),

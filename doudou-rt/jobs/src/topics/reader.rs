@@ -9,8 +9,8 @@ use doudou_db::Error;
 
 use super::feed::{Feed, LARGEST_QUEUE, Next, Seat, weight};
 use super::subscription::Origin;
-use crate::store::events::{Event, Position};
-use crate::store::subscriptions::SINCE;
+use crate::store::events::{Event, Log, Position};
+use crate::store::subscriptions::{KEPT, SINCE};
 
 /// The sizes of a page from the table. The first is small, because events may be large.
 const PAGES: [usize; 3] = [16, 64, 256];
@@ -76,18 +76,65 @@ pub struct Reader {
     page_size: usize,
 }
 
+/// Runs statements in a task of their own. A stream may not be polled for long, and must not hold a
+/// connection meanwhile.
+async fn detached<T: Send + 'static>(
+    work: impl Future<Output = Result<T, ReadError>> + Send + 'static,
+) -> Result<T, ReadError> {
+    tokio::spawn(work).await.map_err(|error| Error::Other(error.into()))?
+}
+
+/// Returns the position that an id stands for.
+async fn resolve(log: &Log, id: &str) -> Result<Position, ReadError> {
+    let Some(time) = id.strip_prefix(SINCE).or_else(|| id.strip_prefix(KEPT)) else {
+        return Position::parse(id).ok_or(ReadError::Malformed);
+    };
+    let time = time.parse().ok().filter(|time| *time >= 0).ok_or(ReadError::Malformed)?;
+    let (position, has_lost_some) = log.position_at(time).await?;
+    if has_lost_some && time > 0 && id.starts_with(SINCE) {
+        Err(ReadError::Gone)
+    } else {
+        Ok(position)
+    }
+}
+
+/// Reads some events between two positions. Returns `None` if the feed must first name another end.
+async fn read_page(
+    feed: Arc<Feed>,
+    line: Option<String>,
+    [after, until]: [Position; 2],
+    size: usize,
+) -> Result<Option<Vec<Event>>, ReadError> {
+    let log = &feed.log;
+    let events = log.between(line.as_deref(), [after, until], size).await?;
+    // The page is whole if both of its ends exist after it was read.
+    if after.place > until.place || !log.keeps(after).await? {
+        return Err(ReadError::Gone);
+    }
+    if !log.keeps(until).await? {
+        // The feed is yet to notice a restore.
+        return Ok(feed.refresh().await.map(|()| None)?);
+    }
+    Ok(Some(events))
+}
+
 impl Reader {
     pub(super) async fn open(
         feed: Arc<Feed>,
         line: Option<String>,
         after: Option<&str>,
     ) -> Result<Self, ReadError> {
-        let start = match after.map(|id| (id, id.strip_prefix(SINCE))) {
+        detached(Self::enter(feed, line, after.map(str::to_owned))).await
+    }
+
+    async fn enter(
+        feed: Arc<Feed>,
+        line: Option<String>,
+        after: Option<String>,
+    ) -> Result<Self, ReadError> {
+        let start = match after {
+            Some(id) => Some(resolve(&feed.log, &id).await?),
             None => None,
-            Some((id, None)) => Some(Position::parse(id).ok_or(ReadError::Malformed)?),
-            Some((_, Some(time))) => {
-                Some(feed.log.position_at(time.parse().map_err(|_| ReadError::Malformed)?).await?)
-            }
         };
         // From now on, the feed is not behind any position that another replica has sent.
         feed.refresh().await?;
@@ -118,7 +165,13 @@ impl Reader {
             let entry = match next.await {
                 Next::Event(event) => Entry::Event(event),
                 Next::Complete(position, time) => Entry::Complete(position, time),
-                Next::Closed => return Err(Error::Connection("the pool is closed".into()).into()),
+                Next::CutOff => {
+                    return Err(Error::Connection("the database is out of reach".into()).into());
+                }
+                Next::Passed(position) => {
+                    self.position = position;
+                    continue;
+                }
                 Next::Behind(until) => {
                     Box::pin(self.catch_up(until)).await?;
                     continue;
@@ -131,17 +184,9 @@ impl Reader {
 
     /// Reads a page of the events up to a position.
     async fn catch_up(&mut self, until: Position) -> Result<(), ReadError> {
-        let log = &self.feed.log;
-        let line = self.seat.line.as_deref();
-        let mut events = log.between(line, [self.position, until], self.page_size).await?;
-        // The page is whole if both of its ends exist after it was read.
-        if self.position.place > until.place || !log.keeps(self.position).await? {
-            return Err(ReadError::Gone);
-        }
-        if !log.keeps(until).await? {
-            // The feed is yet to notice a restore.
-            return Ok(self.feed.refresh().await?);
-        }
+        let line = self.seat.line.clone();
+        let page = read_page(Arc::clone(&self.feed), line, [self.position, until], self.page_size);
+        let Some(mut events) = detached(page).await? else { return Ok(()) };
         let mut bytes = 0;
         let fitting = events.iter().take_while(|event| {
             bytes += weight(event);

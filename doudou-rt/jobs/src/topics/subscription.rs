@@ -1,12 +1,13 @@
 //! Turns the events of a stream into jobs, exactly once each.
 
 use std::fmt;
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_db::{Error, Result};
-use futures_util::{Stream, StreamExt as _};
+use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
@@ -168,7 +169,10 @@ impl Follower {
             known = None;
             true
         });
-        let Err(Halt { problem, is_gone }) = followed.await else { return Ok(()) };
+        let followed = AssertUnwindSafe(followed).catch_unwind().await.unwrap_or_else(|_| {
+            Err(Halt { problem: "one of its functions panicked".to_owned(), is_gone: false })
+        });
+        let Err(Halt { problem, is_gone }) = followed else { return Ok(()) };
         // A database of any encoding can store ASCII.
         let mut problem = problem.replace(|letter: char| letter == '\0' || !letter.is_ascii(), "?");
         problem.truncate(LONGEST_PROBLEM);

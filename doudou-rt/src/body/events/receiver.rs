@@ -57,6 +57,7 @@ impl Receiver {
             while let Some(event) = self.parser.events.pop_front() {
                 match (&*event.kind, &event.data) {
                     ("" | "message", _) => return Ok(Some(event)),
+                    ("position", _) => return Ok(Some(Event { data: None, ..event })),
                     ("error", Some(data)) => return Err(self.judge(data, event.id.is_some())),
                     ("end", _) if self.resumption.is_some() => return Ok(None),
                     // Unknown event types are ignored.

@@ -67,3 +67,14 @@ async fn two_tabs_on_two_replicas_follow_through_a_rolling_restart() {
         assert_eq!(tab.await.unwrap(), expected);
     }
 }
+
+#[tokio::test]
+async fn an_event_source_gets_each_position_as_an_event_with_data() {
+    let db = Db::test_on("sqlite::memory:", TABLES).await;
+    let address = crate::proxy::serve(PressServer::new(App(db))).await;
+    let request =
+        doudou_rt::client::reqwest::Client::new().get(format!("http://{address}/notes/1"));
+    let request = request.header("accept", "text/event-stream").header("cache-control", "no-cache");
+    let first = request.send().await.unwrap().chunk().await.unwrap().unwrap();
+    assert!(first.starts_with(b"event: position\ndata:\nid: 0-0\n\n"), "{first:?}");
+}

@@ -17,6 +17,7 @@ on_each!(
     an_expired_position_is_gone,
     a_position_that_a_restore_has_lost_is_gone,
     a_slow_reader_delays_nobody_and_misses_nothing,
+    a_burst_sends_no_reader_to_the_table,
     an_event_that_cannot_be_read_is_not_skipped,
     an_event_whose_publisher_died_is_numbered_by_a_reader,
     mistakes_are_refused,
@@ -108,6 +109,8 @@ async fn an_expired_position_is_gone(db: Db) {
     for (id, status) in ids.iter().zip([410, 410, 200, 200]) {
         assert_eq!(status_after(&db, id).await, status, "{id}");
     }
+    assert_eq!(status_after(&db, "since-1").await, 410);
+    assert_eq!(status_after(&db, "kept-1").await, 200);
     assert_eq!(names(&mut client(&db).watch(1, oldest()).await.unwrap(), 1).await, ["kept"]);
 
     clock.advance(Duration::from_hours(24)).await;
@@ -138,8 +141,9 @@ async fn a_position_that_a_restore_has_lost_is_gone(db: Db) {
 async fn a_slow_reader_delays_nobody_and_misses_nothing(db: Db) {
     let mut slow = NOTES.stream(&db, 1, None).await.unwrap();
     let mut quick = NOTES.stream(&db, 1, None).await.unwrap();
-    // Each batch is larger than a reader's queue, and than a round of numbering.
-    let all = Vec::from_iter((0..600).map(|number| format!("{number:1000}")));
+    // Each batch is larger than a reader's queue, and than a round of numbering. Both together are
+    // more than a process keeps.
+    let all = Vec::from_iter((0..600).map(|number| format!("{number:8000}")));
     for batch in all.chunks(300) {
         let batch = Vec::from_iter(batch.iter().map(String::as_str));
         let work = async |db: Db| {
@@ -154,6 +158,18 @@ async fn a_slow_reader_delays_nobody_and_misses_nothing(db: Db) {
     db.execute(change, (r#"{"name":"changed","key":1}"#,)).await.unwrap();
     assert_eq!(names(&mut slow, 1).await, ["changed"]);
     assert_eq!(names(&mut slow, 599).await, all[1..]);
+}
+
+async fn a_burst_sends_no_reader_to_the_table(db: Db) {
+    let mut events = NOTES.stream(&db, 1, None).await.unwrap();
+    let all = Vec::from_iter((0..6).map(|number| format!("{number:60000}")));
+    for name in &all {
+        publish(&db, 1, &[name]).await;
+        publish(&db, 2, &["other"]).await;
+    }
+    settled(&db).await;
+    db.execute("UPDATE doudou_events SET payload = 'unreadable'", ()).await.unwrap();
+    assert_eq!(names(&mut events, 6).await, all);
 }
 
 async fn an_event_that_cannot_be_read_is_not_skipped(db: Db) {

@@ -17,6 +17,7 @@ use crate::until;
 
 on_each!(
     each_event_becomes_one_job,
+    a_backlog_needs_only_one_connection_at_a_time,
     a_job_continues_the_request_of_its_event,
     a_subscription_waits_at_an_event_that_it_cannot_read,
     the_page_shows_lost_events_and_skips_them,
@@ -45,6 +46,12 @@ async fn each_event_becomes_one_job(db: Db) {
     let local = archive(client(&db)).and(subscribe("local", open, only_b));
     TestWorker::new(local, &db).await.run_due().await;
     assert_eq!(filed(&db).await, ["a", "b", "c", "b"]);
+}
+
+async fn a_backlog_needs_only_one_connection_at_a_time(db: Db) {
+    // That is more than the first page of a reader.
+    publish(&db, 1, &["a"; 20]).await;
+    assert_eq!(TestWorker::new(archive(client(&db)), &db).await.run_due().await.len(), 20);
 }
 
 async fn a_job_continues_the_request_of_its_event(db: Db) {
@@ -96,10 +103,12 @@ async fn a_subscription_waits_at_an_event_that_it_cannot_read(db: Db) {
     };
     let press = client(&db);
     let one_key = subscribe("one key", move |after| press.watch(1, after), ArchiveJobs::file);
+    let panics = subscribe("panics", open.clone(), |_| -> Job { panic!("on purpose") });
     let notes = subscribe("local", open, ArchiveJobs::file);
     let jobs = doudou_calls_tests::press::ArchiveWorker::new(doudou_calls_tests::press::Shelf);
-    let mut running =
-        Running::prepare(Worker::from(notes).and(one_key).and(jobs), &db).await.unwrap();
+    let mut running = Running::prepare(Worker::from(notes).and(one_key).and(panics).and(jobs), &db)
+        .await
+        .unwrap();
     // The subscription exists, although it hasn't reached its publisher yet.
     publish(&db, 1, &["a"]).await;
     Topic::<u32>::new("press.notes").publish(&db, 1, &7).await.unwrap();
@@ -107,6 +116,7 @@ async fn a_subscription_waits_at_an_event_that_it_cannot_read(db: Db) {
     running.begin();
     assert!(problem(&db, "local").await.contains("can't read the event 3-"));
     assert!(problem(&db, "one key").await.contains("Topic::stream_all"));
+    assert!(problem(&db, "panics").await.contains("panicked"));
     assert!(!Store::of(&db).skip_gone("local").await.unwrap());
 
     let change = "UPDATE doudou_events SET payload = ? WHERE place = 3";

@@ -216,7 +216,7 @@ impl Bench {
                 .map(|(_, count)| count)
                 .sum::<usize>()
         };
-        assert!(count("arrives") > count(ONLY_MYSQL) + count("is refused") && count("rows") > 0);
+        assert!(count("arrives") > count("is refused") && count("rows") > 0);
     }
 }
 

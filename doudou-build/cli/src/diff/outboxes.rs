@@ -12,7 +12,7 @@ use crate::output;
 /// A function whose first argument names stored work.
 struct Named {
     function: &'static str,
-    /// A text of each file that imports it, which tells it from other crates' functions.
+    /// Text that an importing file contains. Other crates have functions of the same name.
     import: &'static str,
     arguments: usize,
     noun: &'static str,

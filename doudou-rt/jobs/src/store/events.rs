@@ -6,8 +6,8 @@
 //! process has given them to other events. So the places have no gaps, and become visible in order.
 //!
 //! Events expire from the start of their topic. The last expired one stays, without its content. So
-//! all later events exist as long as the row of a position does. Its random `mark` tells it from a
-//! row that has the same place after a restore.
+//! all later events exist as long as the row of a position does. After a restore, another row can
+//! have the same place. Each row has a random `mark`, so a reader detects that.
 
 use std::fmt;
 use std::sync::Arc;

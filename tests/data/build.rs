@@ -3,6 +3,7 @@
 fn main() {
     doudou_ddl::compile("blog");
     doudou_ddl::compile("domain");
+    doudou_ddl::compile("library");
     doudou_ddl::compile("native");
     doudou_ddl::compile("notes");
     doudou_ddl::compile("places");

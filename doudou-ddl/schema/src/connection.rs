@@ -7,7 +7,8 @@ use crate::Kind;
 use crate::declared::names::is_ours;
 use crate::declared::{Described, Table, TableName};
 use crate::dialect::{Dialect, Rows};
-use crate::mysql::model::{Flavor, Mapping, Schema};
+pub(crate) use crate::mysql::model::Mapping;
+use crate::mysql::model::{Flavor, Schema};
 pub use crate::plan::Waits;
 use crate::plan::{
     ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement,
@@ -302,6 +303,23 @@ impl Connection {
         described.tables.retain(|table| !is_ours(&table.name));
         described.approximate.retain(|table| !is_ours(table));
         Ok(described)
+    }
+
+    /// Returns the views with the prefix as if they were tables.
+    #[cfg_attr(not(any(feature = "mysql", feature = "sqlite")), expect(unused_variables))]
+    pub(crate) async fn views(
+        &mut self,
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.views(prefix, mapping).await,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => own.views(prefix).await,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(own) => own.views(prefix, mapping).await,
+        }
     }
 
     /// Like [`describe`](Self::describe), with the default column types of the declared tables.

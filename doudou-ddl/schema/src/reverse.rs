@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Connection;
+use crate::connection::Mapping;
 use crate::declared::{Column, DefaultValue, Described, Table, TableName, Type};
 use crate::dialect::{Dialect, Misfit, Remedy};
 use crate::matching::{Case, Columns, Name, Tables};
 use crate::plan::Error;
-use crate::release::choose_former_names;
+use crate::release::{Version, choose_former_names, records};
 
 /// A column with more unknown values than this gets a `String` in place of new variants.
 const MOST_VARIANTS: usize = 16;
@@ -63,6 +64,29 @@ pub async fn describe(
         }
     }
     Ok(Reversed { described, ..scan.result })
+}
+
+/// Describes the views with the prefix, except those through which a release renames a table.
+///
+/// # Errors
+/// A query fails.
+pub async fn views(
+    connection: &mut Connection,
+    prefix: &str,
+    mapping: Mapping,
+) -> Result<Described, Error> {
+    let versions = records::list(connection).await?;
+    let used = Vec::from_iter(versions.iter().flat_map(Version::columns));
+    let mut described = connection.views(prefix, mapping).await?;
+    described.tables.retain(|view| {
+        let start = format!("{}.", view.full_name());
+        !used.iter().any(|column| column.starts_with(&start))
+    });
+    for view in &mut described.tables {
+        let Table { name, namespace, comment, columns, .. } = std::mem::take(view);
+        *view = Table { name, namespace, comment, columns, is_view: true, ..Table::default() };
+    }
+    Ok(described)
 }
 
 /// Leaves out the names of sequences, because each installation needs its own. A name stays if a

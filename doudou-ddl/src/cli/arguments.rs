@@ -259,6 +259,9 @@ pub(crate) struct Sync {
     /// With --reverse: regenerate the files instead of editing them.
     #[arg(long, requires = "reverse")]
     pub(crate) overwrite: bool,
+    /// With --reverse: add structs for views to an existing domain too.
+    #[arg(long, requires = "reverse")]
+    pub(crate) views: bool,
 }
 
 impl Sync {

@@ -109,6 +109,7 @@ pub(crate) async fn compare(
     let dropped = Vec::from_iter(dropped);
     let mut options = selection::options(session);
     options.dropped_tables.clone_from(&dropped);
+    options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
     options.time_zone.clone_from(&compare.time_zone);
     options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
     options.ignore_order = compare.ignore_order;

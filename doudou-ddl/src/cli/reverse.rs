@@ -33,6 +33,19 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             connection.take_warnings();
         }
         let mut reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
+        if arguments.views || !folder.exists() {
+            let mut views = reverse::views(connection, prefix, mapping).await?;
+            // An ordinary struct with such a name may await a rename.
+            views.tables.retain(|view| {
+                parsed.declared.iter().all(|table| table.full_name() != view.full_name())
+            });
+            reversed.described.tables.append(&mut views.tables);
+            reversed.described.omitted.append(&mut views.omitted);
+        }
+        reversed
+            .described
+            .approximate
+            .retain(|name| parsed.views.iter().all(|view| view.name != *name));
         selection::leave_out(session, &parsed.declared, &mut reversed.described);
         output::warn(connection.take_warnings());
         let fresh = match arguments.overwrite {

@@ -58,8 +58,8 @@ pub(crate) fn require_drops(
         {
             continue;
         } else {
-            "there is no such table, or `ignore-tables` or a `rename_from` names it; `plan` lists \
-             the tables without a struct"
+            "there is no such table, or `ignore-tables`, a `view` or a `rename_from` names it; \
+             `plan` lists the tables without a struct"
         };
         return Err(Failure::new(format!("`{name}` can't be dropped: {problem}")));
     }

@@ -108,7 +108,7 @@ macro_rules! by_fields {
 by_fields!(Table {
     name namespace renamed_from earlier_names comment columns primary_key indexes foreign_keys checks exclusions
     partition_by partition_of inherits is_unlogged engine charset collation row_format options
-    has_wide_columns
+    has_wide_columns is_view
 } Table::default());
 by_fields!(TableName { namespace name });
 by_fields!(Column {
@@ -117,12 +117,12 @@ by_fields!(Column {
 } Column::default());
 by_fields!(Index {
     name is_named kind parts method include condition options nulls_not_distinct is_constraint
-    deferral parser key_block_size comment invisible
+    deferral parser language key_block_size comment invisible
 } Index::default());
 by_fields!(IndexPart { key prefix collation ops descending nulls });
 by_fields!(ForeignKey {
     name is_named columns parent references on_delete on_delete_sets on_update match_full deferral
-    not_valid not_enforced
+    not_valid not_enforced is_virtual
 } ForeignKey::default());
 by_fields!(Check { name expression column not_valid no_inherit not_enforced } Check::default());
 by_fields!(Exclusion { name definition });

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use doudou_build::syntax::{Code, identifier};
 
 use crate::parse::bindings::{Conversion, FieldBinding, Layout, PREFIX, Source, TableBinding};
-use doudou_schema::declared::{Column, IndexKind, TableName};
+use doudou_schema::declared::{Column, Index, IndexKind, TableName};
 
 /// The path of each table's struct, by table name.
 pub(super) type Structs<'a> = BTreeMap<TableName, &'a str>;
@@ -34,6 +34,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
         ));
     }
     unique_indexes(code, binding, &name);
+    full_text_indexes(code, binding);
     code.push(&format!(
         "
         /// Matches all rows.
@@ -85,17 +86,40 @@ fn unique_indexes(code: &mut Code, binding: &TableBinding, table: &str) {
     let mut used = Vec::new();
     for index in binding.table.primary_key.iter().chain(unique) {
         let name = if index.kind == IndexKind::Primary { "PRIMARY" } else { &index.name };
-        let mut constant = name.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_");
-        while used.contains(&constant) || !constant.starts_with(char::is_alphabetic) {
-            constant.insert_str(0, "INDEX_");
-        }
-        code.docs(&format!("The index on `({})`.", index.columns().collect::<Vec<_>>().join(", ")));
+        let constant = index_constant(code, name, index, &mut used);
         code.push(&format!(
             "pub const {constant}: Index = Index {{ table: {table:?}, name: {name:?} }};"
         ));
-        used.push(constant);
     }
     code.push("}");
+}
+
+fn full_text_indexes(code: &mut Code, TableBinding { table, layout, .. }: &TableBinding) {
+    let is_full_text = |index: &Index| index.kind == IndexKind::Fulltext;
+    if !table.indexes.iter().any(is_full_text) {
+        return;
+    }
+    code.push("\n/// The full-text indexes.\npub mod search {\nuse super::db::FullText;\n\n");
+    let mut used = Vec::new();
+    for (at, index) in table.indexes.iter().enumerate().filter(|(_, index)| is_full_text(index)) {
+        let constant = index_constant(code, &index.name, index, &mut used);
+        code.push(&format!(
+            "pub const {constant}: FullText<{}> = FullText::new({at});",
+            layout.path
+        ));
+    }
+    code.push("}");
+}
+
+/// Writes the doc comment of an index's constant, and returns an unused name for it.
+fn index_constant(code: &mut Code, name: &str, index: &Index, used: &mut Vec<String>) -> String {
+    let mut constant = name.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_");
+    while used.contains(&constant) || !constant.starts_with(char::is_alphabetic) {
+        constant.insert_str(0, "INDEX_");
+    }
+    code.docs(&format!("The index on `({})`.", index.columns().collect::<Vec<_>>().join(", ")));
+    used.push(constant.clone());
+    constant
 }
 
 fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
@@ -168,9 +192,10 @@ fn field_types(code: &mut Code, binding: &TableBinding, row: &str) {
 
 fn table_impl(code: &mut Code, binding: &TableBinding, row: &str) {
     let tenant = binding.table.tenant().map_or("", |_| "\nconst HAS_TENANT: bool = true;\n");
+    let view = if binding.table.is_view { "\nconst IS_VIEW: bool = true;\n" } else { "" };
     code.push(&format!(
         "
-        impl db::Table for {row} {{{tenant}
+        impl db::Table for {row} {{{tenant}{view}
             fn shape() -> &'static db::Shape {{
                 &super::doudou_schema::{}
             }}

@@ -179,6 +179,7 @@ pub(super) fn table_items(table: &Table, naming: &Naming<'_>) -> Vec<Item> {
     let inherits = (!table.inherits.is_empty())
         .then(|| Item::list("inherits", table.inherits.iter().map(parent).collect()));
     let items = [
+        flag("view", table.is_view),
         optional("schema", table.namespace.as_ref()),
         flag("unlogged", table.is_unlogged),
         optional("engine", table.engine.as_ref()),

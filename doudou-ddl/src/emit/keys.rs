@@ -155,6 +155,7 @@ fn options(index: &Index) -> Vec<Item> {
         flag("nulls_not_distinct", index.nulls_not_distinct),
         flag("constraint", index.is_constraint && !is_implied),
         deferral(index.deferral),
+        optional("language", index.language.as_ref()),
         optional("parser", index.parser.as_ref()),
         optional("comment", Some(&index.comment).filter(|comment| !comment.is_empty())),
         index.key_block_size.map(|size| Item::plain(format!("key_block_size = {size}"))),

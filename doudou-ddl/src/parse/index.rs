@@ -150,6 +150,9 @@ impl IndexSyntax {
             "method" => index.method = option.string(problems),
             "comment" => index.comment = option.string(problems).unwrap_or_default(),
             "parser" => index.parser = option.string(problems),
+            "language" if index.kind == IndexKind::Fulltext => {
+                index.language = option.string(problems);
+            }
             "key_block_size" => index.key_block_size = option.number(problems),
             "across_tenants" => _ = option.flag(problems),
             "invisible" => index.invisible = option.flag(problems),

@@ -119,6 +119,7 @@ fn merge((index, spans): (&mut Index, &Spans), syntax: &IndexSyntax, problems: &
         ("name", take(&mut index.name, &other.name) || same_name(&index.name, &other.name)),
         ("method", take_text(&mut index.method, &other.method)),
         ("parser", take_text(&mut index.parser, &other.parser)),
+        ("language", take_text(&mut index.language, &other.language)),
         ("key_block_size", take(&mut index.key_block_size, &other.key_block_size)),
         (
             "comment",

@@ -98,6 +98,9 @@ pub struct Parsed {
     /// The tables in terms of no database.
     #[doc(hidden)]
     pub declared: Vec<declared::Table>,
+    /// The structs with `#[dd(view)]`, which `declared` lacks.
+    #[doc(hidden)]
+    pub views: Vec<declared::Table>,
     /// The value for the plan's option of this name.
     #[doc(hidden)]
     pub reads_zero: BTreeMap<(String, String), bool>,
@@ -172,9 +175,11 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
     let places =
         names.into_iter().zip(spans.into_iter().map(|it| diagnostics.locate(it))).collect();
     let files = files.into_iter().collect();
+    let (declared, views) = declared::split_views(declared);
     Ok(Parsed {
         schema: Schema::default(),
         declared,
+        views,
         reads_zero,
         places,
         diagnostics,

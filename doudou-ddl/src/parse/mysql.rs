@@ -23,5 +23,6 @@ use super::{ParseError, Parsed, declare};
 pub fn parse(domain: &Path, prefix: &str) -> Result<Parsed, ParseError> {
     let mut parsed = declare(domain, prefix, Kind::MySql)?;
     parsed.schema.tables = parallel::map(&parsed.declared, lower::lenient);
+    parsed.schema.views = parsed.views.iter().map(|view| view.name.clone()).collect();
     Ok(parsed)
 }

@@ -36,32 +36,15 @@ const STRUCT: &[Target] = &[Target::Struct];
 const FIELD: &[Target] = &[Target::Field];
 const BOTH: &[Target] = &[Target::Struct, Target::Field];
 
-/// The options of an index.
-const INDEX: &[&str] = &[
-    "name",
-    "columns",
-    "order",
-    "asc",
-    "desc",
-    "prefix",
-    "method",
-    "comment",
-    "invisible",
-    "key_block_size",
-    "parser",
-    "where",
-    "include",
-    "collation",
-    "ops",
-    "nulls_first",
-    "nulls_last",
-    "options",
-    "nulls_not_distinct",
-    "constraint",
-    "deferrable",
-    "deferred",
-    "across_tenants",
-];
+/// Lists the given options and those that every index has.
+macro_rules! index {
+    ($($own:literal),*) => {
+        &[$($own,)* "name", "columns", "order", "asc", "desc", "prefix", "method", "comment", "invisible",
+          "key_block_size", "parser", "where", "include", "collation", "ops", "nulls_first", "nulls_last",
+          "options", "nulls_not_distinct", "constraint", "deferrable", "deferred", "across_tenants"]
+    };
+}
+const INDEX: &[&str] = index!();
 
 /// Lists the given options and those that every foreign key has.
 macro_rules! reference {
@@ -99,6 +82,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "skip",
         "On a struct: no table of its own, its fields are only embedded. On a field: no column.",
     ),
+    spec("view", STRUCT, "view", "A view or another program's table, which is only read."),
     spec(
         "schema",
         STRUCT,
@@ -166,7 +150,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         INDEX,
     ),
     list("unique", BOTH, "unique, with everything that `index` takes", "A unique index.", INDEX),
-    list("fulltext", BOTH, "fulltext, fulltext(parser = \"ngram\")", "A full-text index.", INDEX),
+    list(
+        "fulltext",
+        BOTH,
+        "fulltext, fulltext(language = \"english\", parser = \"ngram\")",
+        "A full-text index. `language` is for PostgreSQL, `parser` for MySQL.",
+        index!("language"),
+    ),
     list("spatial", BOTH, "spatial", "A spatial index.", INDEX),
     list(
         "check",

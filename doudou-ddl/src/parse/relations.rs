@@ -104,7 +104,17 @@ impl<'a> Relations<'a> {
             self.reader.problems.push(Problem::error(syntax.spans.of("references"), message));
             return None;
         }
-        Some(ForeignKey { columns, parent, references, on_delete_sets, ..syntax.key.clone() })
+        // A name in quotes asks for a constraint, which another program's table can have.
+        let named = found.filter(|_| matches!(syntax.target, Target::Struct(_)));
+        let is_virtual = named.into_iter().chain([at]).any(|at| self.drafts[at].table.is_view);
+        Some(ForeignKey {
+            columns,
+            parent,
+            references,
+            on_delete_sets,
+            is_virtual,
+            ..syntax.key.clone()
+        })
     }
 
     fn find(&mut self, target: &Target) -> Option<Found> {

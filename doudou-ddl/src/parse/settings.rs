@@ -90,6 +90,7 @@ impl Settings {
             "collation" => table.collation = item.string(problems),
             "row_format" => table.row_format = item.string(problems),
             "options" => table.options = item.string(problems),
+            "view" => table.is_view = item.flag(problems),
             "unlogged" => table.is_unlogged = item.flag(problems),
             "partition_by" => table.partition_by = item.string(problems),
             "partition_of" => self.partition_of = partition_of(item, problems),

@@ -45,7 +45,8 @@ pub(super) fn add_keys(drafts: &mut [Draft]) {
             inner_keys(&drafts[*child], &tenants).map(|(key, spans)| (key.clone(), spans.clone()));
         for (key, spans) in Vec::from_iter(keys) {
             let (parent, theirs) = &tenants[&key.parent];
-            if key.columns.contains(own) || key.references.contains(theirs) {
+            let has_view = [child, parent].iter().any(|at| drafts[**at].table.is_view);
+            if has_view || key.columns.contains(own) || key.references.contains(theirs) {
                 continue;
             }
             let key = with_tenant(key, own, theirs);
@@ -165,7 +166,7 @@ fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem
 
 fn check_indexes(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem>) {
     let table = &draft.table;
-    let Some(tenant) = table.tenant() else { return };
+    let Some(tenant) = table.tenant().filter(|_| !table.is_view) else { return };
     for (index, (spans, _)) in table.keys().zip(&draft.spans.keys) {
         let has = |name: &String| {
             index.parts.iter().any(|part| {
@@ -175,7 +176,8 @@ fn check_indexes(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem>) 
         let is_apart = has(&tenant.name)
             || table.columns.iter().any(|column| column.auto.is_some() && has(&column.name))
             || !index.nulls_not_distinct
-                && inner_keys(draft, tenants).any(|(key, _)| key.columns.iter().all(has));
+                && inner_keys(draft, tenants)
+                    .any(|(key, _)| !key.is_virtual && key.columns.iter().all(has));
         if index.kind <= IndexKind::Unique && !is_apart && !crosses(spans) {
             let word = if index.kind == IndexKind::Primary { "pk" } else { "unique" };
             let message = "this key spans tenants, so one could take a value from the others";

@@ -155,3 +155,28 @@ pub struct Author {
     assert_has(&folder.read("domain/post.rs"), &["references(Post.id", "Option<Vec<u8>>"]);
     assert_has(&folder.succeed("sync --reverse"), &["nothing to do"]);
 }
+
+#[test]
+fn views_get_structs_in_a_new_domain_or_on_request_and_are_never_pruned() {
+    let theirs = "#[derive(Table)]\n#[dd(view)]\npub struct Theirs {\n    pub id: u8,\n}\n";
+    let folder = Folder::new()
+        .with(".env", URL)
+        .with("domain/mod.rs", "mod theirs;\n")
+        .with("domain/theirs.rs", theirs);
+    folder.execute(
+        "CREATE TABLE theirs (id INTEGER PRIMARY KEY, more TEXT);
+         CREATE VIEW endless AS WITH r (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n, 'a' AS m FROM r",
+    );
+    assert_has(&folder.succeed("sync --prune --allow-drop"), &["nothing to do"]);
+    assert_has(&folder.succeed("sync --reverse --overwrite"), &["nothing to do"]);
+    folder.succeed("sync --reverse --views");
+    assert_has(
+        &folder.read("domain/endless.rs"),
+        &["#[dd(view)]", "n: Option<i64>", "m: Option<String>"],
+    );
+    assert_has(&folder.succeed("sync --reverse --views"), &["nothing to do"]);
+    assert_has(&folder.succeed("check"), &["nothing to do"]);
+    assert_eq!(folder.read("domain/theirs.rs"), theirs);
+    folder.succeed("--domain fresh sync --reverse");
+    assert_eq!(folder.read("fresh/endless.rs"), folder.read("domain/endless.rs"));
+}

@@ -29,9 +29,9 @@ pub use error::{BoxError, Error, Index, Result};
 pub use metrics::gather;
 pub use options::{Isolation, Options, SyncMode};
 pub use query::{
-    Aggregate, Assign, Column, Condition, Expr, Filter, Having, Insert, IntoInsert, IntoQuery,
-    Joined, Maybe, Now, Operand, Optional, Order, Presence, Query, Required, Selection, Set,
-    Sortable, count, now,
+    Aggregate, Assign, Column, Condition, Expr, Filter, FullText, Having, Insert, IntoInsert,
+    IntoQuery, Joined, Maybe, Now, Operand, Optional, Order, Presence, Query, Required, Selection,
+    Set, Sortable, count, now,
 };
 pub use sql::Sql;
 /// The version of sqlx that [`Db::sqlx`] lends its connections to.

@@ -29,6 +29,8 @@ pub mod blog;
 #[allow(missing_docs)]
 pub mod domain;
 #[allow(missing_docs)]
+pub mod library;
+#[allow(missing_docs)]
 pub mod native;
 pub mod notes;
 #[allow(missing_docs)]
@@ -40,6 +42,7 @@ pub mod tenants;
 
 doudou_db::include_tables!(pub mod blog_dao, "blog");
 doudou_db::include_tables!(pub mod dao, "domain");
+doudou_db::include_tables!(pub mod library_dao, "library");
 doudou_db::include_tables!(pub mod native_dao, "native");
 doudou_db::include_tables!(pub mod places_dao, "places");
 

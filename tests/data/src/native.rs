@@ -15,7 +15,7 @@ pub struct Thing {
     pub amount: i64,
     #[dd(type = "int4range")]
     pub span: Option<String>,
-    #[dd(type = "tsvector")]
+    #[dd(type = "tsvector", fulltext)]
     pub words: Option<String>,
     #[dd(type = "bit(3)")]
     pub bits: Option<String>,

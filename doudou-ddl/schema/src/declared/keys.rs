@@ -29,6 +29,8 @@ pub struct Index {
     pub deferral: Deferral,
     /// `parser`.
     pub parser: Option<String>,
+    /// `language`.
+    pub language: Option<String>,
     /// `key_block_size`.
     pub key_block_size: Option<u32>,
     /// The comment; empty if there is none.
@@ -153,6 +155,8 @@ pub struct ForeignKey {
     pub not_valid: bool,
     /// `not_enforced`.
     pub not_enforced: bool,
+    /// Whether it leads from or to a view, and so is only a relation of the data layer.
+    pub is_virtual: bool,
 }
 
 /// The referential action of a foreign key.

@@ -85,6 +85,17 @@ pub struct Table {
     pub options: Option<String>,
     /// Whether the package sets `wide-columns = true`.
     pub has_wide_columns: bool,
+    /// `view`: it is only read. [`split_views`] keeps it out of plans.
+    pub is_view: bool,
+}
+
+/// Returns the tables as a sync must make them, and the views.
+#[must_use]
+pub fn split_views(mut all: Vec<Table>) -> (Vec<Table>, Vec<Table>) {
+    for table in &mut all {
+        table.foreign_keys.retain(|key| !key.is_virtual);
+    }
+    all.into_iter().partition(|table| !table.is_view)
 }
 
 impl Table {

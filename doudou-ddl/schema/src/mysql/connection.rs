@@ -7,6 +7,7 @@ use sqlx::Connection as _;
 use super::database::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::database::zone::{self, SET_UTC};
 use super::database::{self, ConnectOptions, STRICT};
+use super::describe::fresh;
 use super::dialect::MySql;
 use super::model::{Mapping, Schema};
 use super::{lower, sql};
@@ -118,6 +119,26 @@ impl Connection {
         mapping: Mapping,
     ) -> Result<Described, Error> {
         database::describe_declared(&mut self.0, declared, prefix, mapping).await
+    }
+
+    pub(crate) async fn views(
+        &mut self,
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        let mut described = Described::default();
+        for name in self.inspect(prefix).await?.0.views {
+            match database::view_columns(&mut self.0, &name).await {
+                Ok(columns) => {
+                    let view = super::model::Table { name, columns, ..Default::default() };
+                    described.tables.push(fresh::table(&view, self.0.server(), mapping));
+                }
+                Err(error) => {
+                    described.omitted.push(Kept { table: name, reason: error.to_string() });
+                }
+            }
+        }
+        Ok(described)
     }
 
     pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {

@@ -61,6 +61,11 @@ impl Options {
         options
     }
 
+    /// Adds to [`ignored_tables`](Self::ignored_tables).
+    pub(crate) fn ignoring(&self, tables: &[String]) -> Self {
+        Self { ignored_tables: [&self.ignored_tables, tables].concat(), ..self.clone() }
+    }
+
     /// Returns the field of a column, if it may read less than the column holds.
     pub(crate) fn field(&self, table: &str, column: &str) -> Option<&Column> {
         self.fields.get(&(table.to_owned(), column.to_owned()))
@@ -75,4 +80,13 @@ pub struct Conflict {
     pub table: String,
     /// The problem and a suggested fix.
     pub message: String,
+}
+
+impl Conflict {
+    /// Reports a struct that would create a table under the name of a view.
+    pub(crate) fn view(table: String) -> Self {
+        let message =
+            "a view with this name exists: add `#[dd(view)]` to read it, or rename the struct";
+        Self { table, message: message.to_owned() }
+    }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sqlx::Connection as _;
 
-use super::catalog::Catalog;
+use super::catalog::{Catalog, queries};
 use super::compare::{self, Compared};
 use super::dialect::Postgres;
 use super::diff::{self, Planned};
@@ -246,10 +246,23 @@ impl Connection {
     /// # Errors
     /// The tables can't be read.
     pub async fn describe(&mut self, declared: &[Table], prefix: &str) -> Result<Described, Error> {
+        self.describe_kind(declared, prefix, queries::IS_TABLE).await
+    }
+
+    pub(crate) async fn views(&mut self, prefix: &str) -> Result<Described, Error> {
+        self.describe_kind(&[], prefix, queries::IS_VIEW).await
+    }
+
+    async fn describe_kind(
+        &mut self,
+        declared: &[Table],
+        prefix: &str,
+        kind: &str,
+    ) -> Result<Described, Error> {
         self.begin_reading().await?;
         let described = async {
             let home = self.home().await?;
-            describe::describe(&mut self.session, declared, prefix, home, &mut self.warnings)
+            describe::describe(&mut self.session, declared, prefix, kind, home, &mut self.warnings)
                 .await
                 .map_err(reading)
         };

@@ -39,6 +39,8 @@ pub mod policies;
 #[cfg(feature = "postgres")]
 mod run;
 #[cfg(feature = "postgres")]
+pub mod search;
+#[cfg(feature = "postgres")]
 mod session;
 pub mod types;
 #[cfg(feature = "postgres")]

@@ -10,7 +10,7 @@ use super::impact::Converted;
 use super::tokens::{identifier, string};
 use super::undeclared::Comparison;
 use super::violations::{Outlook, Parents};
-use super::{indexes, write};
+use super::{indexes, search, write};
 use crate::declared::reading::reads_zero;
 use crate::mysql::model::{Column, Table};
 use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
@@ -76,6 +76,14 @@ pub(super) fn alter(
         &mut changes,
         &mut notes,
     )?);
+    steps.extend(search::compare(
+        &comparison,
+        actual,
+        parents.catalog,
+        rebuilds,
+        &mut changes,
+        &mut notes,
+    ));
     if rebuilds {
         // The statistics were dropped with the old table.
         steps.extend(

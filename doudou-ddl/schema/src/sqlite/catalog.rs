@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use sqlx::SqliteConnection;
 
+/// Occurs in the name of each table and trigger of our full-text indexes.
+pub(super) const MARK: &str = ".doudou_search(";
+
 /// The tables and views, by lower-case name.
 pub(super) type Catalog = BTreeMap<String, Actual>;
 
@@ -11,7 +14,8 @@ pub(super) type Catalog = BTreeMap<String, Actual>;
 #[derive(Default)]
 pub(super) struct Actual {
     pub(super) name: String,
-    /// The kind of object: `table`, `view`, `virtual` or `shadow`.
+    /// The kind of object: `table`, `view`, `virtual`, `shadow`, or `search` for a table of a
+    /// full-text index of ours.
     pub(super) kind: String,
     pub(super) sql: String,
     /// Each column's name, and whether it is generated.
@@ -60,7 +64,8 @@ pub(super) async fn read(connection: &mut SqliteConnection) -> sqlx::Result<Cata
             let columns = "SELECT name, hidden > 1 FROM pragma_table_xinfo(?) ORDER BY cid";
             actual.columns = sqlx::query_as(columns).bind(name).fetch_all(&mut *connection).await?;
         }
-        actual.kind = kind;
+        let is_search = kind != "shadow" && actual.name.contains(MARK);
+        actual.kind = if is_search { "search".to_owned() } else { kind };
     }
     Ok(catalog)
 }

@@ -225,6 +225,14 @@ impl Connection {
         Ok(super::describe_declared(self.driver()?, declared, prefix, mapping).await?)
     }
 
+    pub(crate) async fn views(
+        &mut self,
+        prefix: &str,
+        mapping: Mapping,
+    ) -> Result<Described, Error> {
+        Ok(super::describe::declared::views(self.driver()?, prefix, mapping).await?)
+    }
+
     pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
         let statements = run::definitions(self.driver()?, prefix).await?;
         Ok((statements.into_iter().map(|sql| sql + ";\n").collect(), Vec::new()))

@@ -10,7 +10,7 @@ use super::error::{Error, conflict, first};
 use super::renames::Paired;
 use super::tokens::identifier;
 use super::violations::Parents;
-use super::{ambiguous, write};
+use super::{ambiguous, search, write};
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::plan::{Change, Kept, Object, Options, Plan, Risk, Sign, Statement};
 
@@ -33,7 +33,7 @@ pub(super) fn diff(
     tables.sort_by_key(|table| turns.get(&table.name));
     for table in tables {
         match catalog.get(&table.name.to_ascii_lowercase()) {
-            None => created.push(create(table)?),
+            None => created.push(create(table, catalog)?),
             Some(actual) if actual.kind == "table" => {
                 plan.statements.extend(alter(
                     table,
@@ -45,15 +45,22 @@ pub(super) fn diff(
                 )?);
             }
             Some(_) => {
-                let message = "a view or virtual table has this name; drop it or rename the struct";
+                let message = "a view or virtual table has this name; add `#[dd(view)]` to read it, or rename the struct";
                 return Err(conflict(&table.name, message));
             }
         }
         for reason in ambiguous::warnings(table) {
             plan.kept.push(Kept { table: table.name.clone(), reason });
         }
-        for index in table.indexes.iter().filter(|index| index.kind == IndexKind::Fulltext) {
-            let reason = format!("the full-text index `{}` is not created on SQLite", index.name);
+        for index in table
+            .indexes
+            .iter()
+            .filter(|index| index.kind == IndexKind::Fulltext && !search::is_held(table, index))
+        {
+            let reason = format!(
+                "the full-text index `{}` is not created: SQLite needs plain columns and a primary key",
+                index.name
+            );
             plan.kept.push(Kept { table: table.name.clone(), reason });
         }
     }
@@ -66,26 +73,34 @@ pub(super) fn diff(
             && !dependents.may_be_shadow(key)
     };
     let (mut dropped, mut conflicts) = (BTreeSet::new(), Vec::new());
-    for at in paired.tables.prune(is_managed, options, &mut plan.kept, &mut conflicts) {
+    for at in paired.tables.prune(
+        is_managed,
+        &options.ignoring(&desired.views),
+        &mut plan.kept,
+        &mut conflicts,
+    ) {
         let name = &catalog[&paired.keys[at]].name;
         let drop = Change {
             at_stake: rows_where(name, "1", "rows"),
             ..removal(Object::Table, "no struct declares it")
         };
         dropped.insert(&paired.keys[at]);
-        let sql = format!("DROP TABLE {}", identifier(name));
-        plan.statements.push(statement(name, &[sql], vec![drop]));
+        let searches = search::existing(&catalog[&paired.keys[at]]);
+        let mut steps = Vec::from_iter(searches.flat_map(|(name, _)| search::remove(name)));
+        steps.push(format!("DROP TABLE {}", identifier(name)));
+        plan.statements.push(statement(name, &steps, vec![drop]));
     }
     first(conflicts)?;
     dependents.check_drops(&dropped)?;
     Ok(plan)
 }
 
-fn create(table: &Table) -> Result<Statement, Error> {
+fn create(table: &Table, catalog: &Catalog) -> Result<Statement, Error> {
     let mut steps = vec![write::create_table(&table.name, &write::clauses(table)?, true)];
     for index in write::indexes(table) {
         steps.push(write::create_index(table, &index)?);
     }
+    steps.extend(search::declared(table).flat_map(|index| search::create(table, index, catalog)));
     let count = table.columns.len();
     let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
     Ok(statement(&table.name, &steps, vec![change(Sign::Add, Object::Table, reason, Risk::Safe)]))

@@ -28,6 +28,8 @@ mod lock;
 mod open;
 mod renames;
 mod run;
+#[doc(hidden)]
+pub mod search;
 mod tokens;
 mod undeclared;
 mod verify;

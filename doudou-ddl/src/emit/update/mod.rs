@@ -125,7 +125,7 @@ pub fn update_for_rows(
         let file = |File { name, text }: File| new_file(domain.join(name), text);
         fresh::files(naming, tables).into_iter().map(file).collect()
     } else {
-        let structs = parsed.declared.iter().filter_map(|table| {
+        let structs = parsed.declared.iter().chain(&parsed.views).filter_map(|table| {
             let name = table.full_name();
             let site = parsed.sites.get(&name.to_string())?;
             Some((name, (table, site)))
@@ -174,8 +174,10 @@ impl<'a> Run<'a> {
         let mut tasks = BTreeMap::new();
         for actual in tables {
             let name = actual.full_name();
-            let written =
-                self.structs.get(&name).filter(|(_, site)| !whole.contains_key(&*site.file));
+            let written = self
+                .structs
+                .get(&name)
+                .filter(|(declared, site)| !declared.is_view && !whole.contains_key(&*site.file));
             let Some(&(declared, site)) = written else { continue };
             let module = root::module_path(self.domain, &site.file);
             let task = Task { site, module, enums, declared, actual };
@@ -233,8 +235,11 @@ impl<'a> Run<'a> {
         let fresh: BTreeMap<_, _> = fresh.iter().map(|table| (table.full_name(), table)).collect();
         let mut files: BTreeMap<&Path, Vec<Option<&Table>>> = BTreeMap::new();
         for (name, (declared, site)) in &self.structs {
-            // The database doesn't show a tenant, so a regenerated struct would lose it.
-            let table = fresh.get(name).copied().filter(|_| declared.tenant().is_none());
+            // The database doesn't show `tenant` and `view`, so a regenerated struct would lose them.
+            let table = fresh
+                .get(name)
+                .copied()
+                .filter(|_| declared.tenant().is_none() && !declared.is_view);
             files.entry(&site.file).or_default().push(table);
         }
         let root = root::file(self.domain).and_then(|root| std::path::absolute(root).ok());
@@ -255,9 +260,12 @@ impl<'a> Run<'a> {
         for entry in entries.map(|entry| entry.path()) {
             self.naming.modules.take(&entry.file_stem().unwrap_or_default().to_string_lossy());
         }
-        for (table, (_, site)) in &self.structs {
+        for (table, (declared, site)) in &self.structs {
             self.naming.types.take(&site.ident);
-            self.naming.structs.insert(table.clone(), site.ident.clone());
+            // A reference to the struct of a view would be no constraint.
+            if !declared.is_view {
+                self.naming.structs.insert(table.clone(), site.ident.clone());
+            }
         }
         let declared = enums::used(self.structs.values().map(|(table, _)| *table));
         let regenerated = enums::used(whole.values().flatten().copied());
@@ -348,7 +356,7 @@ impl<'a> Run<'a> {
         for table in tables {
             missing.remove(&table.full_name());
         }
-        for (table, site) in missing.into_values() {
+        for (table, site) in missing.into_values().filter(|(table, _)| !table.is_view) {
             let line =
                 format!("! struct `{}`: there is no table `{}`", site.ident, table.full_name());
             Self::source(&mut self.sources, &site.file)?.changes.push(line);

@@ -123,6 +123,8 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
         });
     }
 
+    // A table then has the same position among all structs as among those of a sync.
+    tables.sort_by_key(|binding| binding.table.is_view);
     problems.append(&mut binder.reader.problems);
     let inputs = binder.reader.modules.sources.watched().map(Path::to_owned).collect();
     let mut modules = binder.reader.modules;

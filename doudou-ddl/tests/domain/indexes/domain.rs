@@ -19,7 +19,7 @@ pub struct Covered {
     pub c: i32,
     #[dd(name = "group by", index = "short", unique = "SHORT_U,1,ASC")]
     pub d: i32,
-    #[dd(type = "text", fulltext(parser = "ngram"))]
+    #[dd(type = "text", fulltext(parser = "ngram", language = "english"))]
     pub text: String,
     #[dd(type = "point", spatial)]
     pub place: Vec<u8>,

@@ -26,3 +26,11 @@ pub struct Checked {
     pub a: i32,
     pub b: i32,
 }
+
+/// No table is created, so the limits of tables don't apply.
+#[derive(Table)]
+#[dd(view)]
+pub struct Seen {
+    #[dd(pk, type = "text", references(Checked.a))]
+    pub a: String,
+}

@@ -61,7 +61,7 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
 impl<S: Tenancy> Db<S> {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     pub fn insert<I: IntoInsert>(&self, row: I) -> impl Future<Output = Result<I::Table>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         async move {
             let (shape, row) = (I::Table::shape(), row.into_insert().0);
             db.write("insert", Access::Shared, move |session| {
@@ -81,7 +81,7 @@ impl<S: Tenancy> Db<S> {
         &self,
         rows: R,
     ) -> BoxFuture<'_, Result<u64>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         // The iterator stays out of the future: its closures often keep rustc from proving `Send`.
         let rows = rows.into_iter().map(|row| row.into_insert().0).collect();
         Box::pin(db.insert_rows(I::Table::shape(), rows))

@@ -82,7 +82,7 @@ impl Db {
     pub(super) fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
         let settings = &self.0.shared.options;
         self.0.shared.tenant_tables.learn(tables);
-        let declared = tables.declared(&settings.prefix);
+        let (declared, _) = tables.declared(&settings.prefix);
         let mut options = plan::Options::default();
         options.prefix.clone_from(&settings.prefix);
         options.ignore_order = true;
@@ -288,7 +288,7 @@ impl Db {
 
 /// Makes inserts write the defaults that the tables don't have for this version.
 fn write_own_defaults(tables: Tables, survey: &Survey) {
-    for (position, shape) in tables.0.iter().enumerate() {
+    for (position, shape) in tables.0.iter().filter(|shape| !shape.table().is_view).enumerate() {
         shape.lose_defaults(survey.foreign_defaults(position));
     }
 }

@@ -73,11 +73,21 @@ macro_rules! with_tenants {
 }
 with_tenants!(Tenant, AllTenants);
 
-/// Returns the plain handle of a `Db<S>`, and fails the build if the table needs a tenant.
+/// Returns the plain handle of a `Db<S>`, and fails the build if the table needs a tenant. Writes
+/// put `mut` before the table, which refuses a view.
 ///
 /// A trait bound would break the programs that are generic over `T: Table`. rustc names the caller of
 /// the function that has the assertion, so this is a macro, and stands before any `async` block.
 macro_rules! admit {
+    ($db:expr, mut $table:ty) => {{
+        const {
+            assert!(
+                !<$table as crate::table::Table>::IS_VIEW,
+                "a struct with `#[dd(view)]` is only read; write to its tables, or use `db.execute`"
+            );
+        }
+        admit!($db, $table)
+    }};
     ($db:expr, $table:ty) => {{
         const {
             assert!(

@@ -14,6 +14,7 @@ pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
     static WARNED: Mutex<BTreeSet<(&str, BTreeSet<&str>)>> = Mutex::new(BTreeSet::new());
     let mut columns = BTreeSet::new();
     if !options.warn_unindexed
+        || rows.shape.table().is_view
         || is_indexed(rows.shape, &rows.node, &mut columns)
         || columns.is_empty()
     {
@@ -41,7 +42,7 @@ fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'stati
         | Node::InQuery(term, _)
         | Node::IsNull(term, _)
         | Node::Matches(term, Pattern::StartsWith, _) => term,
-        other => return matches!(other, Node::Has(..) | Node::Raw(..)),
+        other => return matches!(other, Node::Has(..) | Node::Search(_) | Node::Raw(..)),
     };
     let Term { column, function: None } = term else { return false };
     let name = &shape.columns()[*column].name;

@@ -31,7 +31,7 @@ impl<S: Tenancy> Db<S> {
         key: T::Key,
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> impl Future<Output = Result<T>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move {
             let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
             db.write("patch", Access::Shared, move |session| {
@@ -50,7 +50,7 @@ impl<S: Tenancy> Db<S> {
     ///
     /// Generated columns and those with `on_update` are left to the database.
     pub fn update<T: Keyed>(&self, row: &T) -> impl Future<Output = Result<()>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move {
             let (shape, mut changes) = (T::shape(), whole_row(row));
             let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
@@ -83,7 +83,7 @@ impl<S: Tenancy> Db<S> {
         condition: Condition<T>,
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> impl Future<Output = Result<u64>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move { db.change_where("update_where", condition.0, Some(changes(sets))).await }
     }
 
@@ -91,7 +91,7 @@ impl<S: Tenancy> Db<S> {
     ///
     /// If the table has a `#[dd(deleted)]` column, the row is only marked.
     pub fn delete<T: Keyed>(&self, key: T::Key) -> impl Future<Output = Result<()>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move {
             let shape = T::shape();
             let rows = Rows::by(shape, shape.key(), T::bind_key(key));
@@ -105,7 +105,7 @@ impl<S: Tenancy> Db<S> {
         &self,
         condition: Condition<T>,
     ) -> impl Future<Output = Result<u64>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move {
             let rows = Rows { with_deleted: false, ..condition.0 };
             db.change_where("delete_where", rows, mark(T::shape())).await
@@ -117,7 +117,7 @@ impl<S: Tenancy> Db<S> {
         &self,
         condition: Condition<T>,
     ) -> impl Future<Output = Result<u64>> {
-        let db = admit!(self, T);
+        let db = admit!(self, mut T);
         async move { db.change_where("purge_where", condition.0.with_deleted(), None).await }
     }
 }

@@ -73,7 +73,7 @@ impl<S: Tenancy> Db<S> {
         row: I,
         index: Index,
     ) -> impl Future<Output = Result<I::Table>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         async move {
             let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
             db.upsert_row(row.into_insert().0, index, update).await
@@ -88,7 +88,7 @@ impl<S: Tenancy> Db<S> {
         index: Index,
         sets: impl IntoIterator<Item = Set<I::Table>>,
     ) -> impl Future<Output = Result<I::Table>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         async move { db.upsert_row(row.into_insert().0, index, Update::With(changes(sets))).await }
     }
 
@@ -99,7 +99,7 @@ impl<S: Tenancy> Db<S> {
         &self,
         row: I,
     ) -> impl Future<Output = Result<Option<I::Table>>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         async move {
             let (shape, row) = (I::Table::shape(), row.into_insert().0);
             let inserted = db.write("insert_or_ignore", Access::Shared, move |session| {

@@ -33,7 +33,7 @@ impl<S: Tenancy> Db<S> {
         rows: R,
         index: Index,
     ) -> BoxFuture<'_, Result<Vec<I::Table>>> {
-        let db = admit!(self, I::Table);
+        let db = admit!(self, mut I::Table);
         let rows: Vec<_> = rows.into_iter().map(|row| row.into_insert().0).collect();
         let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
         Box::pin(async move {

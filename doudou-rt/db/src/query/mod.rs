@@ -35,6 +35,7 @@ mod inference;
 mod join;
 mod operand;
 mod order;
+mod search;
 mod select;
 
 pub use change::{Insert, IntoInsert, Set};
@@ -46,6 +47,7 @@ pub use having::Having;
 pub use join::Joined;
 pub use operand::{Assign, Maybe, Now, Operand, now};
 pub use order::{Order, Sortable};
+pub use search::FullText;
 pub use select::{IntoQuery, Query, Selection};
 
 /// Marks type parameters without affecting `Send` and `Sync`.

@@ -184,6 +184,7 @@ impl Scope<'_> {
                 let value = value.as_ref().map(|value| self.json(*column, value)).transpose()?;
                 self.dialect.member(self.document(*column)?, path, value)
             }
+            Node::Search(search) => self.search(search)?.condition,
             Node::Declared(sql) => Expr::cust(format!("({sql}\n)")),
             Node::Raw(sql, values) => self.handwritten(sql, values)?,
             Node::Has(relation, rows) => self.has(*relation, rows)?,

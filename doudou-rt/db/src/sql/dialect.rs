@@ -9,6 +9,7 @@ use sea_query::{
 };
 
 use super::coerce::Purpose;
+use super::search::{Found, Lookup, Search};
 use super::tree::{Elements, Pattern};
 use crate::error::{Error, Result};
 use crate::table::{Column, Definition, Type};
@@ -203,6 +204,9 @@ pub(crate) trait Dialect: Send + Sync {
     fn length(&self, text: Expr) -> Expr;
 
     fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr;
+
+    /// Searches a full-text index for at least one phrase.
+    fn search(&self, search: &Search, lookup: Lookup<'_>) -> Result<Found>;
 
     /// Tests the view of a column that holds a `Vec`. The result is `NULL` for `NULL`.
     fn includes(&self, list: Expr, form: &Form, elements: &Elements) -> Expr;

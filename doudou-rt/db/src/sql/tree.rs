@@ -131,6 +131,7 @@ pub(crate) enum Node {
     /// The document in a column has a member at a path, with this JSON text if there is one.
     Member(usize, Vec<String>, Option<Box<Bound>>),
     Raw(Box<str>, Vec<Bound>),
+    Search(Box<super::Search>),
     /// The condition of a partial index.
     Declared(&'static str),
     Has(Relation, Box<Rows>),

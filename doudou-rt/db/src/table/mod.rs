@@ -21,6 +21,8 @@ pub trait Table: Read + Send + 'static {
     #[doc(hidden)]
     const HAS_TENANT: bool = false;
     #[doc(hidden)]
+    const IS_VIEW: bool = false;
+    #[doc(hidden)]
     fn shape() -> &'static Shape;
     #[doc(hidden)]
     fn bind_column(&self, column: usize) -> Bound;
@@ -82,8 +84,9 @@ impl Tables {
         all.into_iter().filter(move |feature| self.1 & 1 << *feature as u8 != 0)
     }
 
-    pub(crate) fn declared(self, prefix: &str) -> Vec<declared::Table> {
-        self.0.iter().map(|shape| (shape.define)(prefix)).collect()
+    /// Returns the tables of a sync, and the views. The views are the last shapes.
+    pub(crate) fn declared(self, prefix: &str) -> (Vec<declared::Table>, Vec<declared::Table>) {
+        declared::split_views(self.0.iter().map(|shape| (shape.define)(prefix)).collect())
     }
 }
 

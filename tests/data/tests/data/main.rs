@@ -65,6 +65,7 @@ mod recording;
 mod relations;
 mod releases;
 mod running;
+mod search;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod setup;
@@ -76,6 +77,7 @@ mod transactions;
 mod triggers;
 mod upserts;
 mod values;
+mod views;
 mod warnings;
 mod writes;
 

@@ -41,7 +41,8 @@ pub(super) async fn of_server(database: &Database, schema: &Schema) -> Rows<Show
 /// Reads all tables of SQLite, with the values as literals.
 pub(super) async fn of_sqlite(connection: &mut SqliteConnection) -> Rows<String> {
     let columns = "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c \
-                   WHERE t.type = 'table' AND t.name NOT GLOB 'sqlite_*'";
+                   WHERE t.type = 'table' AND t.name NOT GLOB 'sqlite_*' \
+                   AND t.name NOT GLOB '*.doudou_search(*'";
     let columns: Vec<(String, String)> =
         sqlx::query_as(columns).fetch_all(&mut *connection).await.unwrap();
     let mut all = Rows::new();

@@ -39,6 +39,7 @@ pub use inspect::{Inspected, inspect};
 pub use lock::lock_status;
 pub use options::{ConnectOptions, Tls};
 pub use plan::{Planned, plan};
+pub(super) use reverse::view_columns;
 pub use reverse::{describe_declared, inspect_for_structs, server_spelling};
 pub use session::STRICT;
 pub use trial::ask;

@@ -45,6 +45,7 @@ pub async fn plan(
     zone::check(connection, desired, &inspected.schema, options).await?;
     let completed = complete(desired, &inspected.schema, &server);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
+    let options = &options.ignoring(&desired.views);
     let compare = |respelled: &[Table]| {
         diff_completed(&completed.tables, respelled, &inspected.schema, &server, options)
             .map_err(Error::Conflicts)

@@ -8,9 +8,9 @@ use super::{Connection, Error, foreign_keys, trial};
 use crate::declared::{self, Described};
 use crate::mysql::describe::{self, Structs};
 use crate::mysql::diff::complete;
-use crate::mysql::lower;
-use crate::mysql::model::{GENERATED_KEY, Mapping, Schema, Table};
+use crate::mysql::model::{Column, ColumnType, GENERATED_KEY, Mapping, Schema, Table};
 use crate::mysql::normalise::canonical;
+use crate::mysql::{lower, sql};
 use crate::plan::Kept;
 
 /// Describes the tables that have a struct or whose names begin with `prefix`.
@@ -111,4 +111,18 @@ pub async fn server_spelling(
     let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();
     drop(existing);
     Ok(trial::respell(connection, &tables, actual).await?.0)
+}
+
+/// Reads the columns of a view.
+pub(crate) async fn view_columns(
+    connection: &mut Connection,
+    view: &str,
+) -> Result<Vec<Column>, Error> {
+    let show = format!("SHOW COLUMNS FROM {}", sql::identifier(view));
+    let sets = connection.query(show).await.complete("reading the view")?;
+    let columns = sets.iter().flatten().map(|row| {
+        let ty = row.text(1).parse().unwrap_or_else(|_| ColumnType::Other(row.text(1)));
+        Column { nullable: row.text(2) == "YES", ..Column::new(row.text(0), ty) }
+    });
+    Ok(columns.collect())
 }

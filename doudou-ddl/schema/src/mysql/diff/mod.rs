@@ -67,6 +67,7 @@ pub fn diff_understood(
     server: &Server,
     options: &Options,
 ) -> Result<Plan, Vec<Conflict>> {
+    let options = &options.ignoring(&desired.views);
     diff_completed(&complete(desired, actual, server).tables, understood, actual, server, options)
 }
 
@@ -118,8 +119,7 @@ fn conflicts(declared: &[Cow<'_, Table>], actual: &Schema, server: &Server) -> V
             conflicts.push(Conflict { table: table.name.clone(), message });
         }
         if views.contains(&key) {
-            let message = "a view with this name exists: drop it, or rename the struct";
-            conflicts.push(Conflict { table: table.name.clone(), message: message.to_owned() });
+            conflicts.push(Conflict::view(table.name.clone()));
         }
     }
     conflicts

@@ -53,7 +53,9 @@ impl Draft<'_> {
 pub(crate) fn check(declared: &[declared::Table], rules: Rules) -> Vec<Finding> {
     let (mut drafts, mut found) = (Vec::new(), Vec::new());
     for (at, (declared, (table, unread))) in declared.iter().zip(lower::all(declared)).enumerate() {
-        drafts.push(Draft { declared, table, place: Place::table(at), rules });
+        if !declared.is_view {
+            drafts.push(Draft { declared, table, place: Place::table(at), rules });
+        }
         found.extend(unread);
     }
     let within = parallel::map(&drafts, |draft| {

@@ -20,12 +20,15 @@ pub(super) struct Catalog {
     pub(super) enums: HashMap<Name, Vec<String>>,
     /// The tables, indexes, sequences and views. An index has its table's identifier.
     pub(super) relations: BTreeMap<Name, Oid>,
+    pub(super) views: BTreeSet<Name>,
     pub(super) namespaces: BTreeSet<String>,
 }
 
 /// The tables to read. Partitions are always read.
 #[derive(Debug)]
 pub(super) struct Scope<'a> {
+    /// [`queries::IS_TABLE`] or [`queries::IS_VIEW`].
+    pub(super) kind: &'a str,
     /// The namespaces to search. `None` means all.
     pub(super) namespaces: Option<BTreeSet<&'a str>>,
     pub(super) prefix: &'a str,
@@ -49,12 +52,14 @@ impl Catalog {
         };
         let (prefix, names) = (string(scope.prefix), list(&scope.names));
         let condition = format!(
-            "({namespaces}) AND (starts_with(relname, {prefix}) OR relname IN {names} OR relispartition)"
+            "{} AND ({namespaces}) AND (starts_with(relname, {prefix}) OR relname IN {names} OR relispartition)",
+            scope.kind
         );
         catalog.tables =
             session.query(&queries::tables(&condition)).await?.iter().map(table).collect();
         for row in session.query(&queries::relations(&namespaces)).await? {
             catalog.relations.insert(name(&row), row.number("owner"));
+            catalog.views.extend(row.flag("is_view").then(|| name(&row)));
         }
         let all = session.query("SELECT nspname FROM pg_namespace").await?;
         catalog.namespaces = all.iter().map(|row| row.value().to_owned()).collect();

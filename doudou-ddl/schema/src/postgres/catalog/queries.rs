@@ -3,7 +3,13 @@
 /// Accepts the namespaces `n` that don't belong to the server.
 pub(super) const IS_USERS: &str = "n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'";
 
-/// Returns the tables `c` in the namespaces `n` that meet `condition`, apart from an extension's.
+/// Accepts the relations `c` that are tables.
+pub(crate) const IS_TABLE: &str = "c.relkind IN ('r', 'p')";
+
+/// Accepts views, materialized views and foreign tables.
+pub(crate) const IS_VIEW: &str = "c.relkind IN ('v', 'm', 'f')";
+
+/// Returns the relations `c` in the namespaces `n` that meet `condition`, apart from an extension's.
 pub(super) fn tables(condition: &str) -> String {
     format!(
         "SELECT c.oid, nspname, relname, c.relpersistence = 'u' AS is_unlogged, description,
@@ -15,7 +21,7 @@ pub(super) fn tables(condition: &str) -> String {
              FROM pg_class WHERE oid = c.reltoastrelid), ', ') AS parameters
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
          LEFT JOIN pg_description ON (objoid, classoid, objsubid) = (c.oid, c.tableoid, 0)
-         WHERE c.relkind IN ('r', 'p') AND {IS_USERS} AND ({condition}) AND c.oid NOT IN
+         WHERE {IS_USERS} AND ({condition}) AND c.oid NOT IN
            (SELECT objid FROM pg_depend WHERE refclassid = 'pg_extension'::regclass
               AND classid = 'pg_class'::regclass AND deptype = 'e')
          ORDER BY nspname, relname"
@@ -25,7 +31,7 @@ pub(super) fn tables(condition: &str) -> String {
 /// Returns all names that an index or a sequence can't have, each with the table that it is part of.
 pub(super) fn relations(namespaces: &str) -> String {
     format!(
-        "SELECT nspname, relname, coalesce(indrelid, c.oid) AS owner
+        "SELECT nspname, relname, coalesce(indrelid, c.oid) AS owner, {IS_VIEW} AS is_view
          FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
          LEFT JOIN pg_index ON indexrelid = c.oid WHERE {IS_USERS} AND ({namespaces})"
     )

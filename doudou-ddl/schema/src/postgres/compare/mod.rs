@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 pub(super) use family::inherited_name;
 
-use super::catalog::{Catalog, Scope};
+use super::catalog::{Catalog, Scope, queries};
 use super::lower::{Custom, lower};
 use super::model::{Name, Table};
 use super::names;
@@ -62,6 +62,7 @@ pub(super) fn scope<'a>(
     let namespaces = declared.iter().filter_map(|table| table.namespace.as_deref());
     let tables = declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
     Scope {
+        kind: queries::IS_TABLE,
         namespaces: Some(namespaces.map(names::clip).chain([home]).collect()),
         prefix,
         names: tables.map(|name| names::clip(name)).filter(|it| !it.starts_with(prefix)).collect(),
@@ -95,6 +96,13 @@ pub(super) async fn compare(
     let key_names = wanted.tables.iter().map(|table| table.name.clone()).zip(key_names).collect();
     kept.extend(wanted.kept);
     conflicts.extend(wanted.conflicts);
+    let created =
+        wanted.tables.iter().zip(&olds).filter_map(|(new, old)| old.is_none().then_some(&new.name));
+    conflicts.extend(
+        created
+            .filter(|name| catalog.views.contains(name))
+            .map(|name| Conflict::view(name.label(&home))),
+    );
 
     let pairs = wanted.tables.into_iter().zip(olds).enumerate();
     let pairs =

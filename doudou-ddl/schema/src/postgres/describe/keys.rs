@@ -3,10 +3,10 @@
 use super::Describe;
 use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls, names};
 use crate::postgres::compare::inherited_name;
-use crate::postgres::expression;
 use crate::postgres::model::{Check, ForeignKey, Index, Part, PartKey, Role, write};
 use crate::postgres::names::{Key, LEFTOVER, clip, range_check};
 use crate::postgres::types::column_type;
+use crate::postgres::{expression, search};
 
 fn part(part: &Part) -> IndexPart {
     let nulls = if part.nulls_first { Nulls::First } else { Nulls::Last };
@@ -89,7 +89,7 @@ impl Describe<'_> {
                 let (name, definition) = (index.name.clone(), write::exclusion(&index.shape));
                 described.exclusions.push(declared::Exclusion { name, definition });
             } else {
-                add_index(described, self.index(index));
+                add_index(described, self.index(index, described));
             }
         }
         described.foreign_keys.extend(keys.into_iter().map(|key| self.foreign_key(key)));
@@ -113,7 +113,7 @@ impl Describe<'_> {
         key.conventional(&self.table.name.name, 0) == name
     }
 
-    fn index(&self, index: &Index) -> declared::Index {
+    fn index(&self, index: &Index, table: &declared::Table) -> declared::Index {
         let shape = &index.shape;
         let mut described = declared::Index {
             kind: match index.role {
@@ -133,6 +133,7 @@ impl Describe<'_> {
             comment: index.comment.clone(),
             ..declared::Index::default()
         };
+        described = search::recognize(table, &described).unwrap_or(described);
         described.is_named = !self.is_conventional(Key::Index(&described), &index.name);
         described.name = match index.role {
             _ if described.is_named => index.name.clone(),
@@ -157,6 +158,7 @@ impl Describe<'_> {
             deferral: link.deferral,
             not_valid: !key.is_valid && link.is_enforced,
             not_enforced: !link.is_enforced,
+            is_virtual: false,
         };
         if self.is_conventional(Key::Foreign(&described), &key.name) {
             described.is_named = false;

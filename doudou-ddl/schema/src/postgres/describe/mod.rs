@@ -32,10 +32,11 @@ pub(super) async fn describe(
     session: &mut Session,
     declared: &[declared::Table],
     prefix: &str,
+    kind: &str,
     home: String,
     warnings: &mut Vec<String>,
 ) -> Result<Described, Fault> {
-    let scope = Scope { namespaces: None, ..compare::scope(declared, prefix, &home) };
+    let scope = Scope { kind, namespaces: None, ..compare::scope(declared, prefix, &home) };
     let catalog = Catalog::read(session, &scope).await?;
     let mut compared =
         compare::compare(session, catalog, declared, &Options::default(), home).await?;
@@ -68,6 +69,8 @@ pub(super) async fn describe(
         let stated = *stated;
         tables.push(Describe { table, stated, parents, compared: &compared, home, prefix }.table());
     }
+    // A view is never created, so nothing of it is left out.
+    labels.retain(|_, _| kind == queries::IS_TABLE);
     let others = session.query(&queries::left_out(&list(labels.keys()), session.version)).await?;
     warnings.extend(others.chunk_by(|a, b| a.text("owner") == b.text("owner")).map(|rows| {
         let objects: Vec<_> = rows.iter().map(|row| row.text("what")).collect();

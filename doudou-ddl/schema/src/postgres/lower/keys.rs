@@ -6,6 +6,7 @@ use crate::postgres::model::{
     Check, ForeignKey, Index, Link, Name, Part, PartKey, Role, Shape, Sql, Table, read,
 };
 use crate::postgres::names::{Key, clip, identifier, range_check};
+use crate::postgres::search;
 use crate::postgres::types::{ColumnType, column_type};
 
 fn clipped(names: &[String]) -> Vec<String> {
@@ -78,8 +79,14 @@ impl Lower<'_> {
             IndexKind::Unique if is_constraint => Role::UniqueConstraint,
             IndexKind::Unique => Role::Unique,
             IndexKind::Plain => Role::Plain,
+            IndexKind::Fulltext if let Some(plain) = search::lower(self.table, declared) => {
+                return self.index(&plain, name, table);
+            }
             IndexKind::Fulltext | IndexKind::Spatial => {
-                self.ignore(&format!("the full-text or spatial index `{}`", declared.name));
+                self.ignore(&format!(
+                    "the index `{}`, which is spatial or has no text,",
+                    declared.name
+                ));
                 return None;
             }
         };

@@ -5,7 +5,7 @@ mod object;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::object::{Kind, Object, Sources};
-use super::catalog::Catalog;
+use super::catalog::{Catalog, MARK};
 use super::changes::{guard, rows_where};
 use super::definition::{self, Definition};
 use super::error::{Error, conflict};
@@ -47,9 +47,12 @@ impl<'a> Dependents<'a> {
                 "virtual" => objects.push(Object::virtual_table(&actual.name, &actual.sql)),
                 _ => {}
             }
-            // A release removes its own triggers before their columns.
-            for (name, sql) in
-                actual.triggers.iter().filter(|(name, _)| !name.starts_with("doudou_link_"))
+            // A release removes its own triggers before their columns, and a rebuild renews
+            // those of a full-text index.
+            for (name, sql) in actual
+                .triggers
+                .iter()
+                .filter(|(name, _)| !name.starts_with("doudou_link_") && !name.contains(MARK))
             {
                 objects.push(Object::new(
                     "trigger",

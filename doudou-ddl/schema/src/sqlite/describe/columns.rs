@@ -33,11 +33,18 @@ pub(super) async fn read(
         sqlx::query_as(query).bind(&actual.name).fetch_all(&mut *connection).await?;
     let classes = |name| format!("group_concat(DISTINCT typeof({}))", identifier(name));
     let classes: Vec<_> = rows.iter().map(|row| classes(&row.0)).collect();
-    let scan = format!("SELECT {} FROM {}", classes.join(", "), identifier(&actual.name));
+    // A view may have endless rows.
+    let limit = if actual.kind == "view" { " LIMIT 10000" } else { "" };
+    let scan = format!(
+        "SELECT {} FROM (SELECT * FROM {}{limit})",
+        classes.join(", "),
+        identifier(&actual.name)
+    );
     let scan = sqlx::query(AssertSqlSafe(scan)).persistent(false).fetch_one(connection).await?;
 
     let mut columns = Vec::new();
-    for (row, clause) in rows.into_iter().zip(clauses(&actual.sql)) {
+    let clauses = clauses(&actual.sql).into_iter().chain(std::iter::repeat(Vec::new()));
+    for (row, clause) in rows.into_iter().zip(clauses) {
         let (name, declared, not_null, default, key_position, hidden) = row;
         let stored = scan.try_get::<Option<&str>, _>(columns.len())?.unwrap_or_default();
         let (blobs, texts) = (stored.contains("blob"), stored.contains("text"));

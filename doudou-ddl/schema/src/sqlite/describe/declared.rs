@@ -6,13 +6,15 @@ use sqlx::SqliteConnection;
 
 use super::super::error::Error;
 use super::super::write::{literal, storage};
-use super::{Found, own};
+use super::super::{catalog, search};
+use super::{Found, columns, own};
 use crate::declared::{self, Described};
 use crate::matching::Case;
 use crate::mysql::describe::spelling::{Comparison, share_enums};
 use crate::mysql::describe::{fresh, renames};
 use crate::mysql::lower;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, Mapping, Server, Table};
+use crate::plan::Kept;
 
 /// The collation that compares as SQLite does by default.
 const BINARY: &str = "utf8mb4_bin";
@@ -47,7 +49,11 @@ pub async fn describe(
             let completed = &lower::lenient(declared);
             let created = if is_foreign { None } else { own::as_created(completed) };
             let (meant, actual) = &match created {
-                Some(created) => (created, actual.clone()),
+                Some(mut created) => {
+                    let mut actual = actual.clone();
+                    search::align(completed, &mut created, &mut actual);
+                    (created, actual)
+                }
                 None => loosely(completed, actual),
             };
             table = Comparison { declared, completed, meant, actual, server }.respell(&table);
@@ -60,6 +66,29 @@ pub async fn describe(
     }
     share_enums(&mut described.tables, declared);
     remove_unfit_keys(&mut described);
+    Ok(described)
+}
+
+/// Describes the views whose names begin with `prefix`, with types that fit their rows.
+pub(crate) async fn views(
+    connection: &mut SqliteConnection,
+    prefix: &str,
+    mapping: Mapping,
+) -> Result<Described, Error> {
+    let mut described = Described::default();
+    let all = catalog::read(connection).await?.into_values();
+    for view in all.filter(|actual| actual.kind == "view" && actual.name.starts_with(prefix)) {
+        match columns::read(connection, &view).await {
+            Ok(found) => {
+                let columns = found.into_iter().map(|found| found.column).collect();
+                let view = Table { name: view.name, columns, ..Table::default() };
+                described.tables.push(fresh::table(&view, &server(), mapping));
+            }
+            Err(error) => {
+                described.omitted.push(Kept { table: view.name, reason: error.to_string() });
+            }
+        }
+    }
     Ok(described)
 }
 

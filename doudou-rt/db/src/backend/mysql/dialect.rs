@@ -8,12 +8,13 @@ use sea_query::{
 };
 
 use super::handwritten;
+use super::search::Tokenizer;
 use crate::backend::lowered;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Equality, Form, Purpose, clock_text, coerce_now, date_text, decimal,
-    fill, json_path, like, wildcards, write_query, write_window,
+    Capabilities, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text, coerce_now,
+    date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -23,6 +24,7 @@ pub(super) struct MySqlDialect {
     /// Whether it is not MariaDB, which stores JSON as text.
     is_mysql: bool,
     json_equality: Equality,
+    pub(super) tokenizer: Tokenizer,
 }
 
 impl MySqlDialect {
@@ -62,7 +64,7 @@ impl MySqlDialect {
             (true, true) => Equality::Template("(JSON_EQUALS(?, ?) = 1)"),
             (true, false) => Equality::Operator,
         };
-        Self { can, is_mysql: !is_mariadb(0), json_equality }
+        Self { can, is_mysql: !is_mariadb(0), json_equality, tokenizer: Tokenizer::default() }
     }
 }
 
@@ -231,6 +233,10 @@ impl Dialect for MySqlDialect {
             Pattern::Contains | Pattern::EndsWith => "lower(?) LIKE lower(?)",
         };
         like(test, value, &wildcards(pattern, text))
+    }
+
+    fn search(&self, search: &Search, lookup: Lookup<'_>) -> Result<Found> {
+        Ok(self.tokenizer.search(search, lookup))
     }
 
     fn includes(&self, list: Expr, _: &Form, elements: &Elements) -> Expr {

@@ -6,6 +6,7 @@ mod errors;
 mod handwritten;
 mod link;
 mod rows;
+mod search;
 mod server;
 mod session;
 
@@ -40,9 +41,11 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let (mut first, driver) = first.into_driver();
     let variables = session::set_up(&mut first).await;
     let variables = variables.map_err(|error| errors::classify(error, None).error)?;
+    let mut dialect = MySqlDialect::new(Some(&version), variables.packet);
+    // A server that hides these settings is taken to have the default ones.
+    let _ = dialect.tokenizer.learn(&mut first).await;
     let _ = first.close().await;
-    let builder =
-        Builder::new(MySqlDialect::new(Some(&version), variables.packet), &options.prefix);
+    let builder = Builder::new(dialect, &options.prefix);
     let remote = Remote::new(target.to_string(), builder, !variables.is_read_only);
     let server = Arc::new(Server { remote, driver, connect_timeout: target.connect_timeout });
     Ok(Pool::new(Box::new(server), options.pool_size, options))

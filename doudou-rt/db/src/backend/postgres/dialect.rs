@@ -15,7 +15,8 @@ use super::syntax::Syntax;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Purpose, coerce_now, fill, like, wildcards, write_query,
+    Capabilities, Dialect, Form, Found, Lookup, Purpose, Search, coerce_now, fill, like, wildcards,
+    write_query,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -151,6 +152,10 @@ impl Dialect for PostgresDialect {
 
     fn matches(&self, value: Expr, pattern: Pattern, text: &str) -> Expr {
         like("CAST(? AS text) ILIKE ?", value, &wildcards(pattern, text))
+    }
+
+    fn search(&self, search: &Search, lookup: Lookup<'_>) -> Result<Found> {
+        super::search::search(search, lookup)
     }
 
     fn includes(&self, list: Expr, form: &Form, elements: &Elements) -> Expr {

@@ -13,6 +13,7 @@ mod listen;
 mod local;
 mod multiranges;
 mod rows;
+mod search;
 mod server;
 mod settings;
 mod state;

@@ -19,7 +19,8 @@ use crate::backend::lowered;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Purpose, coerce, fill, json_path, like, write_query, write_window,
+    Capabilities, Dialect, Form, Found, Lookup, Purpose, Search, coerce, fill, json_path, like,
+    write_query, write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -203,6 +204,10 @@ impl Dialect for SqliteDialect {
                 Expr::cust_with_exprs(sql, [value.clone(), value, length, suffix.into()])
             }
         }
+    }
+
+    fn search(&self, search: &Search, lookup: Lookup<'_>) -> Result<Found> {
+        super::search::search(search, lookup)
     }
 
     fn includes(&self, list: Expr, _: &Form, elements: &Elements) -> Expr {

@@ -11,6 +11,7 @@ mod forms;
 mod handwritten;
 mod link;
 mod rows;
+mod search;
 pub(crate) mod sharing;
 
 use std::any::Any;

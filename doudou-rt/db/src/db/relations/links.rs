@@ -29,7 +29,7 @@ impl<S: Tenancy> Db<S> {
         values: impl IntoIterator<Item: Assign<W>>,
     ) -> BoxFuture<'_, Result<()>> {
         admit!(self, T);
-        let db = admit!(self, Link);
+        let db = admit!(self, mut Link);
         let bound = |change| match change {
             Change::To(value) => value,
             _ => Bound::invalid("a link needs values, not `now()`"),

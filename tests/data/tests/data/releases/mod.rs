@@ -7,11 +7,13 @@ mod effects;
 mod process;
 mod proof;
 mod review;
+mod search;
 mod shop;
 mod starts;
 mod steps;
 mod third;
 mod unique;
+mod views;
 mod years;
 
 use doudou_db::{Db, Shape, SyncMode, Tables};

@@ -1,0 +1,35 @@
+//! Full-text search.
+
+use std::marker::PhantomData;
+
+use super::Marker;
+use super::filter::{Condition, Filter};
+use super::operand::Maybe;
+use crate::sql::Search;
+use crate::sql::tree::Node;
+use crate::table::Table;
+
+/// A full-text index of `T`. The table's module has one in `search` for each `#[dd(fulltext)]`.
+pub struct FullText<T>(usize, Marker<T>);
+wrapper!(FullText<T>: Copy);
+
+impl<T: Table> FullText<T> {
+    #[doc(hidden)]
+    pub const fn new(index: usize) -> Self {
+        Self(index, PhantomData)
+    }
+
+    /// Matches the rows that have all words and `"phrases"` of a text, and none of those after a `-`.
+    ///
+    /// Every text is valid, and only its first 256 characters count. Without a word to find, it
+    /// matches no row.
+    pub fn matches(&self, text: impl AsRef<str>) -> Condition<T> {
+        Filter::new(Node::Search(Box::new(Search::new(self.0, text.as_ref()))))
+    }
+
+    /// Like [`matches`](Self::matches), but `None` or a blank text omits the condition.
+    pub fn matches_some(&self, text: impl Maybe<Item: AsRef<str>>) -> Filter<T> {
+        let text = text.into_iter().find(|text| !text.as_ref().trim().is_empty());
+        text.map(|text| self.matches(text)).into()
+    }
+}

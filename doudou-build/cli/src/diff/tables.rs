@@ -19,7 +19,16 @@ use crate::output;
 pub(super) fn report(old: &Path, new: &Path) -> usize {
     let kind = database(&new.join("src"));
     let differences = match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
-        Ok((old, new)) => compare(kind, &old, "the old version", &new),
+        Ok((mut old, mut new)) => {
+            // A table that becomes a view, or the reverse, is neither dropped nor created.
+            let views = Vec::from_iter(
+                old.iter().chain(&new).filter(|table| table.is_view).map(Table::full_name),
+            );
+            for tables in [&mut old, &mut new] {
+                tables.retain(|table| !views.contains(&table.full_name()));
+            }
+            compare(kind, &old, "the old version", &new)
+        }
         Err(failure) => {
             output::warning(format_args!("the tables aren't compared: {}", failure.message));
             return 0;
@@ -65,6 +74,7 @@ fn read(package: &Path, kind: Kind) -> Result<Vec<Table>> {
             return Err(failure!("the structs in `{}` have errors", domain.display()));
         }
         tables.append(&mut parsed.declared);
+        tables.append(&mut parsed.views);
     }
     Ok(tables)
 }

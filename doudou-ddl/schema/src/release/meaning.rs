@@ -114,6 +114,8 @@ pub(super) fn of_table(table: &Table) -> String {
         checks: _,
         exclusions: _,
         has_wide_columns: _,
+        // No sync gets a view.
+        is_view: _,
         // These only describe or tune the storage.
         comment: _,
         row_format: _,
@@ -170,6 +172,8 @@ pub(super) fn of_rule(rule: Rule<'_>) -> String {
             options: _,
             is_constraint: _,
             key_block_size: _,
+            // A query states its language, so another one only makes it slower.
+            language: _,
             comment: _,
             parts,
             method,
@@ -198,6 +202,7 @@ pub(super) fn of_rule(rule: Rule<'_>) -> String {
             columns: _,
             parent: _,
             references: _,
+            is_virtual: _,
             not_valid: _,
             on_delete,
             on_delete_sets,

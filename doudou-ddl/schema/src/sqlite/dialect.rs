@@ -2,6 +2,7 @@
 //!
 //! A trigger can't change the row that is being written, so these update it afterwards.
 
+use super::catalog::MARK;
 use super::tokens::{identifier, string};
 use crate::declared::{Column, TableName};
 use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
@@ -82,7 +83,8 @@ impl Dialect for Sqlite {
     fn attachments(&self, table: &TableName, _: &str) -> String {
         format!(
             "SELECT type, name, iif(type = 'trigger' AND tbl_name = {} COLLATE NOCASE, 'unordered', 'code'), sql \
-             FROM sqlite_schema WHERE rootpage = 0 AND name NOT GLOB 'doudou_link_*'",
+             FROM sqlite_schema WHERE rootpage = 0 AND name NOT GLOB 'doudou_link_*' \
+             AND NOT instr(name, '{MARK}')",
             string(&table.name)
         )
     }

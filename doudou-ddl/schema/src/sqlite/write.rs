@@ -160,7 +160,7 @@ fn column(table: &Table, column: &Column) -> Result<String, Error> {
 }
 
 /// Returns the clause that makes a column ignore case, or an empty text.
-fn collation(table: &Table, column: &Column) -> &'static str {
+pub(super) fn collation(table: &Table, column: &Column) -> &'static str {
     let name = column.collation.as_ref().or(table.options.collation.as_ref());
     let name = name.map(|name| name.to_lowercase()).unwrap_or_default();
     let ignores_case = name == "nocase" || name.ends_with("_ci");

@@ -167,6 +167,17 @@ impl<'a> Pair<'a> {
             self.note(change, waits);
             return;
         }
+        // Not every database used to build a full-text index, so the previous version did without.
+        let mut previous =
+            self.situation.previous.iter().filter_map(|version| version.table(self.own));
+        if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Fulltext)
+            && previous.any(|used| used.rules.contains(&texts[0]))
+            && let Some(delay) = self.delay(&[], None)
+        {
+            rule.remove_from(&mut self.table);
+            self.note(change, delay);
+            return;
+        }
         let is_early = !violating.is_empty() && self.holds_at_once(rule);
         let is_unfilled = self.unfilled.iter().any(|column| rule.uses(column));
         let awaited = if is_early { &[][..] } else { &violating };

@@ -29,9 +29,9 @@ pub use error::{BoxError, Error, Index, Result};
 pub use metrics::gather;
 pub use options::{Isolation, Options, SyncMode};
 pub use query::{
-    Aggregate, Assign, Column, Condition, Expr, Filter, Having, Insert, IntoInsert, IntoQuery,
-    Joined, Maybe, Now, Operand, Optional, Order, Presence, Query, Required, Selection, Set,
-    Sortable, count, now,
+    Aggregate, Amount, Assign, Column, Computed, ComputedAggregate, ComputedOrder, Condition, Expr,
+    Filter, Having, Inputs, Insert, IntoInsert, IntoQuery, Joined, Maybe, Now, Operand, Optional,
+    Order, Orders, Presence, Query, Required, RowValue, Selection, Set, Sortable, count, now, sql,
 };
 pub use sql::Sql;
 /// The version of sqlx that [`Db::sqlx`] lends its connections to.

@@ -22,6 +22,11 @@ impl Session<'_> {
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Result<Outcome> {
+        if old.is_none()
+            && new.iter().take(1).flat_map(|row| &row.0).any(|(_, change)| change.reads_row())
+        {
+            Box::pin(self.check_computed(statement.shape, new)).await?;
+        }
         for skip in self.builder.skip_ids(statement.shape, new) {
             Box::pin(self.run(skip, false)).await?;
         }

@@ -9,7 +9,7 @@ use super::handle::Db;
 use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
-use crate::sql::tree::{Node, Right, Select, Sort};
+use crate::sql::tree::{Node, Projection, Right, Select, Sort, Term};
 use crate::table::Keyed;
 use crate::value::{Bound, Fetched, Read as _};
 
@@ -130,12 +130,21 @@ impl Db {
         let Some((last, following)) = items.last().zip(following) else {
             return Ok(Slice { items, next: None });
         };
-        let next = Some(write_cursor(&select, &|column| last.bind_column(column)));
-        let is_tied = |sort: &Sort| {
-            let [one, other] = [last, &following].map(|row| row.bind_column(sort.term.column));
-            sorted_bytes.is_some_and(|bytes| share_prefix(one, other, bytes))
+        let sort_values = |item: &T, row: usize| {
+            let value =
+                |&Sort { term: Term { column, .. }, .. }: &Sort| match select.formula(column) {
+                    Some(_) if rows.0.is_null(row, column) => Ok(Bound::Null),
+                    Some(formula) => rows.rebind(row, column, formula.field),
+                    None => Ok(item.bind_column(column)),
+                };
+            select.sorts.iter().map(value).collect::<Result<Vec<_>>>()
         };
-        if next.as_deref() == cursor || select.sorts.iter().any(is_tied) {
+        let values = sort_values(last, items.len() - 1)?;
+        let next = Some(write_cursor(&select, &values));
+        let mut pairs = values.into_iter().zip(sort_values(&following, items.len())?);
+        let is_tied =
+            |(one, other)| sorted_bytes.is_some_and(|bytes| share_prefix(one, other, bytes));
+        if next.as_deref() == cursor || pairs.any(is_tied) {
             return Err(Error::Unsupported(format!(
                 "cannot page `{}` by key: a sort value is too long or inexact; use `page`",
                 T::shape().name()
@@ -170,18 +179,22 @@ fn check_pageable(select: &Select, size: u32) -> Result<()> {
 
 /// Identifies a sort key within a cursor.
 fn label(select: &Select, sort: Sort) -> String {
-    let name = &select.rows.shape.columns()[sort.term.column].name;
-    format!("{name}{}", if sort.descending { '<' } else { '>' })
+    let name = select.rows.shape.columns().get(sort.term.column).map_or("", |column| &column.name);
+    let nulls = if sort.has_null_least() { "" } else { "^" };
+    format!("{name}{nulls}{}", if sort.descending { '<' } else { '>' })
 }
 
-fn write_cursor(select: &Select, value: &dyn Fn(usize) -> Bound) -> String {
-    let parts =
-        select.sorts.iter().map(|sort| label(select, *sort) + &value(sort.term.column).to_tagged());
+fn write_cursor(select: &Select, values: &[Bound]) -> String {
+    let parts = select
+        .sorts
+        .iter()
+        .zip(values)
+        .map(|(sort, value)| label(select, *sort) + &value.to_tagged());
     URL_SAFE_NO_PAD.encode(serde_json::Value::from_iter(parts).to_string())
 }
 
 /// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
-/// range of an index. `NULL` sorts before every value.
+/// range of an index.
 fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
     let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
     let (mut tied, mut ranges) = (Node::Absent, Vec::new());
@@ -189,13 +202,13 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
         let value = Bound::from_tagged(part.strip_prefix(&label(select, sort))?)?;
         let compare = |operator| Node::Compare(sort.term, operator, Right::Value(value.clone()));
         let null = Node::IsNull(sort.term, true);
-        let is_nullable = select.rows.shape.columns()[sort.term.column].nullable;
-        let (farthest_first, equal) = match (&value, sort.descending) {
-            (Bound::Null, false) => (vec![Node::IsNull(sort.term, false)], null),
-            (Bound::Null, true) => (vec![], null),
-            (_, false) => (vec![compare(GreaterThan)], compare(Equal)),
-            (_, true) if is_nullable => (vec![null, compare(SmallerThan)], compare(Equal)),
-            (_, true) => (vec![compare(SmallerThan)], compare(Equal)),
+        let beyond = compare(if sort.descending { SmallerThan } else { GreaterThan });
+        let is_nullable = select.is_nullable(sort.term.column);
+        let (farthest_first, equal) = match (&value, sort.has_null_first()) {
+            (Bound::Null, true) => (vec![Node::IsNull(sort.term, false)], null),
+            (Bound::Null, false) => (vec![], null),
+            (_, false) if is_nullable => (vec![null, beyond], compare(Equal)),
+            _ => (vec![beyond], compare(Equal)),
         };
         ranges.extend(farthest_first.into_iter().map(|range| tied.clone().combine(And, range)));
         tied = tied.combine(And, equal);
@@ -205,12 +218,17 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
 }
 
 /// Returns the query for a page plus one row that shows whether more follow, and its ranges.
-fn continue_at(select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
+fn continue_at(mut select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;
     if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
         return Err(Error::Unsupported(
             "pages by key cannot be sorted by a function or by another table; use `page`".into(),
         ));
+    }
+    for formula in &mut select.formulas {
+        // Handwritten SQL may give `NULL` although its type denies it, and no row may be skipped.
+        formula.is_nullable = true;
+        select.projection = Projection::Extended;
     }
     let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");
     let ranges = match cursor.filter(|cursor| !cursor.is_empty()) {

@@ -41,7 +41,7 @@ fn is_indexed(shape: &'static Shape, node: &Node, lacking: &mut BTreeSet<&'stati
         | Node::InQuery(term, _)
         | Node::IsNull(term, _)
         | Node::Matches(term, Pattern::StartsWith, _) => term,
-        other => return matches!(other, Node::Has(..) | Node::Raw(..)),
+        other => return matches!(other, Node::Has(..) | Node::Raw(..) | Node::With(..)),
     };
     let Term { column, function: None } = term else { return false };
     let name = &shape.columns()[*column].name;

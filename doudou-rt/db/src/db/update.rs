@@ -168,18 +168,37 @@ impl Session<'_> {
         returning: bool,
     ) -> Result<Outcome> {
         let statement = self.builder.update(rows, changes, returning)?;
-        let is_computed = |it: &&(usize, Change)| matches!(it.1, Change::By(_) | Change::From(_));
+        let is_computed = |it: &&(usize, Change)| {
+            matches!(it.1, Change::By(_) | Change::From(_) | Change::Computed(_))
+        };
         for (at, change) in changes.0.iter().filter(is_computed) {
-            // The column accepts values that its field could not read.
             let layout = self.builder.layout(rows.shape);
             let column = &layout.columns[*at];
-            if !column.is_always_readable || layout.forms[*at].is_foreign {
+            if layout.admits_unreadable(*at) {
                 self.begin().await?;
                 let preview = self.builder.preview(rows, *at, change.clone())?;
                 column.check_all(&self.run(preview, true).await?.rows)?;
             }
         }
         self.write(statement, returning, slice::from_ref(changes), Some(rows)).await
+    }
+
+    /// Fails if a new row would get a computed value that its field cannot read.
+    pub(super) async fn check_computed(
+        &mut self,
+        shape: &'static Shape,
+        rows: &[Changes],
+    ) -> Result<()> {
+        let layout = self.builder.layout(shape);
+        for row in rows {
+            for (at, change) in &row.0 {
+                if matches!(change, Change::Computed(_)) && layout.admits_unreadable(*at) {
+                    let preview = self.builder.preview_new(shape, *at, change.clone())?;
+                    layout.columns[*at].check_all(&self.run(preview, true).await?.rows)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Updates and returns the row that has `values` in `columns`, which are unique `among` some

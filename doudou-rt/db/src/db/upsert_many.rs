@@ -83,6 +83,7 @@ fn batch_size(upserts: &[Upsert], max_arguments: usize) -> usize {
     let mut keys = HashSet::new();
     let can_share = |upsert: &&Upsert| {
         !upsert.is_partial
+            && !upsert.changes.0.iter().any(|(_, change)| change.reads_row())
             && matches!(upsert.among.node, Node::Absent)
             && !upsert.values.contains(&Bound::Null)
             && keys.insert(upsert.values.iter().map(Bound::to_tagged).collect::<Vec<_>>())

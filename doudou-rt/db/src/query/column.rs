@@ -3,15 +3,17 @@
 use std::marker::PhantomData;
 use std::ops::Deref;
 
+use chrono::NaiveDate;
 use sea_query::BinOper;
 
 use super::Marker;
 use super::change::Set;
+use super::computed::RowValue;
 use super::expr::Expr;
 use super::filter::{Filter, Presence};
 use super::operand::{Assign, Maybe, Now, Operand};
 use super::order::Order;
-use crate::sql::tree::{Change, Function, Relation, Right, Step, Term};
+use crate::sql::tree::{Cases, Change, Function, Node, Relation, Right, Step, Term};
 use crate::table::Table;
 use crate::value::{Field, Number, Value as _};
 
@@ -73,10 +75,12 @@ impl<T, V, R> Column<T, V, R> {
 }
 
 impl<T, V: Field, R> Column<T, V, R> {
-    /// Sets the column to another column of its row, or to a function of one, as that was before
-    /// the update. Both need the same type and precision, but texts and integers may differ in size.
-    pub fn set_from<W: Field<Plain = V::Plain>>(self, source: impl Into<Expr<T, W>>) -> Set<T> {
-        self.change(Some(Change::From(source.into().0)))
+    /// Sets the column to another column of its row, to a function of one or to a
+    /// [`Computed`](super::Computed) value, from the row as it was before the update.
+    ///
+    /// Two columns need the same type and precision, but texts and integers may differ in size.
+    pub fn set_from<W: Field<Plain = V::Plain>>(self, source: impl RowValue<T, W>) -> Set<T> {
+        self.change(Some(source.into_source()))
     }
 
     /// The smallest value, or `None` without values. Enums compare by their stored text here.
@@ -94,12 +98,53 @@ impl<T, V: Field, R> Column<T, V, R> {
         self.aggregate(Function::CountDistinct)
     }
 
-    /// The date of a point in time, in UTC.
-    pub const fn date(self) -> Expr<T, V::Map<chrono::NaiveDate>>
+    /// The date of a point in time, in UTC unless the connection has another time zone.
+    pub const fn date(self) -> Expr<T, V::Map<NaiveDate>>
     where
         Now: Assign<V>,
     {
         self.apply(Function::Date)
+    }
+}
+
+impl<T, V: Field<Plain: Dated>, R> Column<T, V, R> {
+    /// The Monday of the week of the [`date`](Self::date).
+    pub const fn week(self) -> Expr<T, V::Map<NaiveDate>> {
+        self.apply(Function::Week)
+    }
+
+    /// The first day of the month of the [`date`](Self::date).
+    pub const fn month(self) -> Expr<T, V::Map<NaiveDate>> {
+        self.apply(Function::Month)
+    }
+
+    /// The first day of the year of the [`date`](Self::date).
+    pub const fn year(self) -> Expr<T, V::Map<NaiveDate>> {
+        self.apply(Function::Year)
+    }
+}
+
+/// A date, or a point in time.
+pub trait Dated {}
+
+impl<Zone: chrono::TimeZone> Dated for chrono::DateTime<Zone> {}
+impl Dated for chrono::NaiveDateTime {}
+impl Dated for NaiveDate {}
+#[cfg(feature = "time")]
+const _: () = {
+    impl Dated for time::OffsetDateTime {}
+    impl Dated for time::PrimitiveDateTime {}
+    impl Dated for time::UtcDateTime {}
+    impl Dated for time::Date {}
+};
+
+impl<T, V: Field<Plain = bool>, R> Column<T, V, R> {
+    /// Inverts the stored flag atomically. `NULL` stays `NULL`.
+    pub fn toggle(self) -> Set<T> {
+        let case = |old: bool| {
+            (Node::Compare(self.0.0, BinOper::Equal, Right::Value(old.into())), (!old).into())
+        };
+        self.change(Some(Change::Cases(Cases(vec![case(false), case(true)]))))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Column expressions, and the conditions and sort orders built from them.
 
+use std::fmt;
 use std::marker::PhantomData;
 
 use sea_query::BinOper;
@@ -10,6 +11,7 @@ use super::filter::{Condition, Filter};
 use super::operand::{Maybe, Operand};
 use super::order::Order;
 use super::select::Query;
+use crate::sql::Formula;
 use crate::sql::tree::{Node, Pattern, Right, Term};
 use crate::table::Table;
 use crate::value::{Bound, Document, Field, Value};
@@ -17,8 +19,40 @@ use crate::value::{Bound, Document, Field, Value};
 /// A value of type `V` in each row of `T`: a column, or a function of one.
 ///
 /// As in SQL, `NULL` matches no comparison, not even `ne`.
-pub struct Expr<T, V>(pub(super) Term, Marker<(T, V)>);
-wrapper!(Expr<T, V>: Copy);
+///
+/// The third parameter lets a [`Computed`](super::Computed) value share these comparisons.
+pub struct Expr<T, V, O = ()>(pub(super) Term, pub(super) Marker<(T, V)>, pub(super) O);
+
+impl<T, V, O: Copy> Copy for Expr<T, V, O> {}
+
+impl<T, V, O: Clone> Clone for Expr<T, V, O> {
+    fn clone(&self) -> Self {
+        Self(self.0, PhantomData, self.2.clone())
+    }
+}
+
+impl<T, V, O: fmt::Debug> fmt::Debug for Expr<T, V, O> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Expr").field(&self.0).field(&self.2).finish()
+    }
+}
+
+/// The formula that an [`Expr`] stands for, or `()` for a column.
+pub trait Origin {
+    fn formula(&self) -> Option<&Formula>;
+}
+
+impl Origin for () {
+    fn formula(&self) -> Option<&Formula> {
+        None
+    }
+}
+
+impl Origin for Formula {
+    fn formula(&self) -> Option<&Formula> {
+        Some(self)
+    }
+}
 
 /// Defines each comparison method and its `…_some` variant, which takes an `Option`.
 macro_rules! conditions {
@@ -26,7 +60,7 @@ macro_rules! conditions {
         $(#[$doc])*
         pub fn $name(&self, $value: impl $($bound)*) -> Condition<T> {
             let $term = self.0;
-            Filter::new($node)
+            self.test($node)
         }
 
         #[doc = concat!("Like [`", stringify!($name), "`](Self::", stringify!($name), "), but `None` omits the condition.")]
@@ -38,7 +72,7 @@ macro_rules! conditions {
 
 impl<T, V> Expr<T, V> {
     pub(super) const fn new(term: Term) -> Self {
-        Self(term, PhantomData)
+        Self(term, PhantomData, ())
     }
 
     /// Sorts in ascending order, with `NULL` first.
@@ -52,7 +86,14 @@ impl<T, V> Expr<T, V> {
     }
 }
 
-impl<T: Table, V: Field> Expr<T, V> {
+impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
+    fn test(&self, node: Node) -> Condition<T> {
+        Filter::new(match self.2.formula() {
+            Some(formula) => Node::With(formula.clone(), Box::new(node)),
+            None => node,
+        })
+    }
+
     conditions! {
         /// Matches rows where this expression equals the value.
         eq, eq_some(Operand<T, V::Plain>)
@@ -82,7 +123,7 @@ impl<T: Table, V: Field> Expr<T, V> {
     ///
     /// Results that are `NULL` are left out, so they do not keep `not()` from matching.
     pub fn in_query<S, W: Field<Plain = V::Plain>>(&self, query: Query<S, W>) -> Condition<T> {
-        Filter::new(Node::InQuery(self.0, Box::new(query.finish())))
+        self.test(Node::InQuery(self.0, Box::new(query.finish())))
     }
 
     /// Matches rows where this expression is between the two values, including both.
@@ -95,15 +136,15 @@ impl<T: Table, V: Field> Expr<T, V> {
     }
 }
 
-impl<T: Table, V: Value> Expr<T, Option<V>> {
+impl<T: Table, V: Value, O: Origin> Expr<T, Option<V>, O> {
     /// Matches rows where this expression is `NULL`.
     pub fn is_null(&self) -> Condition<T> {
-        Filter::new(Node::IsNull(self.0, true))
+        self.test(Node::IsNull(self.0, true))
     }
 
     /// Matches rows where this expression is not `NULL`.
     pub fn is_not_null(&self) -> Condition<T> {
-        Filter::new(Node::IsNull(self.0, false))
+        self.test(Node::IsNull(self.0, false))
     }
 
     /// Matches rows where this expression equals the value. `None` matches `NULL`.
@@ -116,7 +157,7 @@ impl<T: Table, V: Value> Expr<T, Option<V>> {
     }
 }
 
-impl<T: Table, V: Field<Plain: AsRef<str>>> Expr<T, V> {
+impl<T: Table, V: Field<Plain: AsRef<str>>, O: Origin> Expr<T, V, O> {
     conditions! {
         /// Matches values that contain the text, ignoring case (on SQLite, only of ASCII letters).
         /// The text has no wildcards.
@@ -139,7 +180,7 @@ impl<T: Table, V: Field<Plain: AsRef<str>>> Expr<T, V> {
     }
 }
 
-impl<T: Table, V: Field<Plain = Vec<E>>, E: Field> Expr<T, V> {
+impl<T: Table, V: Field<Plain = Vec<E>>, E: Field, O: Origin> Expr<T, V, O> {
     conditions! {
         /// Matches lists that have this element.
         ///
@@ -168,7 +209,7 @@ fn includes<T, E: Value>(
     Node::Includes { column: term.column, needs_all, elements }
 }
 
-impl<T: Table, V: Field<Plain: Document>> Expr<T, V> {
+impl<T: Table, V: Field<Plain: Document>, O: Origin> Expr<T, V, O> {
     /// Matches documents that have a member at this path of object keys, even if it is `null`.
     ///
     /// `not()` matches all other rows, also those where the column is `NULL`.
@@ -184,11 +225,7 @@ impl<T: Table, V: Field<Plain: Document>> Expr<T, V> {
     }
 
     fn member(&self, path: &[&str], value: Option<Box<Bound>>) -> Condition<T> {
-        Filter::new(Node::Member(
-            self.0.column,
-            path.iter().map(|&key| key.into()).collect(),
-            value,
-        ))
+        self.test(Node::Member(self.0.column, path.iter().map(|&key| key.into()).collect(), value))
     }
 }
 

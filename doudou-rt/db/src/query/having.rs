@@ -6,6 +6,7 @@ use sea_query::BinOper;
 
 use super::Marker;
 use super::column::Aggregate;
+use super::computed::ComputedAggregate;
 use super::operand::Operand;
 use crate::sql::tree::Node;
 use crate::value::Field;
@@ -33,6 +34,14 @@ macro_rules! comparisons {
             #[doc = concat!("Matches groups where this aggregate ", $text, " the value.")]
             pub fn $name(self, value: impl Operand<T, V::Plain>) -> Having<T> {
                 Having(Node::Compare(self.0.0, BinOper::$operator, value.into_right()), PhantomData)
+            }
+        )*}
+
+        impl<T, V: Field> ComputedAggregate<T, V> {$(
+            #[doc = concat!("Matches groups where this aggregate ", $text, " the value.")]
+            pub fn $name(self, value: impl Operand<T, V::Plain>) -> Having<T> {
+                let test = Node::Compare(self.0.0, BinOper::$operator, value.into_right());
+                Having(Node::With(self.0.1, Box::new(test)), PhantomData)
             }
         )*}
     };

@@ -26,8 +26,10 @@ macro_rules! wrapper {
     };
 }
 
+mod arithmetic;
 mod change;
 mod column;
+mod computed;
 mod expr;
 mod filter;
 mod having;
@@ -37,15 +39,17 @@ mod operand;
 mod order;
 mod select;
 
+pub use arithmetic::Amount;
 pub use change::{Insert, IntoInsert, Set};
 pub(crate) use change::{changes, whole_row};
 pub use column::{Aggregate, Column, count};
+pub use computed::{Computed, ComputedAggregate, Inputs, RowValue, sql};
 pub use expr::Expr;
 pub use filter::{Condition, Filter, Optional, Presence, Required};
 pub use having::Having;
 pub use join::Joined;
 pub use operand::{Assign, Maybe, Now, Operand, now};
-pub use order::{Order, Sortable};
+pub use order::{ComputedOrder, Order, Orders, Sortable};
 pub use select::{IntoQuery, Query, Selection};
 
 /// Marks type parameters without affecting `Send` and `Sync`.

@@ -2,10 +2,13 @@
 
 use std::marker::PhantomData;
 
+use doudou_schema::declared::Nulls;
+
 use super::Marker;
 use super::column::Column;
 use crate::error::{Error, Result};
-use crate::sql::tree::{Path, Sort, Term};
+use crate::sql::Formula;
+use crate::sql::tree::{Select, Sort, Term};
 use crate::table::Table;
 
 /// One sort key with its direction, made by `asc` or `desc`.
@@ -15,12 +18,22 @@ wrapper!(Order<T>: Copy);
 
 impl<T> Order<T> {
     pub(super) const fn new(term: Term, descending: bool) -> Self {
-        Self(Sort { term, path: Path::EMPTY, descending, breaks_ties: false }, PhantomData)
+        Self(Sort::new(term, descending), PhantomData)
     }
 
     /// Returns the same sort key with the opposite direction.
     pub const fn reverse(self) -> Self {
         Self(Sort { descending: !self.0.descending, ..self.0 }, PhantomData)
+    }
+
+    /// Puts `NULL` before all values, also after [`reverse`](Self::reverse).
+    pub const fn nulls_first(self) -> Self {
+        Self(Sort { nulls: Some(Nulls::First), ..self.0 }, PhantomData)
+    }
+
+    /// Puts `NULL` after all values, also after [`reverse`](Self::reverse).
+    pub const fn nulls_last(self) -> Self {
+        Self(Sort { nulls: Some(Nulls::Last), ..self.0 }, PhantomData)
     }
 }
 
@@ -47,6 +60,51 @@ impl<T> IntoIterator for Order<T> {
 
     fn into_iter(self) -> Self::IntoIter {
         std::iter::once(self)
+    }
+}
+
+/// An [`Order`] by a [`Computed`](super::Computed) value. Each takes its own call of `sort`.
+#[must_use]
+pub struct ComputedOrder<T>(pub(super) Order<T>, pub(super) Formula);
+wrapper!(ComputedOrder<T>, |this| Self(this.0, this.1.clone()));
+
+impl<T> ComputedOrder<T> {
+    /// Returns the same sort key with the opposite direction.
+    pub fn reverse(self) -> Self {
+        Self(self.0.reverse(), self.1)
+    }
+
+    /// Puts `NULL` before all values.
+    pub fn nulls_first(self) -> Self {
+        Self(self.0.nulls_first(), self.1)
+    }
+
+    /// Puts `NULL` after all values.
+    pub fn nulls_last(self) -> Self {
+        Self(self.0.nulls_last(), self.1)
+    }
+}
+
+/// The argument of `sort`: an [`Order`], a list of them, or a [`ComputedOrder`].
+#[diagnostic::on_unimplemented(
+    message = "`{T}` cannot be sorted by `{Self}`",
+    note = "call `asc()` or `desc()`, and give each computed value its own call of `sort`"
+)]
+pub trait Orders<T> {
+    #[doc(hidden)]
+    fn append_to(self, select: &mut Select);
+}
+
+impl<T, I: IntoIterator<Item = Order<T>>> Orders<T> for I {
+    fn append_to(self, select: &mut Select) {
+        select.sorts.extend(self.into_iter().map(|order| order.0));
+    }
+}
+
+impl<T> Orders<T> for ComputedOrder<T> {
+    fn append_to(self, select: &mut Select) {
+        let term = select.adopt(self.0.0.term, self.1);
+        select.sorts.push(Sort { term, ..self.0.0 });
     }
 }
 

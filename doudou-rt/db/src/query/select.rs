@@ -6,22 +6,23 @@ use sea_query::BinOper;
 
 use super::Marker;
 use super::column::{Aggregate, Column};
+use super::computed::{Computed, ComputedAggregate};
 use super::expr::Expr;
 use super::filter::Filter;
 use super::having::Having;
 use super::inference::Settled;
 use super::operand::Operand;
-use super::order::Order;
+use super::order::Orders;
 use crate::backend::Backend;
 use crate::error::Result;
-use crate::sql::tree::{Node, Projection, Right, Select, Term};
+use crate::sql::tree::{Node, Projection, Right, Select};
 use crate::sql::{Reach, Sql, View};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
 /// A query on the table `T` whose result rows have the type `R`.
 #[must_use]
-pub struct Query<T, R = T>(Select, Marker<(T, R)>);
+pub struct Query<T, R = T>(pub(super) Select, Marker<(T, R)>);
 wrapper!(Query<T, R>);
 
 /// A value that read operations accept as a query: a [`Filter`] or a [`Query`].
@@ -62,8 +63,8 @@ where
 
 impl<T, R> Query<T, R> {
     /// Appends sort keys. The primary key breaks ties, in the direction of the last one.
-    pub fn sort(mut self, orders: impl IntoIterator<Item = Order<T>>) -> Self {
-        self.0.sorts.extend(orders.into_iter().map(|order| order.0));
+    pub fn sort(mut self, orders: impl Orders<T>) -> Self {
+        orders.append_to(&mut self.0);
         self
     }
 
@@ -137,10 +138,9 @@ impl<T, R> Query<T, R> {
 
 impl<T: Table> Query<T> {
     /// Returns only the given values. With an aggregate among them, the others form the groups.
-    pub fn select<S: Selection<T>>(self, selection: S) -> Query<T, S::Row> {
-        let mut terms = Vec::new();
-        selection.push_terms(&mut terms);
-        self.reshape(|_| Projection::Terms(terms))
+    pub fn select<S: Selection<T>>(mut self, selection: S) -> Query<T, S::Row> {
+        selection.add_to(&mut self.0);
+        Query(self.0, PhantomData)
     }
 }
 
@@ -149,7 +149,7 @@ where
     (): Settled<P>,
 {
     /// Creates a query that sorts the matching rows. See [`Query::sort`].
-    pub fn sort(self, orders: impl IntoIterator<Item = Order<T>>) -> Query<T> {
+    pub fn sort(self, orders: impl Orders<T>) -> Query<T> {
         self.into_query().sort(orders)
     }
 
@@ -210,36 +210,54 @@ macro_rules! averages {
 
 averages!(i8, i16, i32, i64, u8, u16, u32, u64, f32, rust_decimal::Decimal);
 
-/// A column, function or aggregate of the table `T`, or a tuple of up to 12 of them.
+/// A column, function, computed value or aggregate of the table `T`, or a tuple of up to 12 of them.
 #[diagnostic::on_unimplemented(message = "`{Self}` cannot be selected from `{T}`")]
 pub trait Selection<T> {
     /// The type of the result rows.
     type Row;
     #[doc(hidden)]
-    fn push_terms(self, terms: &mut Vec<Term>);
+    fn add_to(self, select: &mut Select);
 }
 
 impl<T, V> Selection<T> for Expr<T, V> {
     type Row = V;
 
-    fn push_terms(self, terms: &mut Vec<Term>) {
-        terms.push(self.0);
+    fn add_to(self, select: &mut Select) {
+        select.show(self.0);
     }
 }
 
 impl<T, V, R> Selection<T> for Column<T, V, R> {
     type Row = V;
 
-    fn push_terms(self, terms: &mut Vec<Term>) {
-        self.0.push_terms(terms);
+    fn add_to(self, select: &mut Select) {
+        self.0.add_to(select);
     }
 }
 
 impl<T, V> Selection<T> for Aggregate<T, V> {
     type Row = V;
 
-    fn push_terms(self, terms: &mut Vec<Term>) {
-        self.0.push_terms(terms);
+    fn add_to(self, select: &mut Select) {
+        self.0.add_to(select);
+    }
+}
+
+impl<T, V> Selection<T> for Computed<T, V> {
+    type Row = V;
+
+    fn add_to(self, select: &mut Select) {
+        let term = select.adopt(self.0.0, self.0.2);
+        select.show(term);
+    }
+}
+
+impl<T, V> Selection<T> for ComputedAggregate<T, V> {
+    type Row = V;
+
+    fn add_to(self, select: &mut Select) {
+        let term = select.adopt(self.0.0, self.0.1);
+        select.show(term);
     }
 }
 
@@ -250,10 +268,10 @@ macro_rules! tuples {
             type Row = ($first::Row, $($rest::Row),*);
 
             #[allow(non_snake_case)]
-            fn push_terms(self, terms: &mut Vec<Term>) {
+            fn add_to(self, select: &mut Select) {
                 let ($first, $($rest),*) = self;
-                $first.push_terms(terms);
-                $($rest.push_terms(terms);)*
+                $first.add_to(select);
+                $($rest.add_to(select);)*
             }
         }
 

@@ -46,11 +46,19 @@ pub(crate) struct Builder {
 }
 
 /// The columns of a table on one database, and the form of each.
+#[derive(Clone)]
 pub(crate) struct Layout {
     shape: &'static Shape,
     pub(crate) columns: Vec<Column>,
     pub(crate) forms: Vec<Form>,
     pub(super) shortcuts: Vec<Shortcut>,
+}
+
+impl Layout {
+    /// Whether a column accepts values that its field could not read.
+    pub(crate) fn admits_unreadable(&self, column: usize) -> bool {
+        !self.columns[column].is_always_readable || self.forms[column].is_foreign
+    }
 }
 
 impl Builder {

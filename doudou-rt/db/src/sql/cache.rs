@@ -181,6 +181,7 @@ impl Outline {
         let Select {
             rows,
             projection,
+            formulas,
             owners,
             having: None,
             sorts,
@@ -193,6 +194,7 @@ impl Outline {
         else {
             return None;
         };
+        formulas.is_empty().then_some(())?;
         let flags =
             [with_total, limit.is_some(), *offset > 0, *for_update, *skips_locked, *keeps_keys];
         let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
@@ -200,7 +202,7 @@ impl Outline {
         for sort in sorts {
             sort.path.is_empty().then_some(())?;
             self.column(scope, sort.term, true)?;
-            self.key.push(sort.descending.into());
+            self.key.push(usize::from(sort.descending) << 1 | usize::from(sort.has_null_first()));
         }
         self.projection(scope.builder, projection)?;
         match owners {
@@ -233,7 +235,7 @@ impl Outline {
                     self.tenant(builder, join.relation.target)?;
                 }
             }
-            Projection::Numbered(_) => return None,
+            Projection::Numbered(_) | Projection::Extended => return None,
         }
         Some(())
     }

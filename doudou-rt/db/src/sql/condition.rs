@@ -28,7 +28,7 @@ impl Scope<'_> {
         match right {
             Right::Value(value) => self.argument(left, value.clone()),
             Right::Term(term) => self.term(*term),
-            Right::Query(_) => unreachable!("`compare` handles queries"),
+            Right::Query(_) | Right::Formula(_) => unreachable!("`compare` handles these"),
             Right::Now => (self.dialect.now(self.compared(left), Purpose::Compare))
                 .map_err(|reason| invalid(None, &reason)),
         }
@@ -46,10 +46,19 @@ impl Scope<'_> {
         if let Right::Query(select) = right {
             return self.compare_query(left, operator, select);
         }
+        if let Right::Formula(formula) = right {
+            let (scope, term) = self.appending(formula)?;
+            return scope.compare(left, operator, &Right::Term(term));
+        }
         if !matches!(operator, Equal | NotEqual) {
             return self.compare_order(left, operator, right);
         }
         let equal = match (self.equality(left), right) {
+            // An index serves a handwritten test only if that stands alone.
+            (_, Right::Value(Bound::Integer(flag))) if self.is_computed_test(left) => {
+                let test = self.column(left.column);
+                if *flag == 0 { test.not() } else { test }
+            }
             (Equality::Flag, Right::Value(Bound::Integer(flag))) => {
                 let operator = if (*flag == 0) == (operator == Equal) { Equal } else { NotEqual };
                 return Ok(self.column(left.column).binary(operator, Expr::Constant(0.into())));
@@ -66,6 +75,11 @@ impl Scope<'_> {
             _ => return Ok(self.term(left)?.binary(operator, self.right(left, right)?)),
         };
         Ok(if operator == Equal { equal } else { equal.not() })
+    }
+
+    fn is_computed_test(&self, term: Term) -> bool {
+        term.column >= self.shape.columns().len()
+            && self.layout.columns[term.column].ty == Type::Bool
     }
 
     fn compare_order(&self, left: Term, operator: BinOper, right: &Right) -> Result<Expr> {
@@ -101,8 +115,7 @@ impl Scope<'_> {
     }
 
     fn is_in(&self, term: Term, values: &[Right]) -> Result<Expr> {
-        let has_columns =
-            values.iter().any(|value| matches!(value, Right::Term(_) | Right::Query(_)));
+        let has_columns = values.iter().any(|value| !matches!(value, Right::Value(_) | Right::Now));
         if values.is_empty() || has_columns || matches!(self.equality(term), Equality::Template(_))
         {
             let equal = values.iter().map(|value| self.compare(term, Equal, value));
@@ -186,6 +199,9 @@ impl Scope<'_> {
             }
             Node::Declared(sql) => Expr::cust(format!("({sql}\n)")),
             Node::Raw(sql, values) => self.handwritten(sql, values)?,
+            Node::With(formula, node) => {
+                self.computing(std::slice::from_ref(formula))?.node(node)?
+            }
             Node::Has(relation, rows) => self.has(*relation, rows)?,
             Node::Not(node) => match &**node {
                 Node::Has(relation, rows) => self.lacks(*relation, rows)?,

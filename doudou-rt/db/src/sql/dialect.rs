@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, TableName};
+use doudou_schema::declared::{self, Nulls, TableName};
 use sea_query::{
     BinOper, Expr, Func, InsertStatement, Order, QueryBuilder, QueryStatement, SelectStatement,
     SqlWriterValues, Value,
 };
 
+use super::arithmetic::Scaled;
 use super::coerce::Purpose;
 use super::tree::{Elements, Pattern};
 use crate::error::{Error, Result};
@@ -65,6 +66,10 @@ pub(crate) struct Capabilities {
     pub(crate) max_arguments: usize,
     /// The maximum size of a statement with its arguments, in bytes.
     pub(crate) max_bytes: usize,
+    /// The operator that divides integers and drops the remainder.
+    pub(crate) integer_division: &'static str,
+    /// Templates for the first day of a date's week, month and year.
+    pub(crate) period_starts: [&'static str; 3],
     /// The end of an `INSERT` that sets no column.
     pub(crate) default_row: &'static str,
 }
@@ -180,6 +185,11 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns the form of a column of the table with this full name.
     fn form(&self, table: &str, column: &Column) -> Form;
 
+    /// Returns the form of a value that the data layer's own SQL has computed.
+    fn own_form(&self, column: &Column) -> Form {
+        self.form("", column)
+    }
+
     /// Encodes a value that was coerced to `ty`, or one of unknown type. The error is a reason.
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String>;
 
@@ -216,10 +226,32 @@ pub(crate) trait Dialect: Send + Sync {
         Func::cust(function).arg(value).into()
     }
 
-    /// Adds a sort key. `moves_null` is set only without [`Capabilities::sorts_null_first`], for a
-    /// key whose `NULL` must be made the least value.
-    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, _moves_null: bool) {
+    /// Adds a sort key. `nulls` is set only if the database would put `NULL` at the other end.
+    fn sort(
+        &self,
+        query: &mut SelectStatement,
+        value: Expr,
+        descending: bool,
+        nulls: Option<Nulls>,
+    ) {
+        if let Some(place) = nulls {
+            let order = if place == Nulls::First { Order::Desc } else { Order::Asc };
+            query.order_by_expr(fill("(?) IS NULL", value.clone()), order);
+        }
         query.order_by_expr(value, if descending { Order::Desc } else { Order::Asc });
+    }
+
+    /// Converts a number to the widest integer, float or decimal, as `ty` says.
+    fn widen(&self, number: Expr, ty: &Type) -> Expr;
+
+    /// Returns the view of a decimal in a form that the database adds and multiplies exactly.
+    fn scaled(&self, view: Expr, _: &Column, _: &Form) -> Result<Scaled> {
+        Ok(Scaled::plain(view))
+    }
+
+    /// Returns a decimal in the form that a column stores.
+    fn unscaled(&self, number: Scaled, _: &Column, _: &Form) -> Result<Expr> {
+        Ok(number.value)
     }
 
     /// Returns the sum of a column's view, or 0.

@@ -70,9 +70,8 @@ impl Builder {
             }
         }
         for (at, sort) in select.sorts.iter().enumerate() {
-            let (value, moves_null) =
-                (Expr::col((LIST, sort_name(at))), self.moves_null(select, sort));
-            self.dialect.sort(&mut clauses, value, sort.descending, moves_null);
+            let value = Expr::col((LIST, sort_name(at)));
+            self.dialect.sort(&mut clauses, value, sort.descending, self.moved_nulls(select, sort));
         }
         let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
         let writer = self.write_select(writer, select, self.source(select, Content::Listed)?);

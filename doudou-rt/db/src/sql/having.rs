@@ -16,16 +16,22 @@ use crate::table::Type;
 impl Scope<'_> {
     pub(super) fn having(&self, node: &Node) -> Result<Expr> {
         match node {
-            Node::Compare(_, _, Right::Term(_)) => Err(Error::Unsupported(
+            Node::Compare(_, _, Right::Term(_) | Right::Formula(_)) => Err(Error::Unsupported(
                 "an aggregate can be compared with a value or a query, but not a column".into(),
             )),
             Node::Compare(term, operator, right) => match term.function {
                 Some(Function::Min | Function::Max) => self.extreme(*term, *operator, right),
+                Some(Function::Handwritten) => {
+                    self.compare(Term::column(term.column), *operator, right)
+                }
                 _ => self.total(*term, *operator, right),
             },
             Node::List(operator, nodes) => {
                 let parts = nodes.iter().map(|node| self.having(node));
                 Ok(balanced(*operator, parts.collect::<Result<_>>()?))
+            }
+            Node::With(formula, node) => {
+                self.computing(std::slice::from_ref(formula))?.having(node)
             }
             other => self.node(other),
         }

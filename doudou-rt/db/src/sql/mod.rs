@@ -1,5 +1,6 @@
 //! Turns untyped queries into SQL with bound values, using sea-query and a database's [`Dialect`].
 
+mod arithmetic;
 mod builder;
 mod cache;
 mod coerce;
@@ -7,6 +8,7 @@ mod condition;
 pub(crate) mod decimal;
 mod dialect;
 mod folded;
+mod formula;
 mod having;
 mod related;
 mod scope;
@@ -18,10 +20,12 @@ pub(crate) mod tokens;
 pub(crate) mod tree;
 mod write;
 
+pub(crate) use arithmetic::Scaled;
 pub use builder::Sql;
 pub(crate) use builder::{Builder, Effect, Layout, Statement};
 pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};
+pub(crate) use formula::{Formula, Input, Source};
 pub(crate) use tenant::{Reach, Settings, TenantTables, View};
 pub(crate) use write::{InsertMode, KEEPS_TIMES};

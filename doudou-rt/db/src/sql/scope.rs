@@ -13,6 +13,7 @@ use crate::table::{Column, Shape, Type};
 use crate::value::{Bound, Cell, Content, Fetched, FieldKind};
 
 /// A table within a statement.
+#[derive(Clone)]
 pub(super) struct Scope<'a> {
     pub(super) builder: &'a Builder,
     pub(super) dialect: &'a dyn Dialect,
@@ -20,6 +21,8 @@ pub(super) struct Scope<'a> {
     pub(super) layout: Arc<Layout>,
     /// Qualifies the columns if the statement has several tables.
     pub(super) qualifier: Option<DynIden>,
+    /// The values of the columns that `layout` has after those of the table.
+    pub(super) computed: Vec<Expr>,
 }
 
 impl Builder {
@@ -30,6 +33,7 @@ impl Builder {
             shape,
             layout: self.layout(shape),
             qualifier,
+            computed: Vec::new(),
         }
     }
 
@@ -74,7 +78,10 @@ impl Column {
 
 impl Scope<'_> {
     pub(super) fn column(&self, column: usize) -> Expr {
-        let name = self.shape.columns()[column].name.as_str();
+        let columns = self.shape.columns();
+        let Some(name) = columns.get(column).map(|own| own.name.as_str()) else {
+            return self.computed[column - columns.len()].clone();
+        };
         match &self.qualifier {
             Some(table) => Expr::col((table.clone(), name)),
             None => Expr::col(name),
@@ -97,7 +104,7 @@ impl Scope<'_> {
     }
 
     pub(super) fn row(&self) -> impl Iterator<Item = Expr> {
-        (0..self.layout.columns.len()).map(|column| self.read(column))
+        (0..self.shape.columns().len()).map(|column| self.read(column))
     }
 
     /// Returns a column as its field reads it.
@@ -116,7 +123,7 @@ impl Scope<'_> {
             .fold(self.view(column), |view, it| fill(it, view))
     }
 
-    fn check_fit(&self, column: usize) -> Result<()> {
+    pub(super) fn check_fit(&self, column: usize) -> Result<()> {
         let refusal = self.layout.forms[column].refusal;
         refusal.map_or(Ok(()), |reason| Err(invalid(Some(&self.layout.columns[column]), reason)))
     }
@@ -142,6 +149,8 @@ impl Scope<'_> {
         let call = |function: &'static str, argument| Func::cust(function).arg(argument).into();
         let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
         let extreme = |name| self.dialect.extreme(name, self.by_value(column), definition, form);
+        let date = || call("date", self.view(column));
+        let [week, month, year] = self.builder.can.period_starts;
         self.check_order(term)?;
         if function != Function::Count {
             self.check_fit(column)?;
@@ -150,7 +159,11 @@ impl Scope<'_> {
             Function::Lower => call("lower", self.read(column)),
             Function::Upper => call("upper", self.read(column)),
             Function::Length => self.dialect.length(self.read(column)),
-            Function::Date => call("date", self.view(column)),
+            Function::Date => date(),
+            Function::Week => fill(week, date()),
+            Function::Month => fill(month, date()),
+            Function::Year => fill(year, date()),
+            Function::Handwritten => self.column(column),
             Function::Count => Expr::cust("count(*)"),
             Function::CountDistinct => Func::count_distinct(self.view(column)).into(),
             Function::Min => extreme("min"),
@@ -297,7 +310,7 @@ impl Scope<'_> {
         let ty = match source.function {
             None => &from.stored,
             Some(Function::Length) => &Type::INTEGER,
-            Some(Function::Date) => &Type::Date,
+            Some(Function::Date | Function::Week | Function::Month | Function::Year) => &Type::Date,
             Some(_) => &Type::TEXT,
         };
         let is_alike = match (ty, &to.stored) {
@@ -326,6 +339,7 @@ impl Scope<'_> {
             Change::To(value) => self.store(column, value).map(Expr::Value),
             Change::Now => self.dialect.now(Some(&form.stored), Purpose::Store).map_err(failed),
             Change::From(source) => self.copy(source, column),
+            Change::Computed(formula) => self.assigned(&formula, column),
             Change::Cases(cases) => {
                 let own = self.builder.can.infers_arguments.then(|| self.column(column));
                 // Without `ELSE`, `NULL` needs no case. MySQL would make the other values binary

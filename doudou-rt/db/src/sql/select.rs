@@ -6,6 +6,7 @@ use sea_query::{BinOper, Expr, ExprTrait as _, LockType, Query, QueryStatement, 
 use super::builder::{Builder, Effect, Statement, Writer};
 use super::cache::Outline;
 use super::folded::sort_name;
+use super::formula::formula_name;
 use super::scope::Scope;
 use super::tree::{Change, Function, Node, Projection, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
@@ -49,11 +50,14 @@ impl Builder {
         select: &Select,
         mut ranges: Vec<Node>,
     ) -> Result<Statement> {
+        // Each part of a union would compute the formulas again.
+        let is_one_scan = self.can.joins_ranges || !select.formulas.is_empty();
         // An index that has `NULL` at its other end can still serve each of the two parts.
         if let ([Node::Absent], Some(&first)) = (&ranges[..], select.sorts.first())
-            && self.moves_null(select, &first)
+            && self.moved_nulls(select, &first).is_some()
+            && !is_one_scan
         {
-            let parts = [!first.descending, first.descending];
+            let parts = [first.has_null_first(), !first.has_null_first()];
             ranges = parts.map(|is_null| Node::IsNull(first.term, is_null)).into();
         }
         let within = |range| {
@@ -61,7 +65,7 @@ impl Builder {
             select.rows.node = select.rows.node.combine(BinOper::And, range);
             select
         };
-        if self.can.joins_ranges || ranges.len() < 2 {
+        if is_one_scan || ranges.len() < 2 {
             let any = ranges.into_iter().reduce(|all, range| all.combine(BinOper::Or, range));
             return self.select(&within(any.unwrap_or(Node::Constant(false))));
         }
@@ -91,23 +95,25 @@ impl Builder {
         .map(|statement| reading(statement, select))
     }
 
-    /// Returns whether a sort key must say where `NULL` belongs. That keeps an index from
-    /// serving the order, unless it declares the same place.
-    pub(super) fn moves_null(&self, select: &Select, &Sort { term, path, .. }: &Sort) -> bool {
-        if !path.is_empty() {
-            return !self.can.sorts_null_first;
+    /// Returns the place of `NULL` if a sort key must state it. That keeps an index from serving the
+    /// order, unless it declares the same place.
+    pub(super) fn moved_nulls(&self, select: &Select, sort: &Sort) -> Option<Nulls> {
+        if sort.has_null_least() == self.can.sorts_null_first {
+            return None;
         }
-        let (shape, is_count) = (select.rows.shape, term.function == Some(Function::Count));
-        let column = &shape.columns()[term.column];
-        if self.can.sorts_null_first || !column.nullable || is_count {
-            return false;
-        }
-        let has_null_least = |part: &IndexPart| {
-            matches!(&part.key, IndexKey::Column(name) if *name == column.name)
+        let Sort { term, path, .. } = *sort;
+        let shape = select.rows.shape;
+        let declares_place = |part: &IndexPart| {
+            matches!(&part.key, IndexKey::Column(name) if shape.position(name) == Some(term.column))
                 && part.nulls == Some(if part.descending { Nulls::Last } else { Nulls::First })
+                && sort.has_null_least()
         };
-        !select.rows.node.settles_null(term)
-            || shape.indexes().any(|index| index.parts.iter().any(has_null_least))
+        let is_moved = !path.is_empty()
+            || select.is_nullable(term.column)
+                && term.function != Some(Function::Count)
+                && (!select.rows.node.settles_null(term)
+                    || shape.indexes().any(|index| index.parts.iter().any(declares_place)));
+        is_moved.then_some(if sort.has_null_first() { Nulls::First } else { Nulls::Last })
     }
 
     /// Counts the result rows, ignoring limit and offset.
@@ -165,6 +171,32 @@ impl Builder {
         Ok(query)
     }
 
+    /// Moves the formulas that form the groups into a subquery. A server would not recognise them in
+    /// the result, where their arguments have other placeholders.
+    fn name_groups(
+        &self,
+        mut query: SelectStatement,
+        scope: &mut Scope<'_>,
+        select: &Select,
+    ) -> SelectStatement {
+        let width = scope.shape.columns().len();
+        let groups = select.groups().unwrap_or_default();
+        let is_group = |at: &usize| groups.contains(&Term::column(width + at));
+        let named = Vec::from_iter((0..select.formulas.len()).filter(is_group));
+        if named.is_empty() {
+            return query;
+        }
+        query.exprs((0..width).map(|column| scope.column(column)));
+        for at in named {
+            let value = std::mem::replace(&mut scope.computed[at], Expr::col(formula_name(at)));
+            query.expr_as(value, formula_name(at));
+        }
+        if select.for_update && self.can.locks_rows {
+            query.lock(LockType::Update);
+        }
+        Query::select().from_subquery(query, self.table(scope.shape)).take()
+    }
+
     /// Fails if the parts of a query do not fit together, or need another database.
     fn check_query(&self, select: &Select) -> Result<()> {
         let message = if select.skips_locked && !self.can.skips_locked {
@@ -188,7 +220,8 @@ impl Builder {
             Projection::Joined(joins) => &joins[..],
             _ => &[],
         };
-        let mut scope = self.scope(shape, (!joins.is_empty()).then(|| table.clone().into()));
+        let qualifier = (!joins.is_empty()).then(|| table.clone().into());
+        let mut scope = self.scope(shape, qualifier).computing(&select.formulas)?;
         let mut query = self.matching(
             &scope,
             &select.rows,
@@ -196,6 +229,7 @@ impl Builder {
         )?;
         let mut extra = scope.join(&mut query, joins, select.rows.with_deleted)?;
         let groups = select.groups();
+        query = self.name_groups(query, &mut scope, select);
         for term in groups.iter().flatten() {
             query.add_group_by([scope.term(*term)?]);
         }
@@ -231,6 +265,9 @@ impl Builder {
                 let numbers = (0_i64..).map(|number| Ok(Expr::Constant(number.into())));
                 query.exprs(scope.row()).expr(scope.cases(nodes.iter().zip(numbers), None)?);
             }
+            (_, Projection::Extended) => {
+                query.exprs((0..scope.layout.columns.len()).map(|column| scope.read(column)));
+            }
             _ => _ = query.exprs(scope.row()),
         }
         query.exprs(extra);
@@ -255,7 +292,7 @@ impl Builder {
                 query.expr_as(value, sort_name(at));
                 value = Expr::col(sort_name(at));
             }
-            self.dialect.sort(&mut query, value, sort.descending, self.moves_null(select, sort));
+            self.dialect.sort(&mut query, value, sort.descending, self.moved_nulls(select, sort));
         }
         Ok(query)
     }
@@ -272,6 +309,17 @@ impl Builder {
         let select =
             Select { for_update: !is_apart, ..Select::new(Rows::new(rows.shape, Node::Absent)) };
         Ok(self.windowed(self.writer(), &select, query))
+    }
+
+    /// Selects the value that a change would give a column in a new row.
+    pub(crate) fn preview_new(
+        &self,
+        shape: &'static Shape,
+        column: usize,
+        change: Change,
+    ) -> Result<Statement> {
+        let query = Query::select().expr(self.scope(shape, None).change(column, change)?).take();
+        Ok(self.writer().query(&QueryStatement::Select(query)).finish(shape))
     }
 
     /// Selects one row of `child` that refers to any of `parents` through `key`.
@@ -313,7 +361,7 @@ fn check_sort(sort: &Sort, groups: Option<&[Term]>) -> Result<()> {
 }
 
 pub(super) fn reading(statement: Statement, select: &Select) -> Statement {
-    let may_lock = select.for_update || select.rows.node.may_call();
+    let may_lock = select.for_update || select.may_call();
     Statement { effect: if may_lock { Effect::Locking } else { Effect::None }, ..statement }
 }
 

@@ -5,7 +5,7 @@ use sea_query::{BinOper, Expr, ExprTrait as _, Query, SelectStatement};
 use super::dialect::fill;
 use super::scope::Scope;
 use super::select::{Content, window};
-use super::tree::{Function, Node, Path, Projection, Relation, Rows, Select, Sort, Term};
+use super::tree::{Function, Node, Projection, Relation, Rows, Select, Sort, Term};
 use crate::error::{Error, Result};
 
 impl Scope<'_> {
@@ -122,7 +122,8 @@ fn extreme_as_sort(select: &Select) -> Option<Select> {
     let filled = Rows::new(select.rows.shape, Node::IsNull(term, false));
     Some(Select {
         projection: Projection::Terms(vec![term]),
-        sorts: vec![Sort { term, path: Path::EMPTY, descending, breaks_ties: false }],
+        formulas: select.formulas.clone(),
+        sorts: vec![Sort::new(term, descending)],
         limit: Some(1),
         ..Select::new(select.rows.clone().combine(BinOper::And, filled))
     })

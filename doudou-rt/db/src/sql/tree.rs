@@ -1,11 +1,13 @@
 //! Queries without their Rust types. The public builders wrap these.
 
+use doudou_schema::declared::Nulls;
 use sea_query::BinOper;
 
+use super::formula::Formula;
 use crate::table::Shape;
 use crate::value::Bound;
 
-/// A column, by position, with a function applied to it.
+/// A column, by position, with a function applied to it. Formulas follow the table's columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Term {
     pub(crate) column: usize,
@@ -18,6 +20,9 @@ pub(crate) enum Function {
     Upper,
     Length,
     Date,
+    Week,
+    Month,
+    Year,
     /// `count(*)`; ignores the column.
     Count,
     CountDistinct,
@@ -25,6 +30,8 @@ pub(crate) enum Function {
     Max,
     Sum,
     Average,
+    /// The formula is itself an aggregate.
+    Handwritten,
 }
 
 impl Term {
@@ -34,7 +41,10 @@ impl Term {
 
     pub(crate) fn is_aggregate(self) -> bool {
         use Function::*;
-        matches!(self.function, Some(Count | CountDistinct | Min | Max | Sum | Average))
+        matches!(
+            self.function,
+            Some(Count | CountDistinct | Min | Max | Sum | Average | Handwritten)
+        )
     }
 }
 
@@ -43,6 +53,7 @@ impl Term {
 pub enum Right {
     Value(Bound),
     Term(Term),
+    Formula(Formula),
     Now,
     /// The first value of a query.
     Query(Box<Select>),
@@ -133,6 +144,8 @@ pub(crate) enum Node {
     Raw(Box<str>, Vec<Bound>),
     /// The condition of a partial index.
     Declared(&'static str),
+    /// A condition on a formula, which is the first column after those of the table.
+    With(Formula, Box<Self>),
     Has(Relation, Box<Rows>),
     Not(Box<Self>),
     /// `AND` or `OR` of at least two conditions.
@@ -157,8 +170,9 @@ impl Node {
     pub(crate) fn may_call(&self) -> bool {
         match self {
             Self::Raw(sql, _) => sql.contains('('),
+            Self::With(..) | Self::Compare(_, _, Right::Formula(_)) => true,
             Self::InQuery(_, select) | Self::Compare(_, _, Right::Query(select)) => {
-                select.rows.node.may_call()
+                select.may_call()
             }
             Self::Has(_, rows) => rows.node.may_call(),
             Self::Not(node) => node.may_call(),
@@ -175,7 +189,7 @@ impl Node {
             Self::In(_, values) => values.iter().any(of_right),
             Self::InQuery(_, select) => select.rows.reads(shape),
             Self::Has(_, rows) => rows.reads(shape),
-            Self::Not(node) => node.reads(shape),
+            Self::Not(node) | Self::With(_, node) => node.reads(shape),
             Self::List(_, nodes) => nodes.iter().any(|node| node.reads(shape)),
             _ => false,
         }
@@ -198,9 +212,9 @@ impl Node {
 
     /// Returns whether a condition may contain handwritten SQL.
     fn is_handwritten(&self) -> bool {
-        let is_query = |right: &Right| matches!(right, Right::Query(_));
+        let is_query = |right: &Right| matches!(right, Right::Query(_) | Right::Formula(_));
         match self {
-            Self::Raw(..) | Self::InQuery(..) => true,
+            Self::Raw(..) | Self::With(..) | Self::InQuery(..) => true,
             Self::Compare(_, _, right) => is_query(right),
             Self::In(_, values) => values.iter().any(is_query),
             Self::Has(_, rows) => rows.node.is_handwritten(),
@@ -290,14 +304,32 @@ pub(crate) struct Sort {
     pub(crate) term: Term,
     pub(crate) path: Path,
     pub(crate) descending: bool,
+    /// The stated place of `NULL`. Without one, it is the least value.
+    pub(crate) nulls: Option<Nulls>,
     /// Whether the data layer added it to make the order unique.
     pub(crate) breaks_ties: bool,
+}
+
+impl Sort {
+    pub(crate) const fn new(term: Term, descending: bool) -> Self {
+        Self { term, path: Path::EMPTY, descending, nulls: None, breaks_ties: false }
+    }
+
+    pub(crate) fn has_null_first(&self) -> bool {
+        self.nulls.map_or(!self.descending, |place| place == Nulls::First)
+    }
+
+    pub(crate) fn has_null_least(&self) -> bool {
+        self.has_null_first() != self.descending
+    }
 }
 
 /// The columns that a query returns.
 #[derive(Debug, Clone)]
 pub(crate) enum Projection {
     Row,
+    /// The row and the value of each formula.
+    Extended,
     /// The row and some that it refers to.
     Joined(Vec<Join>),
     /// The row and the position of the first condition that it meets.
@@ -351,6 +383,8 @@ pub(crate) struct Owners {
 pub struct Select {
     pub(crate) rows: Rows,
     pub(crate) projection: Projection,
+    /// The formulas that the projection and the sort keys use.
+    pub(crate) formulas: Vec<Formula>,
     pub(crate) owners: Option<Box<Owners>>,
     /// The condition on the groups, if the query has them even without a selected aggregate.
     pub(crate) having: Option<Box<Node>>,
@@ -369,6 +403,7 @@ impl Select {
         Self {
             rows,
             projection: Projection::Row,
+            formulas: Vec::new(),
             owners: None,
             having: None,
             sorts: Vec::new(),
@@ -378,6 +413,39 @@ impl Select {
             skips_locked: false,
             keeps_keys: false,
         }
+    }
+
+    /// Returns the term of a formula with the position that the formula has in this query.
+    pub(crate) fn adopt(&mut self, term: Term, formula: Formula) -> Term {
+        let known = self.formulas.iter().position(|own| *own == formula);
+        let at = known.unwrap_or_else(|| {
+            self.formulas.push(formula);
+            self.formulas.len() - 1
+        });
+        Term { column: term.column + at, ..term }
+    }
+
+    /// Returns the formula at the position of a column, unless that is one of the table's.
+    pub(crate) fn formula(&self, column: usize) -> Option<&Formula> {
+        self.formulas.get(column.checked_sub(self.rows.shape.columns().len())?)
+    }
+
+    pub(crate) fn is_nullable(&self, column: usize) -> bool {
+        let of_table = || self.rows.shape.columns()[column].nullable;
+        self.formula(column).map_or_else(of_table, |formula| formula.is_nullable)
+    }
+
+    /// Adds a term to the result, which then no longer has whole rows.
+    pub(crate) fn show(&mut self, term: Term) {
+        match &mut self.projection {
+            Projection::Terms(terms) => terms.push(term),
+            other => *other = Projection::Terms(vec![term]),
+        }
+    }
+
+    /// See [`Node::may_call`].
+    pub(crate) fn may_call(&self) -> bool {
+        !self.formulas.is_empty() || self.rows.node.may_call()
     }
 
     /// Locks the rows as an update of their other columns would.
@@ -408,7 +476,7 @@ impl Select {
             .into_iter()
             .flatten()
             .chain(key.iter().copied().map(Term::column))
-            .map(|term| Sort { term, path: Path::EMPTY, descending, breaks_ties: true });
+            .map(|term| Sort { breaks_ties: true, ..Sort::new(term, descending) });
         let mut sorts: Vec<Sort> = Vec::new();
         for sort in self.sorts.iter().copied().chain(rest) {
             let is_same = |earlier: &Sort| earlier.term == sort.term && earlier.path.is_empty();
@@ -429,6 +497,7 @@ pub enum Change {
     By(Box<(BinOper, Bound)>),
     /// The value that a term of the row had before the update.
     From(Term),
+    Computed(Formula),
     /// The value for the one condition that the row meets. Not all values are `NULL`.
     Cases(Cases),
 }
@@ -440,7 +509,7 @@ pub struct Cases(pub(crate) Vec<(Node, Bound)>);
 impl Change {
     /// Whether the new value is computed from the row.
     pub(crate) fn reads_row(&self) -> bool {
-        matches!(self, Self::By(_) | Self::From(_) | Self::Cases(_))
+        matches!(self, Self::By(_) | Self::From(_) | Self::Computed(_) | Self::Cases(_))
     }
 }
 

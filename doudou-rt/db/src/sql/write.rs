@@ -8,6 +8,7 @@ use sqlx::SqlSafeStr as _;
 
 use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
+use super::scope::Scope;
 use super::tree::{Change, Changes, Rows};
 use crate::error::{Error, Index, Result};
 use crate::table::{Shape, Type};
@@ -47,13 +48,8 @@ impl Builder {
             let value = match change {
                 Change::To(_) => Expr::Value(Value::String(None)),
                 Change::Now => scope.change(column, Change::Now)?,
-                _ => {
-                    return Err(Error::Unsupported(format!(
-                        "a new row has no `{}` to increase or decrease, and no value to copy; use \
-                         `set`",
-                        name(column)
-                    )));
-                }
+                Change::Computed(_) => return self.insert_computed(&scope, rows, mode),
+                _ => return Err(no_old_row(name(column))),
             };
             template.push((column, value));
         }
@@ -81,30 +77,62 @@ impl Builder {
         }
         let key = Outline::insert_key(shape, &template, rows.len(), mode);
         let text = self.cached_text(key, || {
-            let writer = if template.is_empty() {
-                let TableName { namespace, name } = self.full_name(shape);
-                let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
-                let table = parts.collect::<Vec<_>>().join(".");
-                self.writer().text(&format!("INSERT INTO {table} {}", self.can.default_row))
-            } else {
-                let mut query = Query::insert();
-                query
-                    .into_table(self.table_ref(shape))
-                    .columns(template.iter().map(|it| name(it.0)));
-                for _ in 0..rows.len() {
-                    let row = template.iter().map(|(_, value)| value.clone());
-                    query.values(row).map_err(|error| Error::Other(error.into()))?;
-                }
-                if mode.lock.is_some() {
-                    self.dialect.lock_conflict(&mut query, shape.table(), name(template[0].0));
-                }
-                self.writer().query(&QueryStatement::Insert(query))
-            };
-            Ok(if mode.returning { writer.returning(&scope.layout) } else { writer }
-                .finish(shape)
-                .text)
+            let row = Vec::from_iter(template.iter().map(|(_, value)| value.clone()));
+            Ok(self.write_insert(&scope, &rows[0], vec![row; rows.len()], mode)?.text)
         })?;
         Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
+    }
+
+    /// Inserts rows with formulas, whose texts may differ from row to row.
+    fn insert_computed(
+        &self,
+        scope: &Scope<'_>,
+        rows: &[Changes],
+        mode: InsertMode,
+    ) -> Result<Statement> {
+        let value = |(column, change): &(usize, Change)| {
+            let reads_row = match change {
+                Change::Computed(formula) => !scope.inputs(formula, false).is_empty(),
+                other => other.reads_row(),
+            };
+            if reads_row {
+                return Err(no_old_row(&scope.layout.columns[*column].name));
+            }
+            scope.change(*column, change.clone())
+        };
+        let values = rows.iter().map(|row| row.0.iter().map(value).collect());
+        self.write_insert(scope, &rows[0], values.collect::<Result<_>>()?, mode)
+    }
+
+    /// Writes an insert of the columns that `first` sets.
+    fn write_insert(
+        &self,
+        scope: &Scope<'_>,
+        first: &Changes,
+        rows: Vec<Vec<Expr>>,
+        mode: InsertMode,
+    ) -> Result<Statement> {
+        let shape = scope.shape;
+        let names =
+            Vec::from_iter(first.0.iter().map(|(at, _)| shape.columns()[*at].name.as_str()));
+        let writer = if names.is_empty() {
+            let TableName { namespace, name } = self.full_name(shape);
+            let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
+            let table = parts.collect::<Vec<_>>().join(".");
+            self.writer().text(&format!("INSERT INTO {table} {}", self.can.default_row))
+        } else {
+            let mut query = Query::insert();
+            query.into_table(self.table_ref(shape)).columns(names.iter().copied());
+            for row in rows {
+                query.values(row).map_err(|error| Error::Other(error.into()))?;
+            }
+            if mode.lock.is_some() {
+                self.dialect.lock_conflict(&mut query, shape.table(), names[0]);
+            }
+            self.writer().query(&QueryStatement::Insert(query))
+        };
+        let writer = if mode.returning { writer.returning(&scope.layout) } else { writer };
+        Ok(Statement { conflict: mode.lock, ..writer.finish(shape) })
     }
 
     /// Inserts a row, or reports the one that it conflicts with; see `Dialect::report_conflict`.
@@ -164,7 +192,7 @@ impl Builder {
         }
         let reads_row = changes.0.iter().any(|(_, change)| change.reads_row());
         if reads_row {
-            read_before_writing(&mut values, changes)?;
+            read_before_writing(&scope, &mut values, changes)?;
         }
         let outline = Outline::update(&scope, rows, &values, returning)
             .filter(|_| !reads_row && !keeps_times);
@@ -209,13 +237,30 @@ impl Builder {
     }
 }
 
+fn no_old_row(column: &str) -> Error {
+    Error::Unsupported(format!(
+        "a new row has no `{column}` to increase or decrease, and no value to copy; use `set`"
+    ))
+}
+
 /// Puts each assignment before that of the column which it copies. Some servers assign from left to
 /// right, and would copy the new value.
-fn read_before_writing(values: &mut [(usize, Expr)], changes: &Changes) -> Result<()> {
-    let copies = |reader: usize, column: usize| {
-        reader != column
-            && matches!(changes.get(reader), Some(Change::From(term)) if term.column == column)
-    };
+fn read_before_writing(
+    scope: &Scope<'_>,
+    values: &mut [(usize, Expr)],
+    changes: &Changes,
+) -> Result<()> {
+    let mut reads = Vec::new();
+    for (reader, change) in &changes.0 {
+        let columns = match change {
+            Change::From(term) => vec![term.column],
+            Change::Computed(formula) => scope.inputs(formula, true),
+            _ => continue,
+        };
+        reads.extend(columns.into_iter().map(|column| (*reader, column)));
+    }
+    let copies =
+        |reader: usize, column: usize| reader != column && reads.contains(&(reader, column));
     for done in 0..values.len() {
         let rest = &mut values[done..];
         let is_unread = |it: &(usize, Expr)| !rest.iter().any(|other| copies(other.0, it.0));

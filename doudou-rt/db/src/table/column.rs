@@ -57,6 +57,24 @@ impl Type {
     /// A decimal whose arguments keep their own digits.
     pub(crate) const DIGITS: Self = Self::Decimal { precision: 65, scale: 0 };
 
+    /// Returns the type in which a database computes the values of a field.
+    pub(crate) fn of(kind: FieldKind) -> Self {
+        match kind {
+            FieldKind::Bool => Self::Bool,
+            FieldKind::Integer { .. } => Self::INTEGER,
+            FieldKind::Single | FieldKind::Double => Self::DOUBLE,
+            FieldKind::Decimal(_) => Self::Numeric,
+            FieldKind::Char | FieldKind::Text | FieldKind::Enum(_) => Self::TEXT,
+            FieldKind::Bytes => Self::BYTES,
+            FieldKind::Date => Self::Date,
+            FieldKind::DateTime => Self::DateTime { digits: 6, is_utc: true },
+            FieldKind::Time => Self::Time(6),
+            FieldKind::Uuid => Self::Uuid,
+            // A list may be an array of the server.
+            FieldKind::Json | FieldKind::Other => Self::Native,
+        }
+    }
+
     /// Whether the column holds characters or bytes, whatever they mean.
     pub(crate) fn is_string(&self) -> bool {
         use Type::*;
@@ -65,7 +83,7 @@ impl Type {
 }
 
 /// The default of a column.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Initial {
     Literal(String),
     Computed,
@@ -84,7 +102,7 @@ pub(crate) struct Definition {
     pub(crate) default: Option<Initial>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Column {
     pub(crate) name: String,
     pub(crate) ty: Type,
@@ -126,6 +144,24 @@ impl Column {
             is_touched: definition.is_touched,
             is_indexed,
             default: definition.default,
+        }
+    }
+
+    /// Describes a computed value as a column.
+    pub(crate) fn computed(field: FieldType, ty: Type) -> Self {
+        Self {
+            name: "computed".to_owned(),
+            ty,
+            field,
+            is_nullable: true,
+            is_auto: false,
+            is_assigned: false,
+            is_generated: true,
+            is_bits: false,
+            is_touched: false,
+            is_indexed: false,
+            is_always_readable: false,
+            default: None,
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use super::bound::Bound;
 use super::cell::Cell;
 use super::traits::{Field, Value};
 use crate::error::BoxError;
@@ -46,12 +47,15 @@ pub struct FieldType {
     pub(crate) is_converted: bool,
     /// Fails if the field cannot read a stored value.
     pub(crate) check: fn(Cell<'_>) -> Result<(), BoxError>,
+    /// Reads a stored value, and returns it as the field would bind it.
+    pub(crate) rebind: fn(Cell<'_>) -> Result<Bound, BoxError>,
 }
 
 impl FieldType {
     pub const fn of<V: Field>() -> Self {
         let check = |cell: Cell<'_>| V::Plain::from_cell(cell).map(drop);
-        Self { kind: V::Plain::KIND, is_converted: false, check }
+        let rebind = |cell: Cell<'_>| V::Plain::from_cell(cell).map(Value::into_bound);
+        Self { kind: V::Plain::KIND, is_converted: false, check, rebind }
     }
 
     /// Describes a field that is converted from `V`. The argument only names the field's type.
@@ -60,7 +64,7 @@ impl FieldType {
             Ok(_) => Ok(()),
             Err(error) => Err(error.to_string().into()),
         };
-        Self { kind: V::Plain::KIND, is_converted: true, check }
+        Self { is_converted: true, check, ..Self::of::<V>() }
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::bound::Bound;
 use super::cell::Cell;
-use super::field::FieldKind;
+use super::field::{FieldKind, FieldType};
 use super::names::Placement;
 use super::rounding;
 use super::traits::{Field, Value};
@@ -52,6 +52,12 @@ impl Fetched {
     /// Reads a value that starts at the column `position`.
     pub(crate) fn read<R: Read>(&self, row: usize, position: usize) -> Result<R> {
         R::read(&mut Cells { rows: &*self.0, row, position, table_end: 0, placement: None })
+    }
+
+    /// Reads a value as a field of this type would bind it.
+    pub(crate) fn rebind(&self, row: usize, position: usize, field: &FieldType) -> Result<Bound> {
+        let mut cells = Cells { rows: &*self.0, row, position, table_end: 0, placement: None };
+        cells.next().and_then(field.rebind).map_err(|reason| cells.error(reason))
     }
 
     pub(crate) fn first<R: Read>(&self) -> Result<Option<R>> {
@@ -222,7 +228,7 @@ impl From<&String> for Bound {
 
 /// Converts an argument of handwritten SQL. `Into` makes an integer of a `bool`, and `TypeId` would
 /// exclude borrowed arguments.
-fn argument<T: Into<Bound>>(value: T) -> Bound {
+pub(crate) fn argument<T: Into<Bound>>(value: T) -> Bound {
     let is_bool = [type_name::<bool>(), type_name::<Option<bool>>()].contains(&type_name::<T>());
     match value.into() {
         Bound::Integer(flag) if is_bool => Bound::Bool(flag != 0),

@@ -79,6 +79,8 @@ pub trait Field {
     type Plain: Value;
     /// `Option<R>` if this type is an `Option`, otherwise `R`.
     type Map<R>;
+    /// `W`, as an `Option` if either that or this type is one.
+    type Either<W: Field>: Field<Plain = W::Plain>;
     #[doc(hidden)]
     const NULLABLE: bool;
     #[doc(hidden)]
@@ -95,6 +97,7 @@ pub trait Field {
 impl<V: Value> Field for V {
     type Plain = V;
     type Map<R> = R;
+    type Either<W: Field> = W;
     const NULLABLE: bool = false;
 
     fn bind(&self) -> Bound {
@@ -117,6 +120,7 @@ impl<V: Value> Field for V {
 impl<V: Value> Field for Option<V> {
     type Plain = V;
     type Map<R> = Option<R>;
+    type Either<W: Field> = Option<W::Plain>;
     const NULLABLE: bool = true;
 
     fn bind(&self) -> Bound {

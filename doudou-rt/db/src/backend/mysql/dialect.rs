@@ -54,6 +54,12 @@ impl MySqlDialect {
             sorted_bytes: Some(1024),
             max_arguments: 65_535,
             max_bytes: packet,
+            integer_division: "DIV",
+            period_starts: [
+                "subdate(?, weekday(?))",
+                "subdate(?, dayofmonth(?) - 1)",
+                "subdate(?, dayofyear(?) - 1)",
+            ],
             default_row: "VALUES ()",
         };
         let json_equality = match (is_mariadb(0), is_mariadb(7)) {
@@ -201,7 +207,7 @@ impl Dialect for MySqlDialect {
     fn operand(&self, value: Value, ty: &Type) -> Expr {
         match (value, ty) {
             // With a text operand, the server would compute in floating point.
-            (Value::String(Some(text)), Type::Decimal { .. }) => {
+            (Value::String(Some(text)), Type::Decimal { .. } | Type::Numeric) => {
                 let scale = Ord::min(decimal::scale(&text), 30);
                 Expr::cust_with_values(format!("CAST(? AS DECIMAL(65, {scale}))"), [text])
             }
@@ -248,6 +254,15 @@ impl Dialect for MySqlDialect {
             _ => member.eq(value),
         };
         fill("coalesce(?, 0)", equal)
+    }
+
+    fn widen(&self, number: Expr, ty: &Type) -> Expr {
+        match ty {
+            // `SIGNED` would wrap a large unsigned value around.
+            Type::Integer { .. } => fill("CAST(? AS DECIMAL(65))", number),
+            Type::Float { .. } => fill("(? + 0e0)", number),
+            _ => number,
+        }
     }
 
     fn sum(&self, view: Expr, _: &Column, _: &Form) -> Result<Expr> {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Deferral, TableName};
+use doudou_schema::declared::{self, Deferral, Nulls, TableName};
 use doudou_schema::postgres::names::{clip, identifier, qualified};
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
@@ -45,6 +45,12 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorted_bytes: None,
     max_arguments: 65_535,
     max_bytes: 1_000_000_000,
+    integer_division: "/",
+    period_starts: [
+        "date(date_trunc('week', CAST(? AS timestamp)))",
+        "date(date_trunc('month', CAST(? AS timestamp)))",
+        "date(date_trunc('year', CAST(? AS timestamp)))",
+    ],
     default_row: "DEFAULT VALUES",
 };
 
@@ -190,6 +196,14 @@ impl Dialect for PostgresDialect {
         fill(&template, value)
     }
 
+    fn widen(&self, number: Expr, ty: &Type) -> Expr {
+        match ty {
+            Type::Integer { .. } => fill("CAST(? AS bigint)", number),
+            Type::Float { .. } => fill("CAST(? AS float8)", number),
+            _ => fill("CAST(? AS numeric)", number),
+        }
+    }
+
     fn sum(&self, view: Expr, _: &Column, form: &Form) -> Result<Expr> {
         Ok(match form.compared {
             // The sum of `real` values would be a `real`.
@@ -210,8 +224,14 @@ impl Dialect for PostgresDialect {
         })
     }
 
-    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, moves_null: bool) {
-        let template = match (descending, moves_null) {
+    fn sort(
+        &self,
+        query: &mut SelectStatement,
+        value: Expr,
+        descending: bool,
+        nulls: Option<Nulls>,
+    ) {
+        let template = match (descending, nulls.is_some()) {
             (false, false) => "? ASC",
             (false, true) => "? ASC NULLS FIRST",
             (true, false) => "? DESC",

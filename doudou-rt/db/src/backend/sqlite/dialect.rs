@@ -19,7 +19,8 @@ use crate::backend::lowered;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Purpose, coerce, fill, json_path, like, write_query, write_window,
+    Capabilities, Dialect, Form, Purpose, Scaled, coerce, fill, json_path, like, write_query,
+    write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -49,6 +50,12 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorted_bytes: None,
     max_arguments: 32_766,
     max_bytes: 1_000_000_000,
+    integer_division: "/",
+    period_starts: [
+        "date(?, '-6 days', 'weekday 1')",
+        "date(?, 'start of month')",
+        "date(?, 'start of year')",
+    ],
     default_row: "DEFAULT VALUES",
 };
 
@@ -68,6 +75,13 @@ fn exact(integer: Expr, column: &Column) -> Expr {
     fill(&format!("iif(typeof(?) = 'real', {}, ?)", raise(Fault::Range, column)), integer)
 }
 
+fn inexact(column: &Column) -> Error {
+    Error::Unsupported(format!(
+        "SQLite cannot add the decimals of `{}` exactly; declare `#[dd(type = \"decimal(…)\")]`",
+        column.name
+    ))
+}
+
 /// Exact arithmetic on the decimals of a column, as integer counts of their smallest unit.
 struct Units<'a> {
     column: &'a Column,
@@ -84,10 +98,7 @@ impl<'a> Units<'a> {
             Type::Decimal { scale, .. } if is_text || is_decimal => {
                 Ok(Some(Self { column, scale, is_text }))
             }
-            _ if is_decimal && form.stored.is_string() => Err(Error::Unsupported(format!(
-                "SQLite cannot add the decimals of `{}` exactly; declare `#[dd(type = \"decimal(…)\")]`",
-                column.name
-            ))),
+            _ if is_decimal && form.stored.is_string() => Err(inexact(column)),
             _ => Ok(None),
         }
     }
@@ -107,7 +118,8 @@ impl<'a> Units<'a> {
     }
 
     fn write(&self, units: Expr) -> Expr {
-        let (scale, digits) = (self.scale, format!("printf('%0{}d', abs(?))", self.scale + 1));
+        let (scale, digits) =
+            (self.scale, format!("printf('%0{}d', abs(?))", u16::from(self.scale) + 1));
         let sql = match scale {
             0 => "CAST(? AS TEXT)".to_owned(),
             _ => format!(
@@ -151,8 +163,12 @@ impl Dialect for SqliteDialect {
     fn form(&self, table: &str, column: &Column) -> Form {
         match &self.catalogue {
             Some(catalogue) => forms::form(column, catalogue.column(table, &column.name)),
-            None => forms::form(column, Some(&Stored::Own(column.ty.clone()))),
+            None => self.own_form(column),
         }
+    }
+
+    fn own_form(&self, column: &Column) -> Form {
+        forms::form(column, Some(&Stored::Own(column.ty.clone())))
     }
 
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
@@ -224,6 +240,30 @@ impl Dialect for SqliteDialect {
             }
             None => member.is_not_null(),
         }
+    }
+
+    fn widen(&self, number: Expr, ty: &Type) -> Expr {
+        match ty {
+            Type::Integer { .. } => fill("CAST(? AS INTEGER)", number),
+            Type::Float { .. } => fill("CAST(? AS REAL)", number),
+            _ => number,
+        }
+    }
+
+    fn scaled(&self, view: Expr, column: &Column, form: &Form) -> Result<Scaled> {
+        match (Units::of(column, form)?, &form.stored) {
+            (Some(units), _) => Ok(Scaled { value: units.read(view), scale: units.scale }),
+            (None, Type::Integer { .. }) => Ok(Scaled::plain(view)),
+            (None, Type::Numeric) => Err(Error::Unsupported(
+                "SQLite computes `sql` in floating point; write the whole expression in it".into(),
+            )),
+            (None, _) => Err(inexact(column)),
+        }
+    }
+
+    fn unscaled(&self, number: Scaled, column: &Column, form: &Form) -> Result<Expr> {
+        let units = Units::of(column, form)?.ok_or_else(|| inexact(column))?;
+        Ok(units.write(exact(number.at(units.scale), column)))
     }
 
     fn sum(&self, view: Expr, column: &Column, form: &Form) -> Result<Expr> {

@@ -110,6 +110,7 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
     match fetch.yields {
         Yield::Parent
             if matches!(rows.node, Node::Absent)
+                && fetch.select.formulas.is_empty()
                 && (fetch.owner.tenant().is_some() || rows.shape.tenant().is_none())
                 && rows.shape.key() == [relation.target_column] =>
         {

@@ -10,8 +10,8 @@ use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::Result;
-use crate::query::{Column, Filter, Order, Presence, Selection, count};
-use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Step};
+use crate::query::{Column, Filter, Orders, Presence, Selection, count};
+use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -25,8 +25,8 @@ pub struct Many<T, R> {
     /// The step from the link table.
     second: Option<Step>,
     key_of: KeyOf,
-    filter: Option<Rows>,
-    sorts: Vec<Sort>,
+    /// `None` stands for all rows, because a constant cannot call `Table::shape`.
+    select: Option<Select>,
     tables: PhantomData<fn() -> (T, R)>,
 }
 
@@ -46,7 +46,7 @@ pub const fn linked<T: Table, R: Table, Link: Table, V: Field, W>(
 
 impl<T: Table, R: Table> Many<T, R> {
     const fn new(first: Step, second: Option<Step>, key_of: KeyOf) -> Self {
-        Self { first, second, key_of, filter: None, sorts: Vec::new(), tables: PhantomData }
+        Self { first, second, key_of, select: None, tables: PhantomData }
     }
 
     /// Matches the rows of `T` with a related row that matches `filter`. `not()` matches all
@@ -56,7 +56,7 @@ impl<T: Table, R: Table> Many<T, R> {
             return Filter::new(Node::Absent);
         }
         let (first, second) = (self.first.relation(), self.second.map(Step::relation));
-        let mut rows = self.filter(filter).rows();
+        let mut rows = self.filter(filter).take().rows;
         if let Some(second) = second {
             rows = Rows::new(first.target, rows.related_through(second));
         }
@@ -65,14 +65,16 @@ impl<T: Table, R: Table> Many<T, R> {
 
     /// Keeps only the related rows that match.
     pub fn filter<P>(mut self, filter: Filter<R, P>) -> Self {
-        self.filter = Some(self.rows().combine(BinOper::And, filter.0));
-        self
+        let select = self.take();
+        let rows = select.rows.combine(BinOper::And, filter.0);
+        Self { select: Some(Select { rows, ..select }), ..self }
     }
 
     /// Appends sort keys for the related rows of each row.
-    pub fn sort(mut self, orders: impl IntoIterator<Item = Order<R>>) -> Self {
-        self.sorts.extend(orders.into_iter().map(|order| order.0));
-        self
+    pub fn sort(mut self, orders: impl Orders<R>) -> Self {
+        let mut select = self.take();
+        orders.append_to(&mut select);
+        Self { select: Some(select), ..self }
     }
 
     /// Loads only the given values. With an aggregate among them, the others form the groups.
@@ -80,19 +82,16 @@ impl<T: Table, R: Table> Many<T, R> {
     where
         S: Selection<R, Row: Read + Send + 'static>,
     {
-        let mut terms = Vec::new();
-        selection.push_terms(&mut terms);
-        Related::rows::<S::Row>(self.fetch(Projection::Terms(terms)))
+        let mut fetch = self.fetch();
+        selection.add_to(&mut fetch.select);
+        Related::rows::<S::Row>(fetch)
     }
 
     /// Loads the number of related rows.
-    pub fn count(self) -> Related<T, u64> {
-        let (unsorted, mut terms) = (Self { sorts: Vec::new(), ..self }, Vec::new());
-        Selection::<R>::push_terms(count(), &mut terms);
-        Related::rows::<u64>(Fetch {
-            yields: Yield::Count,
-            ..unsorted.fetch(Projection::Terms(terms))
-        })
+    pub fn count(mut self) -> Related<T, u64> {
+        let mut select = Select::new(self.take().rows);
+        count::<R>().add_to(&mut select);
+        Related::rows::<u64>(Fetch { yields: Yield::Count, select, ..self.fetch() })
     }
 
     /// Loads whether there is a related row.
@@ -105,18 +104,17 @@ impl<T: Table, R: Table> Many<T, R> {
         self.into_related().nest(relations)
     }
 
-    fn rows(&mut self) -> Rows {
-        self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
+    fn take(&mut self) -> Select {
+        self.select.take().unwrap_or_else(|| Select::new(Rows::new(R::shape(), Node::Absent)))
     }
 
-    fn fetch(mut self, projection: Projection) -> Fetch {
-        let rows = self.rows();
+    fn fetch(mut self) -> Fetch {
         Fetch {
             operation: "load",
             owner: T::shape(),
             path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
             yields: Yield::List,
-            select: Select { projection, sorts: self.sorts, ..Select::new(rows) },
+            select: self.take(),
             key_of: self.key_of,
         }
     }
@@ -127,19 +125,19 @@ impl<T: Table, R: Table> IntoRelated for Many<T, R> {
     type Value = Vec<R>;
 
     fn into_related(self) -> Related<T, Vec<R>> {
-        Related::rows::<R>(self.fetch(Projection::Row))
+        Related::rows::<R>(self.fetch())
     }
 }
 
 impl<T, R> Clone for Many<T, R> {
     fn clone(&self) -> Self {
-        Self { filter: self.filter.clone(), sorts: self.sorts.clone(), ..*self }
+        Self { select: self.select.clone(), ..*self }
     }
 }
 
 impl<T, R> fmt::Debug for Many<T, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Many").field("filter", &self.filter).finish_non_exhaustive()
+        f.debug_struct("Many").field("select", &self.select).finish_non_exhaustive()
     }
 }
 
@@ -155,7 +153,7 @@ impl<S: Tenancy> Db<S> {
         admit!(self, P);
         let db = admit!(self, C);
         async move {
-            let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
+            let fetch = Fetch { operation: "children", ..children(column).fetch() };
             db.load_rows(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
         }
     }

@@ -9,7 +9,7 @@ use super::fetch::{Fetch, Yield, key_of};
 use super::list::List;
 use super::load::{IntoRelated, Load, Related};
 use crate::query::{Column, Filter, Selection};
-use crate::sql::tree::{Node, Projection, Rows, Select, Step};
+use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -48,10 +48,10 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         S: Selection<R, Row: Read + Send + 'static>,
         V::Map<S::Row>: 'static,
     {
-        let mut terms = Vec::new();
-        selection.push_terms(&mut terms);
         let needs = self.needs(Node::Absent);
-        Self::only(self.optional::<S::Row>(Projection::Terms(terms)), needs)
+        let mut fetch = self.fetch();
+        selection.add_to(&mut fetch.select);
+        Self::only(Related::rows::<S::Row>(fetch), needs)
     }
 
     /// Loads the parent in a tuple with relations of its own.
@@ -62,7 +62,10 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         let mut parents = List::of_needs(R::shape());
         let relations = relations.fold_into(&mut parents);
         let needs = self.needs(parents.into_condition());
-        Self::only(self.optional::<R>(Projection::Row).nest::<_, Option<L::Row>>(relations), needs)
+        Self::only(
+            Related::<T, Option<R>>::rows::<R>(self.fetch()).nest::<_, Option<L::Row>>(relations),
+            needs,
+        )
     }
 
     /// Returns the condition that a required parent is not deleted and meets `nested`.
@@ -82,18 +85,15 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
     }
 
-    fn optional<X: Read + Send + 'static>(
-        mut self,
-        projection: Projection,
-    ) -> Related<T, Option<X>> {
-        Related::rows::<X>(Fetch {
+    fn fetch(mut self) -> Fetch {
+        Fetch {
             operation: "load",
             owner: T::shape(),
             path: vec![self.step.relation()],
             yields: Yield::Parent,
-            select: Select { projection, ..Select::new(self.rows()) },
+            select: Select::new(self.rows()),
             key_of: key_of::<V>,
-        })
+        }
     }
 
     fn only<X: Send + 'static>(parent: Related<T, Option<X>>, needs: Node) -> Related<T, V::Map<X>>
@@ -113,7 +113,7 @@ where
 
     fn into_related(self) -> Related<T, V::Map<R>> {
         let needs = self.needs(Node::Absent);
-        Self::only(self.optional::<R>(Projection::Row), needs)
+        Self::only(Related::<T, Option<R>>::rows::<R>(self.fetch()), needs)
     }
 }
 

@@ -1,0 +1,79 @@
+//! The operators `+`, `-`, `*` and `/` on numeric columns.
+
+use std::ops::{Add, Div, Mul, Sub};
+
+use sea_query::BinOper;
+
+use super::column::Column;
+use super::computed::Computed;
+use super::expr::{Expr, Origin};
+use crate::sql::{Formula, Source};
+use crate::table::Table;
+use crate::value::{Field, Number};
+
+/// The right side of arithmetic on numbers of type `V` in the table `T`: a `V`, or a column or
+/// computed value of that type.
+#[diagnostic::on_unimplemented(
+    message = "arithmetic on `{V}` cannot take `{Self}`",
+    note = "both sides need one type; `.to::<{V}>()` converts an integer column"
+)]
+pub trait Amount<T, V> {
+    /// `V`, or `Option<V>` if this side can be `NULL`.
+    type Field: Field;
+    #[doc(hidden)]
+    fn into_formula(self) -> Formula;
+}
+
+impl<T, V: Number> Amount<T, V> for V {
+    type Field = V;
+
+    fn into_formula(self) -> Formula {
+        Formula::new::<V>(Source::Value(self.into_bound()))
+    }
+}
+
+impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
+    fn to_formula(&self) -> Formula {
+        self.2.formula().cloned().unwrap_or_else(|| Formula::new::<V>(Source::Term(self.0)))
+    }
+
+    /// Converts an integer to another type of number, for arithmetic with that.
+    pub fn to<W: Number>(&self) -> Computed<T, V::Either<W>>
+    where
+        V::Plain: Number + Into<i128>,
+    {
+        Computed::new(Source::Converted(self.to_formula()))
+    }
+}
+
+macro_rules! operators {
+    ($($ty:ident $($extra:ident)?),*) => {$(
+        impl<T: Table, V, W: Field<Plain = V>, $($extra)?> Amount<T, V> for $ty<T, W, $($extra)?> {
+            type Field = W;
+
+            fn into_formula(self) -> Formula {
+                self.to_formula()
+            }
+        }
+
+        operators!($ty $($extra)?: Add add -> V::Either<A::Field>);
+        operators!($ty $($extra)?: Sub sub -> V::Either<A::Field>);
+        operators!($ty $($extra)?: Mul mul -> V::Either<A::Field>);
+        // A division by zero is `NULL`.
+        operators!($ty $($extra)?: Div div -> Option<V::Plain>);
+    )*};
+    ($ty:ident $($extra:ident)?: $operator:ident $method:ident -> $result:ty) => {
+        impl<T: Table, V: Field<Plain: Number>, A: Amount<T, V::Plain>, $($extra)?> $operator<A>
+            for $ty<T, V, $($extra)?>
+        {
+            type Output = Computed<T, $result>;
+
+            fn $method(self, other: A) -> Self::Output {
+                let left = self.to_formula();
+                Computed::new(Source::Arithmetic(left, BinOper::$operator, other.into_formula()))
+            }
+        }
+    };
+}
+
+operators!(Column R, Expr, Computed);

@@ -1,0 +1,167 @@
+//! Values that the database computes from a row.
+//!
+//! A scope appends each formula to its table as a further column, with a type and a form. So the
+//! code that compares, sorts, groups and aggregates columns serves formulas too.
+
+use std::sync::Arc;
+
+use sea_query::{BinOper, Expr};
+
+use super::dialect::{Form, fill};
+use super::scope::Scope;
+use super::tokens::{self, Kind};
+use super::tree::Term;
+use crate::error::{Error, Result};
+use crate::table::{Column, Type};
+use crate::value::{Bound, Field, FieldType};
+
+/// A computed value without its Rust type.
+#[derive(Debug, Clone)]
+pub struct Formula {
+    pub(crate) source: Arc<Source>,
+    pub(crate) field: &'static FieldType,
+    pub(crate) is_nullable: bool,
+}
+
+#[derive(Debug, PartialEq)]
+pub(crate) enum Source {
+    Term(Term),
+    Value(Bound),
+    /// An integer as another type of number.
+    Converted(Formula),
+    Arithmetic(Formula, BinOper, Formula),
+    /// Handwritten SQL, with a `?` for each input.
+    Sql(Box<str>, Vec<Input>),
+}
+
+/// The meaning of a `?` in a handwritten expression.
+#[derive(Debug, PartialEq)]
+pub enum Input {
+    Value(Bound),
+    Column(usize),
+}
+
+impl PartialEq for Formula {
+    fn eq(&self, other: &Self) -> bool {
+        self.source == other.source && self.field.kind == other.field.kind
+    }
+}
+
+impl Formula {
+    pub(crate) fn new<V: Field>(source: Source) -> Self {
+        Self {
+            source: Arc::new(source),
+            field: &const { FieldType::of::<V>() },
+            is_nullable: V::NULLABLE,
+        }
+    }
+}
+
+/// Returns the name under which a subquery returns the formula at a position.
+pub(super) fn formula_name(at: usize) -> String {
+    format!("doudou_computed{at}")
+}
+
+impl Scope<'_> {
+    /// Returns this table with the formulas as its further columns, in place of any others.
+    pub(super) fn computing(&self, formulas: &[Formula]) -> Result<Self> {
+        let table = self.builder.scope(self.shape, self.qualifier.clone());
+        formulas.iter().try_fold(table, |scope, formula| Ok(scope.appending(formula)?.0))
+    }
+
+    /// Returns this scope with one more column, and the term for that.
+    pub(super) fn appending(&self, formula: &Formula) -> Result<(Self, Term)> {
+        let (value, column, form) = self.compute(formula)?;
+        let mut scope = self.clone();
+        let layout = Arc::make_mut(&mut scope.layout);
+        layout.columns.push(column);
+        layout.forms.push(form);
+        scope.computed.push(fill("(?)", value));
+        Ok((scope, Term::column(self.layout.columns.len())))
+    }
+
+    fn compute(&self, formula: &Formula) -> Result<(Expr, Column, Form)> {
+        let mut value = match &*formula.source {
+            Source::Sql(sql, inputs) => self.handwritten_value(sql, inputs)?,
+            Source::Term(term) => self.term(*term)?,
+            Source::Value(_) | Source::Converted(_) | Source::Arithmetic(..) => {
+                return self.arithmetic(formula);
+            }
+        };
+        let column = Column::computed(*formula.field, Type::of(formula.field.kind));
+        // A cursor has the float that was read, and must find the same value again.
+        if column.ty == Type::DOUBLE {
+            value = self.dialect.widen(value, &column.ty);
+        }
+        let form = self.dialect.form("", &column);
+        Ok((value, column, form))
+    }
+
+    /// Returns a formula as the new value of a column.
+    pub(super) fn assigned(&self, formula: &Formula, column: usize) -> Result<Expr> {
+        match &*formula.source {
+            Source::Sql(sql, inputs) => self.handwritten_value(sql, inputs),
+            _ => self.arithmetic_for(formula, column),
+        }
+    }
+
+    fn handwritten_value(&self, sql: &str, inputs: &[Input]) -> Result<Expr> {
+        let mut marks = tokens::split(sql, self.dialect.syntax());
+        marks.retain(|token| token.kind == Kind::Mark);
+        if marks.len() != inputs.len() {
+            return Err(tokens::wrong_count(sql, marks.len(), inputs.len()));
+        }
+        let table = self.dialect.quote(&self.builder.table(self.shape));
+        let mut text = String::new();
+        let mut values = Vec::new();
+        let mut copied = 0;
+        for (mark, input) in marks.iter().zip(inputs) {
+            match input {
+                _ if mark.text != "?" => {
+                    let message = format!("`{sql:.200}` needs a plain `?` for each of its inputs");
+                    return Err(Error::Unsupported(message));
+                }
+                Input::Value(value) => values.push(value.clone()),
+                Input::Column(at) => {
+                    let column = self.dialect.quote(&self.layout.columns[*at].name);
+                    text.extend([&sql[copied..mark.start], &table, ".", &column]);
+                    copied = mark.range().end;
+                }
+            }
+        }
+        self.handwritten(&(text + &sql[copied..]), &values)
+    }
+
+    /// Returns the columns that a formula has as inputs. `by_name` adds those that its SQL may name.
+    pub(super) fn inputs(&self, formula: &Formula, by_name: bool) -> Vec<usize> {
+        match &*formula.source {
+            Source::Term(term) => vec![term.column],
+            Source::Value(_) => Vec::new(),
+            Source::Converted(inner) => self.inputs(inner, by_name),
+            Source::Arithmetic(left, _, right) => {
+                [left, right].map(|side| self.inputs(side, by_name)).concat()
+            }
+            Source::Sql(sql, inputs) => {
+                let typed = inputs.iter().filter_map(|input| match input {
+                    Input::Column(column) => Some(*column),
+                    Input::Value(_) => None,
+                });
+                typed.chain(self.named_in(if by_name { sql } else { "" })).collect()
+            }
+        }
+    }
+
+    /// Returns the columns whose names are in an expression, other than as a function or a type.
+    pub(super) fn named_in(&self, sql: &str) -> Vec<usize> {
+        let tokens = tokens::split(sql, self.dialect.syntax());
+        let may_be_column = |at: &usize| {
+            !tokens[*at].text.ends_with('\'')
+                && !tokens::is_at(&tokens, at + 1, "( .")
+                && !tokens::is_at(&tokens, at.wrapping_sub(1), ": AS COLLATE")
+        };
+        let names = (0..tokens.len()).filter(may_be_column).filter_map(|at| tokens[at].name());
+        let names = Vec::from_iter(names.map(|name| name.to_lowercase()));
+        let columns = self.shape.columns();
+        (0..columns.len()).filter(|at| names.contains(&columns[*at].name.to_lowercase())).collect()
+    }
+}

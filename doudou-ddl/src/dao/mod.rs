@@ -1,6 +1,7 @@
 //! Generates the data layer of a domain from a build script.
 
 mod placeholder;
+mod references;
 mod schema;
 mod table;
 mod value;

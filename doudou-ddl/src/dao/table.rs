@@ -34,6 +34,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
         ));
     }
     unique_indexes(code, binding, &name);
+    super::references::write(code, binding, structs);
     code.push(&format!(
         "
         /// Matches all rows.

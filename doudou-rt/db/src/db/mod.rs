@@ -15,6 +15,7 @@ mod queue;
 mod read;
 mod relations;
 mod release;
+mod returning;
 mod running;
 mod scratch;
 mod session;

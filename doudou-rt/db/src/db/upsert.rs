@@ -1,6 +1,6 @@
 //! Upserts: inserting a row, or updating it if it exists.
 
-use doudou_schema::declared::{self, IndexKind};
+use doudou_schema::declared::{self, IndexKey, IndexKind};
 use sea_query::BinOper;
 
 use super::handle::Db;
@@ -10,8 +10,9 @@ use super::tenancy::{Tenancy, admit};
 use crate::driver::Access;
 use crate::error::{Error, Index, Result};
 use crate::query::{IntoInsert, Set, changes};
+use crate::sql::Builder;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{Column, PRIMARY, Shape, Table};
+use crate::table::{PRIMARY, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
@@ -49,10 +50,12 @@ pub(super) enum Write<'a> {
 pub(super) struct Upsert {
     pub(super) shape: &'static Shape,
     pub(super) index: Index,
-    /// The rows that the index covers.
+    /// The rows that the index covers, and that equal the new row in its computed parts.
     pub(super) among: Rows,
     /// Whether the index has a condition. Only the database can tell whether the new row meets it.
     pub(super) is_partial: bool,
+    /// Whether the index has an expression or a generated column.
+    is_computed: bool,
     /// The columns of the index, and the row's values in them.
     pub(super) columns: Vec<usize>,
     pub(super) values: Vec<Bound>,
@@ -146,8 +149,8 @@ impl Session<'_> {
         let declared =
             shape.indexes().find(|own| own.name == index.name && shape.name() == index.table);
         let found =
-            declared.and_then(|it| Some((it, unique_values(shape, &layout.columns, &row, it)?)));
-        let (declared, mut pairs) = found.ok_or_else(|| {
+            declared.and_then(|it| Some((it, unique_values(&self.builder, shape, &row, it)?)));
+        let (declared, (mut pairs, computed)) = found.ok_or_else(|| {
             Error::Unsupported(format!(
                 "`upsert` needs a unique index of `{}` and a value for each of its columns, but got `{}` of `{}`",
                 shape.name(), index.name, index.table
@@ -175,7 +178,8 @@ impl Session<'_> {
         });
         let condition = declared.condition.as_deref().filter(|_| !is_live);
         let tests = tests.chain(condition.map(Node::Declared));
-        let node = tests.fold(Node::Absent, |all, test| all.combine(BinOper::And, test));
+        let is_computed = !matches!(computed, Node::Absent);
+        let node = tests.fold(computed, |all, test| all.combine(BinOper::And, test));
         let (among, is_partial) =
             (Rows { shape, node, with_deleted: !is_live }, condition.is_some());
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
@@ -185,7 +189,18 @@ impl Session<'_> {
         {
             changes.set(column, row.get(column).cloned().unwrap_or(restored));
         }
-        Ok(Upsert { shape, index, among, is_partial, columns, values, row, changes, key_of })
+        Ok(Upsert {
+            shape,
+            index,
+            among,
+            is_partial,
+            is_computed,
+            columns,
+            values,
+            row,
+            changes,
+            key_of,
+        })
     }
 
     /// Runs a write so that it waits for a concurrent one, and then sees the row which that left.
@@ -232,11 +247,24 @@ impl Session<'_> {
         }
     }
 
+    async fn patch_existing(&mut self, upsert: &Upsert) -> Result<Fetched> {
+        let Upsert { shape, among, columns, values, changes, key_of, .. } = upsert;
+        let (columns, values) = if upsert.is_computed && !self.builder.can.update_returns {
+            // The plain columns of the index could not find the row again.
+            let found = self.read_back(among.having(columns, values.clone())).await?;
+            ([shape.key(), columns].concat(), [key_of(&found)?, values.clone()].concat())
+        } else {
+            (columns.clone(), values.clone())
+        };
+        self.patch(among, &columns, values, changes).await
+    }
+
     /// The upserts of SQL would use up an id each time. Some also react to every unique index, and
     /// could change a wrong row.
     async fn upsert_with_row_locks(&mut self, upsert: &Upsert) -> Result<Fetched> {
-        let Upsert { shape, index, among, is_partial, columns, values, row, changes, key_of } =
-            upsert;
+        let Upsert {
+            shape, index, among, is_partial, columns, values, row, changes, key_of, ..
+        } = upsert;
         // A failed insert uses up an id and locks gaps, which blocks other keys. So look for the
         // row first, unless that read would itself take a shared lock.
         if !is_partial && !self.lease.connection()?.link()?.reads_lock() {
@@ -246,6 +274,7 @@ impl Session<'_> {
                 // Access by the primary key locks no index entry that a concurrent upsert needs.
                 let (columns, values) = match key_of(&found) {
                     Ok(key) => ([shape.key(), columns].concat(), [key, values.clone()].concat()),
+                    Err(error) if upsert.is_computed => return Err(error),
                     Err(_) => (columns.clone(), values.clone()),
                 };
                 match self.patch(among, &columns, values, changes).await {
@@ -260,7 +289,7 @@ impl Session<'_> {
                 Err(Error::Duplicate(hit)) if hit == *index || !is_partial => hit,
                 other => return other,
             };
-            match self.patch(among, columns, values.clone(), changes).await {
+            match self.patch_existing(upsert).await {
                 Err(Error::NotFound { .. }) if hit == *index && lock.is_none() => {
                     if let Some(stored) = Box::pin(self.patch_conflict(upsert)).await? {
                         return Ok(stored);
@@ -294,18 +323,31 @@ fn ignores_deleted(index: &declared::Index, marker: &declared::Column) -> bool {
     spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))
 }
 
-/// Returns the columns of a unique index, each with a row's value.
+/// Returns the plain columns of a unique index, each with a row's value, and the test for its
+/// computed parts.
 fn unique_values(
-    shape: &Shape,
-    columns: &[Column],
+    builder: &Builder,
+    shape: &'static Shape,
     row: &Changes,
-    index: &declared::Index,
-) -> Option<Vec<(usize, Bound)>> {
-    let pair = |name| {
-        let at = shape.position(name)?;
-        Some((at, row.value(at).cloned().or(columns[at].is_auto.then_some(Bound::Null))?))
-    };
-    let pairs: Vec<_> = index.columns().map(pair).collect::<Option<_>>()?;
-    let is_unique = matches!(index.kind, IndexKind::Primary | IndexKind::Unique);
-    (is_unique && pairs.len() == index.parts.len()).then_some(pairs)
+    index: &'static declared::Index,
+) -> Option<(Vec<(usize, Bound)>, Node)> {
+    let layout = builder.layout(shape);
+    let mut pairs = Vec::new();
+    let mut computed = Node::Absent;
+    for part in &index.parts {
+        if let IndexKey::Column(name) = &part.key
+            && let Some(at) = shape.position(name)
+            && !layout.columns[at].is_generated
+        {
+            pairs.push((
+                at,
+                row.value(at).cloned().or(layout.columns[at].is_auto.then_some(Bound::Null))?,
+            ));
+        } else if shape.key().is_empty() && !builder.can.update_returns {
+            return None;
+        } else {
+            computed = computed.combine(BinOper::And, builder.same_part(shape, &part.key, row)?);
+        }
+    }
+    (index.kind <= IndexKind::Unique).then_some((pairs, computed))
 }

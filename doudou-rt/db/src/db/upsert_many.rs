@@ -6,7 +6,6 @@
 use std::collections::HashSet;
 
 use futures_util::future::BoxFuture;
-use sea_query::BinOper;
 
 use super::handle::Db;
 use super::insert::{add_lost_defaults, batches, omit_computed};
@@ -16,7 +15,7 @@ use super::transaction::Transaction;
 use super::upsert::{RETRIES, Update, Upsert, Write, key_of};
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
-use crate::sql::tree::{Cases, Change, Changes, Node, Projection, Right, Rows, Select, Term};
+use crate::sql::tree::{Cases, Change, Changes, Node, Projection, Rows, Select};
 use crate::table::Table;
 use crate::value::{Bound, Fetched};
 
@@ -104,14 +103,9 @@ impl Upsert {
 
 /// Returns the rows with the keys of some upserts. There is at least one.
 fn rows_of(upserts: &[&Upsert]) -> Rows {
-    let node = match upserts[0].columns[..] {
-        [column] => {
-            let values = upserts.iter().map(|it| Right::Value(it.values[0].clone()));
-            Node::In(Term::column(column), values.collect())
-        }
-        _ => upserts.iter().fold(Node::Absent, |all, it| all.combine(BinOper::Or, it.key())),
-    };
-    Rows { node, ..upserts[0].among }
+    let Upsert { shape, columns, among, .. } = upserts[0];
+    let keys = Vec::from_iter(upserts.iter().flat_map(|upsert| upsert.values.iter().cloned()));
+    Rows { with_deleted: among.with_deleted, ..Rows::among(shape, columns, &keys) }
 }
 
 /// Returns the changes that give each row the values of its upsert.

@@ -13,6 +13,7 @@ use super::expr::Expr;
 use super::filter::{Filter, Presence};
 use super::operand::{Assign, Maybe, Now, Operand};
 use super::order::Order;
+use crate::driver::errors::warn_once;
 use crate::sql::tree::{Cases, Change, Function, Node, Relation, Right, Step, Term};
 use crate::table::Table;
 use crate::value::{Field, Number, Value as _};
@@ -193,29 +194,51 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
         Filter::new(filter.0.related_through(self.relation()))
     }
 
+    /// Makes the referenced row an `Option` in `parent` and `join`, so that a row whose parent is
+    /// soft-deleted is kept, with `None`.
+    pub const fn or_none(self) -> Column<T, Option<V::Plain>, R>
+    where
+        V: Field,
+    {
+        Column::new(self.position())
+    }
+
+    /// Warns in a debug build that rows are omitted with their soft-deleted parent.
+    pub(crate) fn warn_of_omission(self) {
+        if cfg!(debug_assertions) && R::shape().deleted.is_some() {
+            let table = T::shape();
+            warn_once(format!(
+                "rows of `{}` are left out when their `{}` is soft-deleted; to keep them, call \
+                 `or_none()` on the column `{}`, or use `with_deleted()`",
+                table.name(),
+                R::shape().name(),
+                table.columns()[self.position()].name
+            ));
+        }
+    }
+
     pub(crate) const fn to_parent(self) -> Step {
         Step { resolve: |column| Self::new(column).relation(), column: self.position() }
     }
 
     pub(crate) const fn to_children(self) -> Step {
         let resolve = |column| {
-            let key = Self::new(column).relation().target_column;
-            Relation { column: key, target: T::shape(), target_column: column }
+            let back = Self::new(column).relation();
+            Relation {
+                columns: back.target_columns,
+                target: T::shape(),
+                target_columns: back.columns,
+            }
         };
         Step { resolve, column: self.position() }
     }
 
     pub(crate) fn relation(self) -> Relation {
-        let (column, target) = (self.position(), R::shape());
-        let target_column = (T::shape().table().foreign_keys.iter())
-            .find(|key| {
-                key.columns.len() == 1
-                    && T::shape().position(&key.columns[0]) == Some(column)
-                    && target.is_parent_of(key)
-            })
-            .and_then(|key| target.position(key.references.first()?))
+        let target = R::shape();
+        let [columns, target_columns] = T::shape()
+            .reference(self.position(), target)
             .expect("the generator sets `R` only for a declared foreign key");
-        Relation { column, target, target_column }
+        Relation { columns, target, target_columns }
     }
 }
 

@@ -30,12 +30,16 @@ impl<T, Row> Query<T, Row> {
         column: Column<S, V, R>,
         continues: bool,
     ) -> Query<T, New> {
+        let with_deleted = self.0.rows.with_deleted;
         self.reshape(|projection| {
             let mut joins = match projection {
                 Projection::Joined(joins) => joins,
                 _ => Vec::new(),
             };
             let outer = V::NULLABLE || continues && joins.last().is_some_and(|last| last.outer);
+            if !outer && !with_deleted {
+                column.warn_of_omission();
+            }
             joins.push(Join { continues, relation: column.relation(), outer });
             Projection::Joined(joins)
         })
@@ -46,7 +50,7 @@ impl<T: Table> Query<T> {
     /// Returns each row together with the row that `column` refers to.
     ///
     /// A nullable column yields an `Option`. A soft-deleted target counts as missing: it is `None`
-    /// for a nullable column, and omits the pair otherwise.
+    /// for a nullable column, and omits the pair otherwise. [`Column::or_none`] keeps it.
     pub fn join<V: Field, R: Table>(self, column: Column<T, V, R>) -> Query<T, (T, V::Map<R>)> {
         self.joining(column, false)
     }

@@ -240,8 +240,10 @@ impl Outline {
         Some(())
     }
 
-    fn relation(&mut self, Relation { column, target, target_column }: Relation) {
-        self.key.extend([column, std::ptr::from_ref(target).addr(), target_column]);
+    /// The address of the columns identifies the foreign key and the direction.
+    fn relation(&mut self, relation: Relation) {
+        self.key
+            .extend([relation.columns.as_ptr().addr(), std::ptr::from_ref(relation.target).addr()]);
     }
 
     /// Follows [`Scope::restrict_to`]: a join with the keys comes before the filter, and a condition
@@ -250,13 +252,17 @@ impl Outline {
         let Owners { shape, path, keys, is_joined } = owners;
         self.key.extend([path.len(), std::ptr::from_ref(*shape).addr(), usize::from(*is_joined)]);
         path.iter().for_each(|relation| self.relation(*relation));
-        let (first, keys) = (path[0], keys.iter().map(Some));
+        let first = path[0];
+        let keys = keys.iter().map(Some);
+        let (&[column], &[target_column]) = (first.columns, first.target_columns) else {
+            return None;
+        };
         if !is_joined && path.len() == 1 {
             self.rows(scope, rows)?;
-            return self.list(scope, Term::column(first.target_column), keys);
+            return self.list(scope, Term::column(target_column), keys);
         }
         let (shape, column) =
-            if *is_joined { (*shape, first.column) } else { (first.target, first.target_column) };
+            if *is_joined { (*shape, column) } else { (first.target, target_column) };
         self.list(&scope.builder.scope(shape, None), Term::column(column), keys)?;
         self.tenant(scope.builder, shape)?;
         if *is_joined && path.len() > 1 {

@@ -197,7 +197,8 @@ impl Scope<'_> {
                 let value = value.as_ref().map(|value| self.json(*column, value)).transpose()?;
                 self.dialect.member(self.document(*column)?, path, value)
             }
-            Node::Declared(sql) => Expr::cust(format!("({sql}\n)")),
+            Node::Declared(sql) => self.declared(sql),
+            Node::Indexed(part) => self.indexed(part)?,
             Node::Raw(sql, values) => self.handwritten(sql, values)?,
             Node::With(formula, node) => {
                 self.computing(std::slice::from_ref(formula))?.node(node)?

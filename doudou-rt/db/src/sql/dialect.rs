@@ -70,6 +70,8 @@ pub(crate) struct Capabilities {
     pub(crate) integer_division: &'static str,
     /// Templates for the first day of a date's week, month and year.
     pub(crate) period_starts: [&'static str; 3],
+    /// The start of a query with a limit in a union. A parenthesis ends it.
+    pub(crate) union_part: &'static str,
     /// The end of an `INSERT` that sets no column.
     pub(crate) default_row: &'static str,
 }
@@ -268,7 +270,12 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns a clause that makes an insert report the row with which it conflicts in `index`: as
     /// its returned row where updates return rows, and otherwise as its id. `id` is the primary
     /// key, if that is one integer.
-    fn report_conflict(&self, _index: &declared::Index, _id: Option<&str>) -> Option<String> {
+    fn report_conflict(
+        &self,
+        _: &declared::Table,
+        _index: &declared::Index,
+        _id: Option<&str>,
+    ) -> Option<String> {
         None
     }
 
@@ -286,6 +293,11 @@ pub(crate) trait Dialect: Send + Sync {
         _id: i64,
     ) -> Option<(&'static str, Vec<Value>)> {
         None
+    }
+
+    /// Returns the SQL of an attribute as the table has it.
+    fn declared(&self, _: &declared::Table, sql: &str) -> String {
+        sql.to_owned()
     }
 
     /// Returns a handwritten condition on the table with this full name.

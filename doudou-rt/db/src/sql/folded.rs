@@ -7,6 +7,7 @@ use sea_query::{Expr, ExprTrait as _, JoinType, Query, QueryStatement};
 
 use super::builder::{Builder, Statement};
 use super::cache::Outline;
+use super::related::equal;
 use super::select::{Content, reading};
 use super::tree::{Fold, Select};
 use crate::error::Result;
@@ -42,8 +43,7 @@ impl Builder {
         let mut own = self.scope(shape, Some(LIST.into()));
         if !self.can.nests_wide_rows {
             let whole = self.scope(shape, Some(ROW.into()));
-            let on = shape.key().iter().map(|&at| whole.column(at).eq(own.column(at)));
-            let on = on.reduce(Expr::and).expect("the table has a key");
+            let on = equal(whole.columns(shape.key()), own.columns(shape.key()));
             clauses.join_as(JoinType::InnerJoin, self.table_ref(shape), ROW, on);
             own = whole;
         }
@@ -54,7 +54,10 @@ impl Builder {
                 Fold::Parent { relation, columns: wanted, with_deleted } => {
                     let alias = format!("doudou_parent{at}");
                     let parent = self.scope(relation.target, Some(alias.clone().into()));
-                    let on = parent.column(relation.target_column).eq(own.column(relation.column));
+                    let on = equal(
+                        parent.columns(relation.target_columns),
+                        own.columns(relation.columns),
+                    );
                     let on =
                         parent.visible_beside(&own, *with_deleted)?.into_iter().fold(on, Expr::and);
                     clauses.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
@@ -64,7 +67,7 @@ impl Builder {
                     let (key, mut count) = own.related(*relation, rows)?;
                     count
                         .expr(Expr::cust("count(*)"))
-                        .and_where(key.eq(own.column(relation.column)));
+                        .and_where(equal(key, own.columns(relation.columns)));
                     columns.expr(count);
                 }
             }

@@ -10,6 +10,7 @@ mod dialect;
 mod folded;
 mod formula;
 mod having;
+mod indexed;
 mod related;
 mod scope;
 mod select;

@@ -88,10 +88,14 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns a column as a subquery must name it.
-    pub(super) fn qualified(&self, column: usize) -> Expr {
+    pub(super) fn columns(&self, columns: &[usize]) -> Vec<Expr> {
+        columns.iter().map(|column| self.column(*column)).collect()
+    }
+
+    /// Returns columns as a subquery must name them.
+    pub(super) fn qualified(&self, columns: &[usize]) -> Vec<Expr> {
         let table = self.qualifier.clone().unwrap_or_else(|| self.builder.table(self.shape).into());
-        Expr::col((table, self.shape.columns()[column].name.as_str()))
+        Self { qualifier: Some(table), ..self.clone() }.columns(columns)
     }
 
     /// Returns a value of a column in the form that a result needs.

@@ -234,7 +234,7 @@ impl Builder {
             query.add_group_by([scope.term(*term)?]);
         }
         if let Some(owners) = &select.owners {
-            extra.push(scope.restrict_to(&mut query, owners, groups.is_some())?);
+            extra.extend(scope.restrict_to(&mut query, owners, groups.is_some())?);
         }
         if let Some(having) = select.having.as_deref().filter(|it| !matches!(it, Node::Absent)) {
             query.and_having(scope.having(having)?);

@@ -2,7 +2,9 @@
 
 use sea_query::{BinOper, Expr, ExprTrait as _, Query, SelectStatement};
 
+use super::condition::balanced;
 use super::dialect::fill;
+use super::related::{equal, expose, names};
 use super::scope::Scope;
 use super::select::{Content, window};
 use super::tree::{Function, Node, Projection, Relation, Rows, Select, Sort, Term};
@@ -12,12 +14,17 @@ impl Scope<'_> {
     /// Tests whether a related row is among `rows`. The result is never `NULL`.
     pub(super) fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
         let (key, mut keys) = self.related(relation, rows)?;
-        keys.expr_as(key.clone(), "k").and_where(key.is_not_null());
-        if rows.reads(self.shape) {
-            keys = materialized(keys);
+        for column in &key {
+            keys.and_where(column.clone().is_not_null());
         }
-        let column = self.column(relation.column);
-        Ok(column.clone().is_not_null().and(column.in_subquery(keys)))
+        expose(&mut keys, key, "k");
+        let own = self.columns(relation.columns);
+        if rows.reads(self.shape) {
+            keys = materialized(keys, own.len());
+        }
+        let key = if let [only] = &own[..] { only.clone() } else { Expr::tuple(own.clone()) };
+        let tests = own.into_iter().map(Expr::is_not_null).chain([key.in_subquery(keys)]);
+        Ok(balanced(BinOper::And, tests.collect()))
     }
 
     /// Returns the opposite of [`Self::has`], in a form that a planner can make an anti-join.
@@ -26,20 +33,20 @@ impl Scope<'_> {
             return Ok(self.has(relation, rows)?.not());
         }
         let (key, mut query) = self.related(relation, rows)?;
-        query.expr(Expr::cust("1")).and_where(key.eq(self.qualified(relation.column)));
+        query.expr(Expr::cust("1")).and_where(equal(key, self.qualified(relation.columns)));
         Ok(Expr::exists(query).not())
     }
 
-    /// Returns the target column of a relation, and a query without columns on `rows`.
+    /// Returns the target columns of a relation, and a query without columns on `rows`.
     pub(super) fn related(
         &self,
         relation: Relation,
         rows: &Rows,
-    ) -> Result<(Expr, SelectStatement)> {
+    ) -> Result<(Vec<Expr>, SelectStatement)> {
         let target = self.builder.scope(rows.shape, Some(self.builder.table(rows.shape).into()));
         let mut query = Query::select();
         query.from(self.builder.table_ref(rows.shape)).and_where_option(target.filter(rows)?);
-        Ok((target.column(relation.target_column), query))
+        Ok((target.columns(relation.target_columns), query))
     }
 
     pub(super) fn in_query(&self, term: Term, select: &Select) -> Result<Expr> {
@@ -48,7 +55,7 @@ impl Scope<'_> {
         // One `NULL` would keep the negation from matching any row.
         values.and_where(Expr::col("k").is_not_null());
         if select.rows.reads(self.shape) {
-            values = materialized(values);
+            values = materialized(values, 1);
         }
         Ok(self.left_of(term, select)?.in_subquery(values))
     }
@@ -130,6 +137,6 @@ fn extreme_as_sort(select: &Select) -> Option<Select> {
 }
 
 /// Some servers change a table that a subquery reads only if that is materialized.
-fn materialized(mut keys: SelectStatement) -> SelectStatement {
-    Query::select().column("k").from_subquery(keys.distinct().take(), "t").take()
+fn materialized(mut keys: SelectStatement, width: usize) -> SelectStatement {
+    Query::select().columns(names("k", width)).from_subquery(keys.distinct().take(), "t").take()
 }

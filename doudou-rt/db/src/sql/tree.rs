@@ -67,12 +67,12 @@ pub(crate) enum Pattern {
     EndsWith,
 }
 
-/// A single-column foreign key, followed in either direction from `column`.
+/// A foreign key, followed in either direction from `columns`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Relation {
-    pub(crate) column: usize,
+    pub(crate) columns: &'static [usize],
     pub(crate) target: &'static Shape,
-    pub(crate) target_column: usize,
+    pub(crate) target_columns: &'static [usize],
 }
 
 /// A [`Relation`] in a form that a constant can hold.
@@ -144,6 +144,8 @@ pub(crate) enum Node {
     Raw(Box<str>, Vec<Bound>),
     /// The condition of a partial index.
     Declared(&'static str),
+    /// An expression of an index has the value that it would have in a new row.
+    Indexed(Box<Indexed>),
     /// A condition on a formula, which is the first column after those of the table.
     With(Formula, Box<Self>),
     Has(Relation, Box<Rows>),
@@ -234,6 +236,16 @@ impl Node {
     }
 }
 
+/// A part of an index whose value the database computes.
+#[derive(Debug, Clone)]
+pub(crate) struct Indexed {
+    pub(crate) sql: &'static str,
+    /// The generated column that holds the value, if the index has that instead of the expression.
+    pub(crate) column: Option<usize>,
+    /// The new row's values in the columns that the expression uses.
+    pub(crate) values: Vec<(usize, Bound)>,
+}
+
 /// The elements that a list is searched for, as JSON texts. There is at least one.
 pub(crate) struct Elements {
     pub(crate) texts: Vec<String>,
@@ -261,6 +273,20 @@ impl Rows {
         };
         let node = columns.iter().zip(values).map(equal).reduce(|a, b| a.combine(BinOper::And, b));
         Self::new(shape, node.unwrap_or(Node::Constant(false)))
+    }
+
+    /// Matches the rows that have any of the keys in `columns`. `keys` has one key after the other.
+    pub(crate) fn among(shape: &'static Shape, columns: &[usize], keys: &[Bound]) -> Self {
+        let node = match *columns {
+            [column] => {
+                Node::In(Term::column(column), keys.iter().cloned().map(Right::Value).collect())
+            }
+            _ => keys
+                .chunks(columns.len())
+                .map(|key| Self::by(shape, columns, key.to_vec()).node)
+                .fold(Node::Constant(false), |any, key| any.combine(BinOper::Or, key)),
+        };
+        Self::new(shape, node)
     }
 
     /// Returns those of the rows that have `values` in `columns`.
@@ -371,7 +397,7 @@ pub(crate) struct Owners {
     pub(crate) shape: &'static Shape,
     /// The way to the query's table: one relation, or two through a link table.
     pub(crate) path: Vec<Relation>,
-    /// The owners' values in the column at which the path starts.
+    /// The values in the columns at which the path starts, owner after owner.
     pub(crate) keys: Vec<Bound>,
     /// Whether the keys are read from the owners' table. Under a collation, a related row may spell
     /// a key differently.

@@ -149,7 +149,7 @@ impl Builder {
             }
             _ => None,
         };
-        let clause = self.dialect.report_conflict(index, id)?;
+        let clause = self.dialect.report_conflict(shape.table(), index, id)?;
         let insert = self.insert(shape, &mut [row], InsertMode::default()).ok()?;
         let writer = self.writer().text(insert.text.as_str()).text(&clause);
         let writer = if self.can.update_returns { writer.returning(&layout) } else { writer };
@@ -225,6 +225,13 @@ impl Builder {
             })
         };
         rows.first().into_iter().flat_map(|row| &row.0).filter_map(skip).collect()
+    }
+
+    /// Deletes rows, and returns them.
+    pub(crate) fn delete_returning(&self, rows: &Rows) -> Result<Statement> {
+        let delete = self.delete(rows)?;
+        let writer = self.writer().text(delete.text.as_str()).returning(&self.layout(rows.shape));
+        Ok(Statement { values: delete.values, ..writer.finish(rows.shape) })
     }
 
     pub(crate) fn delete(&self, rows: &Rows) -> Result<Statement> {

@@ -108,6 +108,8 @@ struct Details {
     key: Vec<usize>,
     tenant: Option<usize>,
     lost_defaults: RwLock<&'static [usize]>,
+    /// For each foreign key, the positions of its columns here and in the parent.
+    references: Vec<OnceLock<[Vec<usize>; 2]>>,
 }
 
 impl Shape {
@@ -132,6 +134,7 @@ impl Shape {
             let lost_defaults =
                 Vec::from_iter((0..table.columns.len()).filter(|at| may_lose(&table.columns[*at])));
             Details {
+                references: vec![OnceLock::new(); table.foreign_keys.len()],
                 tenant: table.columns.iter().position(|column| column.is_tenant),
                 takes_prefix: (self.define)("_").name != table.name,
                 table,
@@ -221,6 +224,26 @@ impl Shape {
 
     pub(crate) fn index(&self, name: &str) -> Option<&Index> {
         self.indexes().nth(find(|| self.indexes().map(|index| &index.name), name)?)
+    }
+
+    pub(crate) fn field(&self, column: usize) -> &FieldType {
+        &self.fields[column]
+    }
+
+    /// Returns the columns of the shortest foreign key to `parent` that has `column`, and the columns
+    /// that it refers to.
+    pub(crate) fn reference(&self, column: usize, parent: &Self) -> Option<[&[usize]; 2]> {
+        let has_column =
+            |key: &ForeignKey| key.columns.iter().any(|name| self.position(name) == Some(column));
+        let keys = self.table().foreign_keys.iter().zip(&self.details().references);
+        let keys = keys.filter(|(key, _)| parent.is_parent_of(key) && has_column(key));
+        let (key, known) = keys.min_by_key(|(key, _)| key.columns.len())?;
+        let positions = |shape: &Self, names: &[String]| {
+            names.iter().filter_map(|name| shape.position(name)).collect()
+        };
+        let [own, theirs] = known
+            .get_or_init(|| [positions(self, &key.columns), positions(parent, &key.references)]);
+        Some([own, theirs])
     }
 
     pub(crate) fn is_parent_of(&self, key: &ForeignKey) -> bool {

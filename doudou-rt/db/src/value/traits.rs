@@ -31,7 +31,7 @@ use crate::error::BoxError;
 #[diagnostic::on_unimplemented(
     message = "a column cannot hold `{Self}`",
     note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
-    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+    note = "`BigDecimal` needs doudou-rt's feature `bigdecimal`; types of `time` need `time`"
 )]
 pub trait Value: Sized {
     #[doc(hidden)]
@@ -72,7 +72,7 @@ pub trait Value: Sized {
 #[diagnostic::on_unimplemented(
     message = "a column cannot hold `{Self}`",
     note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
-    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+    note = "`BigDecimal` needs doudou-rt's feature `bigdecimal`; types of `time` need `time`"
 )]
 pub trait Field {
     /// The type without its `Option`.

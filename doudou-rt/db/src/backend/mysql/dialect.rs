@@ -60,6 +60,7 @@ impl MySqlDialect {
                 "subdate(?, dayofmonth(?) - 1)",
                 "subdate(?, dayofyear(?) - 1)",
             ],
+            union_part: "(",
             default_row: "VALUES ()",
         };
         let json_equality = match (is_mariadb(0), is_mariadb(7)) {
@@ -295,7 +296,12 @@ impl Dialect for MySqlDialect {
         insert.on_conflict(OnConflict::new().value(column.to_owned(), rows).to_owned());
     }
 
-    fn report_conflict(&self, _: &declared::Index, id: Option<&str>) -> Option<String> {
+    fn report_conflict(
+        &self,
+        _: &declared::Table,
+        _: &declared::Index,
+        id: Option<&str>,
+    ) -> Option<String> {
         Some(format!(" ON DUPLICATE KEY UPDATE {0} = LAST_INSERT_ID({0})", self.quote(id?)))
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Deferral, Nulls, TableName};
+use doudou_schema::declared::{self, Deferral, IndexKey, IndexPart, Nulls, TableName};
 use doudou_schema::postgres::names::{clip, identifier, qualified};
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
@@ -51,6 +51,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
         "date(date_trunc('month', CAST(? AS timestamp)))",
         "date(date_trunc('year', CAST(? AS timestamp)))",
     ],
+    union_part: "(",
     default_row: "DEFAULT VALUES",
 };
 
@@ -249,10 +250,27 @@ impl Dialect for PostgresDialect {
         }
     }
 
-    fn report_conflict(&self, index: &declared::Index, _: Option<&str>) -> Option<String> {
-        let columns: Vec<_> = index.columns().map(identifier).collect();
-        let first = columns.first().filter(|_| index.deferral == Deferral::Never)?;
-        let condition = index.condition.as_ref().map(|sql| format!(" WHERE ({sql}\n)"));
+    fn report_conflict(
+        &self,
+        table: &declared::Table,
+        index: &declared::Index,
+        _: Option<&str>,
+    ) -> Option<String> {
+        let enclosed = |sql: &str| format!("({}\n)", self.declared(table, sql));
+        let part = |part: &IndexPart| match &part.key {
+            IndexKey::Column(name) => identifier(name),
+            IndexKey::Expression(sql) => enclosed(sql),
+        };
+        let columns: Vec<_> = index.parts.iter().map(part).collect();
+        let others = table.columns.iter().filter(|column| {
+            column.auto.is_none() && !table.key_columns().any(|key| key == column.name)
+        });
+        let mut candidates = index.columns().filter_map(|name| table.column(name)).chain(others);
+        let first = candidates
+            .find(|column| column.generated.is_none())
+            .filter(|_| index.deferral == Deferral::Never)?;
+        let first = identifier(&first.name);
+        let condition = index.condition.as_deref().map(|sql| format!(" WHERE {}", enclosed(sql)));
         Some(format!(
             " ON CONFLICT ({}){} DO UPDATE SET {first} = excluded.{first}",
             columns.join(", "),

@@ -56,6 +56,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
         "date(?, 'start of month')",
         "date(?, 'start of year')",
     ],
+    union_part: "SELECT * FROM (",
     default_row: "DEFAULT VALUES",
 };
 

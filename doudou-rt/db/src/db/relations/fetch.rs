@@ -4,17 +4,12 @@ use crate::db::handle::Db;
 use crate::error::Result;
 use crate::sql::tree::{Owners, Relation, Select};
 use crate::table::Shape;
-use crate::value::{Bound, Fetched, Field, Read, Value as _};
+use crate::value::{Bound, Fetched, Read};
 
 /// The maximum number of keys in one statement.
 const MAX_KEYS: usize = 10_000;
-
-/// Reads the key at a row and column.
-pub(super) type KeyOf = fn(&Fetched, usize, usize) -> Result<Bound>;
-
-pub(super) fn key_of<V: Field>(rows: &Fetched, row: usize, column: usize) -> Result<Bound> {
-    Ok(rows.read::<V::Plain>(row, column)?.into_bound())
-}
+/// The maximum if each key has a condition or a query of its own. SQLite allows no longer union.
+const MAX_PARTS: usize = 500;
 
 /// A query for related rows, without the keys of their owners.
 pub(super) struct Fetch {
@@ -23,7 +18,6 @@ pub(super) struct Fetch {
     pub(super) path: Vec<Relation>,
     pub(super) yields: Yield,
     pub(super) select: Select,
-    pub(super) key_of: KeyOf,
 }
 
 /// The value that a [`Fetch`] finds for each owner.
@@ -39,15 +33,15 @@ pub(super) enum Yield {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Identity {
     Integer(i128),
-    Tagged(String),
+    Tagged(Vec<String>),
 }
 
 impl Identity {
-    fn of(key: &Bound) -> Self {
-        if let Bound::Integer(number) = key {
+    fn of(key: &[Bound]) -> Self {
+        if let [Bound::Integer(number)] = key {
             Self::Integer(*number)
         } else {
-            Self::Tagged(key.to_tagged())
+            Self::Tagged(key.iter().map(Bound::to_tagged).collect())
         }
     }
 }
@@ -101,7 +95,8 @@ impl Fetch {
         keys: &[Bound],
     ) -> Result<Vec<Option<V>>> {
         let most = if self.yields == Yield::Parent { 1 } else { usize::MAX };
-        let found = self.find(db, keys, R::WIDTH).await?;
+        let keys = keys.chunks(self.path[0].columns.len());
+        let found = self.find(db, distinct(keys.clone()), R::WIDTH).await?;
         let mut values = Vec::with_capacity(keys.len());
         for key in keys {
             let mut value = V::default();
@@ -113,19 +108,23 @@ impl Fetch {
         Ok(values)
     }
 
-    async fn find(mut self, db: &Db, keys: &[Bound], width: usize) -> Result<Found> {
+    async fn find(mut self, db: &Db, mut keys: Vec<&[Bound]>, width: usize) -> Result<Found> {
         let is_parent = self.yields == Yield::Parent;
         // A primary key leads to one row, which needs no order.
-        if !is_parent || self.select.rows.shape.key() != [self.path[0].target_column] {
+        if !is_parent || self.select.rows.shape.key() != self.path[0].target_columns {
             self.select.sorts = self.select.total_order();
         }
         let mut found = Found::default();
         if self.is_needless(db) {
             return Ok(found);
         }
-        let mut keys = distinct(keys);
+
         // Other keys can be equal for the database although they are spelled differently.
-        let is_exact = keys.iter().all(|key| matches!(key, Bound::Integer(_) | Bound::Uuid(_)));
+        let is_exact = keys
+            .iter()
+            .copied()
+            .flatten()
+            .all(|value| matches!(value, Bound::Integer(_) | Bound::Uuid(_)));
         // Joining the owners would repeat a parent for all its children, so that is the last resort.
         if is_exact || is_parent {
             self.read(db, (&keys, false), width, &mut found).await?;
@@ -150,19 +149,41 @@ impl Fetch {
     async fn read(
         &mut self,
         db: &Db,
-        (keys, is_joined): (&[&Bound], bool),
+        (mut keys, is_joined): (&[&[Bound]], bool),
         width: usize,
         found: &mut Found,
     ) -> Result<()> {
-        for keys in keys.chunks(MAX_KEYS) {
-            let keys: Vec<Bound> = keys.iter().map(|&key| key.clone()).collect();
-            let owners = Owners { shape: self.owner, path: self.path.clone(), keys, is_joined };
+        let columns = self.path[0].columns;
+        let mut most =
+            if columns.len() > 1 || self.select.is_limited() { MAX_PARTS } else { MAX_KEYS };
+        let mut key = Vec::new();
+        while !keys.is_empty() {
+            let (batch, rest) = keys.split_at(most.min(keys.len()));
+            let owners = Owners {
+                shape: self.owner,
+                path: self.path.clone(),
+                keys: batch.concat(),
+                is_joined,
+            };
             self.select.owners = Some(Box::new(owners));
-            let rows = db.select(self.operation, &self.select).await?;
+            let mut session = db.session(self.operation).await?;
+            let statement = session.builder.select_related(&self.select)?;
+            // A limit repeats the arguments of the filter for each key.
+            let parts = statement.values.len().div_ceil(session.builder.can.max_arguments);
+            if parts > 1 && batch.len() > 1 {
+                most = (batch.len() / parts).max(1);
+                continue;
+            }
+            let rows = session.run(statement, true).await?.rows;
+            drop(session);
+            keys = rest;
             found.places.reserve(rows.len());
             for row in 0..rows.len() {
-                let key = Identity::of(&(self.key_of)(&rows, row, width)?);
-                found.places.push((key, found.batches.len(), row));
+                key.clear();
+                for (at, column) in (width..).zip(columns) {
+                    key.push(rows.rebind(row, at, self.owner.field(*column))?);
+                }
+                found.places.push((Identity::of(&key), found.batches.len(), row));
             }
             found.batches.push(rows);
         }
@@ -172,9 +193,9 @@ impl Fetch {
 }
 
 /// Returns each key once, and omits `NULL`.
-fn distinct(keys: &[Bound]) -> Vec<&Bound> {
-    let mut keys = Vec::from_iter(keys.iter().map(|key| (Identity::of(key), key)));
-    keys.retain(|it| *it.1 != Bound::Null);
+fn distinct<'k>(keys: impl Iterator<Item = &'k [Bound]>) -> Vec<&'k [Bound]> {
+    let mut keys = Vec::from_iter(keys.map(|key| (Identity::of(key), key)));
+    keys.retain(|(_, key)| !key.contains(&Bound::Null));
     keys.sort_unstable_by(|one, other| one.0.cmp(&other.0));
     keys.dedup_by(|one, other| one.0 == other.0);
     keys.iter().map(|it| it.1).collect()

@@ -59,7 +59,12 @@ struct Links {
 impl Links {
     fn index(&self) -> Result<Index> {
         let table = self.shape.name();
-        let names = [self.owner.column, self.column].map(|at| &*self.shape.columns()[at].name);
+        if self.owner.columns.len() > 1 {
+            let message =
+                "`set_links` needs a key of one column; use `upsert_many` and `delete_where`";
+            return Err(Error::Unsupported(message.into()));
+        }
+        let names = [self.owner.columns[0], self.column].map(|at| &*self.shape.columns()[at].name);
         let index = self.shape.indexes().find(|index| {
             let has_both = names.iter().all(|name| index.columns().any(|own| own == *name));
             let tenant = self
@@ -84,14 +89,14 @@ impl Links {
     async fn store<Link: Table>(&self, db: Db) -> Result<()> {
         let (Self { shape, owner, key, column, values }, index) = (self, self.index()?);
         // The lock makes concurrent calls take turns, so that their lists are not merged.
-        let locked = Rows::by(owner.target, &[owner.target_column], vec![key.clone()]);
+        let locked = Rows::by(owner.target, owner.target_columns, vec![key.clone()]);
         let locked = Select::new(locked).locked();
         if db.select("set_links", &locked).await?.is_empty() {
             return Err(Error::NotFound { table: owner.target.name() });
         }
         let link = |value: &Bound| {
             let mut row = Changes(unmarked(shape).into_iter().collect());
-            row.set(owner.column, Change::To(key.clone()));
+            row.set(owner.columns[0], Change::To(key.clone()));
             row.set(*column, Change::To(value.clone()));
             row
         };
@@ -100,7 +105,7 @@ impl Links {
         // A delete may lock gaps, so inserts after it could deadlock with those for another key.
         let kept =
             Node::In(Term::column(*column), values.iter().cloned().map(Right::Value).collect());
-        let mut stale = Rows::by(shape, &[owner.column], vec![key.clone()]);
+        let mut stale = Rows::by(shape, owner.columns, vec![key.clone()]);
         stale.node = stale.node.combine(BinOper::And, Node::Not(Box::new(kept)));
         db.change_rows("set_links", stale, mark(shape)).await.map(drop)
     }

@@ -66,7 +66,7 @@ impl List {
         let first = self.width;
         let parent_key = match &fold {
             Fold::Parent { relation, columns, .. } => {
-                columns.iter().position(|it| *it == relation.target_column).map(|at| first + at)
+                columns.iter().position(|it| *it == relation.target_columns[0]).map(|at| first + at)
             }
             Fold::Count(..) => None,
         };
@@ -112,7 +112,7 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
             if matches!(rows.node, Node::Absent)
                 && fetch.select.formulas.is_empty()
                 && (fetch.owner.tenant().is_some() || rows.shape.tenant().is_none())
-                && rows.shape.key() == [relation.target_column] =>
+                && rows.shape.key() == relation.target_columns =>
         {
             let mut columns: Vec<usize> = match projection {
                 Projection::Terms(terms) => (terms.iter())
@@ -120,8 +120,8 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
                     .collect::<Option<_>>()?,
                 _ => (0..rows.shape.columns().len()).collect(),
             };
-            if !columns.contains(&relation.target_column) {
-                columns.push(relation.target_column);
+            if !columns.contains(&relation.target_columns[0]) {
+                columns.push(relation.target_columns[0]);
             }
             Some(Fold::Parent { relation, columns, with_deleted: rows.with_deleted })
         }
@@ -134,7 +134,8 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
 }
 
 /// Returns whether an ordinary index of all rows starts with the target column.
-fn is_indexed(Relation { target, target_column, .. }: Relation) -> bool {
+fn is_indexed(Relation { target, target_columns, .. }: Relation) -> bool {
+    let &[target_column] = target_columns else { return false };
     let name = &target.columns()[target_column].name;
     let serves = |index: &Index| {
         matches!(index.kind, IndexKind::Primary | IndexKind::Unique | IndexKind::Plain)

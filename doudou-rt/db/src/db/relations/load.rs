@@ -21,8 +21,8 @@ type Values<V> = BoxFuture<'static, Result<Vec<Option<V>>>>;
 /// A value of type `V` that [`Db::load`] reads from other tables for each row of `T`.
 #[must_use]
 pub struct Related<T, V> {
-    /// The position of the column of `T` at which the relation starts.
-    column: usize,
+    /// The positions of the columns of `T` at which the relation starts.
+    columns: &'static [usize],
     /// The condition that a row must meet to have a value.
     needs: Node,
     source: Source,
@@ -39,7 +39,7 @@ enum Source {
 
 impl<T, V> fmt::Debug for Related<T, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Related").field("column", &self.column).finish_non_exhaustive()
+        f.debug_struct("Related").field("columns", &self.columns).finish_non_exhaustive()
     }
 }
 
@@ -50,7 +50,7 @@ impl<T, V> Related<T, V> {
     }
 
     fn new<F>(
-        column: usize,
+        columns: &'static [usize],
         source: Source,
         read: impl FnOnce(Db, Source) -> F + Send + 'static,
     ) -> Self
@@ -58,7 +58,7 @@ impl<T, V> Related<T, V> {
         F: Future<Output = Result<Vec<Option<V>>>> + Send + 'static,
     {
         let read = Box::new(|db, source| Box::pin(read(db, source)) as Values<V>);
-        Self { column, needs: Node::Absent, source, read, table: PhantomData }
+        Self { columns, needs: Node::Absent, source, read, table: PhantomData }
     }
 }
 
@@ -69,14 +69,17 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         W: 'static,
     {
         let read = self.read;
-        Related::new(self.column, self.source, move |db, source| async move {
+        Related::new(self.columns, self.source, move |db, source| async move {
             Ok(read(db, source).await?.into_iter().map(|it| it.and_then(convert)).collect())
         })
     }
 
     fn start(mut self, db: &Db, rows: &[T]) -> Values<V> {
         if let Source::Statement(_, keys) = &mut self.source {
-            keys.extend(rows.iter().map(|row| row.bind_column(self.column)));
+            keys.reserve(rows.len() * self.columns.len());
+            for row in rows {
+                keys.extend(self.columns.iter().map(|at| row.bind_column(*at)));
+            }
         }
         (self.read)(db.clone(), self.source)
     }
@@ -96,13 +99,17 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     where
         V: Gather<R>,
     {
-        let column = fetch.path[0].column;
-        Self::new(column, Source::Statement(Box::new(fetch), Vec::new()), |db, source| async move {
-            match source {
-                Source::Statement(fetch, keys) => fetch.run(&db, &keys).await,
-                Source::List(columns) => columns.read(),
-            }
-        })
+        let columns = fetch.path[0].columns;
+        Self::new(
+            columns,
+            Source::Statement(Box::new(fetch), Vec::new()),
+            |db, source| async move {
+                match source {
+                    Source::Statement(fetch, keys) => fetch.run(&db, &keys).await,
+                    Source::List(columns) => columns.read(),
+                }
+            },
+        )
     }
 
     /// Loads further relations for the rows of all owners together.
@@ -111,7 +118,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         V: IntoIterator<Item = L::Table>,
     {
         let read = self.read;
-        Related::new(self.column, self.source, |db, source| async move {
+        Related::new(self.columns, self.source, |db, source| async move {
             let lists = read(db.clone(), source).await?;
             let mut all = Vec::with_capacity(lists.len());
             let mut append = |list: V| {
@@ -253,8 +260,9 @@ impl<S: Tenancy> Db<S> {
 
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
-    /// It runs at most one query for each relation and 10,000 rows. As in a join, a row is omitted
-    /// if its [`parent`](super::parent) is required but deleted.
+    /// It runs one query for each relation and 10,000 rows, or 500 with a limit or a key of several
+    /// columns. As in a join, a row is omitted if
+    /// its [`parent`](super::parent) is required but deleted.
     pub fn load<L: Load>(
         &self,
         rows: Vec<L::Table>,

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use sea_query::BinOper;
 
-use super::fetch::{Fetch, KeyOf, Yield, key_of};
+use super::fetch::{Fetch, Yield};
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
@@ -24,7 +24,7 @@ pub struct Many<T, R> {
     first: Step,
     /// The step from the link table.
     second: Option<Step>,
-    key_of: KeyOf,
+
     /// `None` stands for all rows, because a constant cannot call `Table::shape`.
     select: Option<Select>,
     tables: PhantomData<fn() -> (T, R)>,
@@ -32,7 +32,7 @@ pub struct Many<T, R> {
 
 /// Returns the relation from a row to the rows that refer to it through `column`.
 pub const fn children<T: Table, R: Table, V: Field>(column: Column<R, V, T>) -> Many<T, R> {
-    Many::new(column.to_children(), None, key_of::<V>)
+    Many::new(column.to_children(), None)
 }
 
 /// Returns the relation from a row to the rows that a link table pairs it with. `from` refers to
@@ -41,12 +41,12 @@ pub const fn linked<T: Table, R: Table, Link: Table, V: Field, W>(
     from: Column<Link, V, T>,
     to: Column<Link, W, R>,
 ) -> Many<T, R> {
-    Many::new(from.to_children(), Some(to.to_parent()), key_of::<V>)
+    Many::new(from.to_children(), Some(to.to_parent()))
 }
 
 impl<T: Table, R: Table> Many<T, R> {
-    const fn new(first: Step, second: Option<Step>, key_of: KeyOf) -> Self {
-        Self { first, second, key_of, select: None, tables: PhantomData }
+    const fn new(first: Step, second: Option<Step>) -> Self {
+        Self { first, second, select: None, tables: PhantomData }
     }
 
     /// Matches the rows of `T` with a related row that matches `filter`. `not()` matches all
@@ -75,6 +75,13 @@ impl<T: Table, R: Table> Many<T, R> {
         let mut select = self.take();
         orders.append_to(&mut select);
         Self { select: Some(select), ..self }
+    }
+
+    /// Loads at most this many related rows for each row. `count`, `exists` and `any` ignore it.
+    ///
+    /// With an index on the foreign key and the sort keys, the database reads only those rows.
+    pub fn limit(mut self, rows: u32) -> Self {
+        Self { select: Some(Select { limit: Some(rows.into()), ..self.take() }), ..self }
     }
 
     /// Loads only the given values. With an aggregate among them, the others form the groups.
@@ -115,7 +122,6 @@ impl<T: Table, R: Table> Many<T, R> {
             path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
             yields: Yield::List,
             select: self.take(),
-            key_of: self.key_of,
         }
     }
 }

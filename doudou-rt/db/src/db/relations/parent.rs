@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use sea_query::BinOper;
 
-use super::fetch::{Fetch, Yield, key_of};
+use super::fetch::{Fetch, Yield};
 use super::list::List;
 use super::load::{IntoRelated, Load, Related};
 use crate::query::{Column, Filter, Selection};
@@ -24,7 +24,7 @@ pub struct Parent<T, V, R> {
 /// Returns the relation from a row to the one that `column` refers to.
 ///
 /// A nullable column yields an `Option`. A soft-deleted parent counts as missing: it is `None` for
-/// a nullable column, and omits the row otherwise.
+/// a nullable column, and omits the row otherwise. [`Column::or_none`] keeps it.
 pub const fn parent<T: Table, V: Field, R: Table>(column: Column<T, V, R>) -> Parent<T, V, R> {
     Parent { step: column.to_parent(), filter: None, types: PhantomData }
 }
@@ -75,6 +75,9 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         if V::NULLABLE || is_certain && matches!(nested, Node::Absent) {
             return Node::Absent;
         }
+        if !with_deleted {
+            Column::<T, V, R>::new(self.step.column).warn_of_omission();
+        }
         let parents = Rows { shape: R::shape(), node: nested, with_deleted };
         // Negated, it becomes a lookup for each row. For `IN`, SQLite would read all parents.
         let lacks = Node::Not(Box::new(Node::Has(self.step.relation(), Box::new(parents))));
@@ -92,7 +95,6 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
             path: vec![self.step.relation()],
             yields: Yield::Parent,
             select: Select::new(self.rows()),
-            key_of: key_of::<V>,
         }
     }
 

@@ -6,6 +6,7 @@ fn main() {
     doudou_ddl::compile("native");
     doudou_ddl::compile("notes");
     doudou_ddl::compile("places");
+    doudou_ddl::compile("sales");
     doudou_ddl::compile("releases/before");
     doudou_ddl::compile("releases/after");
     doudou_ddl::compile("releases/third");

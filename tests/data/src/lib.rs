@@ -36,12 +36,15 @@ pub mod places;
 #[allow(missing_docs)]
 pub mod releases;
 #[allow(missing_docs)]
+pub mod sales;
+#[allow(missing_docs)]
 pub mod tenants;
 
 doudou_db::include_tables!(pub mod blog_dao, "blog");
 doudou_db::include_tables!(pub mod dao, "domain");
 doudou_db::include_tables!(pub mod native_dao, "native");
 doudou_db::include_tables!(pub mod places_dao, "places");
+doudou_db::include_tables!(pub mod sales_dao, "sales");
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../doudou-rt/db/src/front.md")]

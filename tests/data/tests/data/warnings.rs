@@ -7,11 +7,18 @@ use crate::postgres_server::servers;
 
 /// Returns the log lines of some work.
 async fn logged<T>(work: impl Future<Output = doudou_db::Result<T>>) -> String {
+    logged_at(tracing::Level::INFO, work).await
+}
+
+pub(crate) async fn logged_at<T>(
+    level: tracing::Level,
+    work: impl Future<Output = doudou_db::Result<T>>,
+) -> String {
     // With a single subscriber, tracing asks the thread that first reaches an event for all threads.
     let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
     let file = tempfile::NamedTempFile::new().unwrap();
     let logger = tracing_subscriber::fmt().with_ansi(false).with_writer(file.reopen().unwrap());
-    let _logger = tracing::subscriber::set_default(logger.finish());
+    let _logger = tracing::subscriber::set_default(logger.with_max_level(level).finish());
     work.await.unwrap();
     std::fs::read_to_string(&file).unwrap()
 }
@@ -41,4 +48,18 @@ async fn another_zone_hidden_operators_and_listen_are_warned_of() {
         .unwrap();
     let log = logged(Db::connect(&database.url)).await;
     assert!(log.contains("TimeZone=Asia/Tokyo") && log.contains("lacks more"), "{log}");
+}
+
+#[tokio::test]
+async fn rows_that_vanish_with_their_parent_are_warned_of() {
+    use doudou_data_tests::sales_dao::line;
+    let log = async |build: fn()| {
+        logged(async {
+            build();
+            Ok(())
+        })
+        .await
+    };
+    assert_eq!(log(|| drop(line::all().join(line::references::NUMBER.or_none()))).await, "");
+    assert!(log(|| drop(line::all().join(line::references::NUMBER))).await.contains("or_none()"));
 }

@@ -5,18 +5,23 @@
 //! The databases may disagree only as [`differences`]
 //! says, and the manual lists exactly those differences.
 
+mod arithmetic;
+mod computed;
 mod differences;
+mod expression_indexes;
 mod fields;
 mod model;
 mod operations;
+mod per_parent;
 mod relations;
 mod subqueries;
 mod table;
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
+use std::sync::OnceLock;
 
-use doudou_db::{Db, Tables};
+use doudou_db::{Db, Shape, Tables};
 use futures_util::FutureExt as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
@@ -44,13 +49,30 @@ async fn sqlite_postgres_and_the_model_agree() {
 
 #[tokio::test]
 async fn sqlite_mysql_and_the_model_agree() {
-    let private = server::private_mysql("-mysql", &[]).map(|server| &*Box::leak(Box::new(server)));
-    let others = server::servers().iter().filter(|server| !server.mariadb);
-    let mut servers = private.into_iter().chain(others).peekable();
+    let mut servers = mysql_servers().peekable();
     if servers.peek().is_none() {
         return crate::skip::skip(server::NO_MYSQL);
     }
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
+}
+
+fn mysql_servers() -> impl Iterator<Item = &'static server::TestServer> {
+    static PRIVATE: OnceLock<Option<server::TestServer>> = OnceLock::new();
+    let private = PRIVATE.get_or_init(|| server::private_mysql("-mysql", &[]));
+    private.iter().chain(server::servers().iter().filter(|server| !server.mariadb))
+}
+
+/// Returns a database with these tables on SQLite and on each server.
+async fn subjects(shapes: &[&'static Shape]) -> Vec<Subject> {
+    let tables = Tables::new(shapes.to_vec().leak());
+    let mysql = server::servers().iter().filter(|server| server.mariadb).chain(mysql_servers());
+    let postgres = production::servers().iter().map(|server| (&*server.name, &*server.url));
+    let servers = postgres.chain(mysql.map(|server| (&*server.name, &*server.url)));
+    let mut subjects = Vec::new();
+    for (name, url) in [("sqlite", "sqlite::memory:")].into_iter().chain(servers) {
+        subjects.push(Subject { name: name.to_owned(), db: Db::test_on(url, tables).await });
+    }
+    subjects
 }
 
 /// Compares SQLite with servers of one kind, each given by its name and URL.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bigdecimal::BigDecimal;
-use doudou_db::{Bound, Db, Error, Filter, Index, Insert, Set, Table as _, count};
+use doudou_db::{Bound, Db, Error, Filter, Index, Insert, Set, Table as _, children, count};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -12,7 +12,7 @@ use super::differences::{self, Seen};
 use super::fields::Class;
 use super::model::{Key, Test, number};
 use super::table::{self, Any, ID, Pair, Row, column};
-use super::{Subject, subqueries};
+use super::{Subject, arithmetic, subqueries};
 
 pub(super) type Model = BTreeMap<i64, Row>;
 
@@ -93,6 +93,13 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
         }
     }
     upsert_many(subjects, pairs, &mut model, random).await;
+    // A union must return each type as a plain query does. It needs rows of the full width.
+    for Subject { name, db } in subjects.iter().filter(|_| pairs.len() == table::COLUMNS) {
+        let loaded = db.list_with(Filter::all(), children(ID).limit(1)).await;
+        for (row, same) in loaded.unwrap_or_else(|error| panic!("{name}: {error}: {pairs:?}")) {
+            assert_eq!(same, [row], "{name}: {pairs:?}");
+        }
+    }
     for (at, pair) in pairs.iter().enumerate() {
         let descending = random.random();
         for Subject { name, db } in subjects {
@@ -103,6 +110,7 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
             check_order(db, (at, pair), descending, &model, &case).await;
             check_aggregates(db, (at, pair), &model, &case).await;
             subqueries::check(db, (at, pair), &model, &case).await;
+            arithmetic::check(db, (at, pair), &model, &case).await;
         }
         if pair.field.class == Class::Number {
             increase(subjects, (at, pair), &mut model, random).await;
@@ -199,7 +207,10 @@ async fn check_order(
     case: &str,
 ) {
     let order = if descending { column(at).desc() } else { column(at).asc() };
-    let query = || Filter::all().sort(order);
+    // Every other column has `NULL` as its greatest value.
+    let is_moved = at % 2 == 1;
+    let moved = if descending { order.nulls_first() } else { order.nulls_last() };
+    let query = || Filter::all().sort(if is_moved { moved } else { order });
     let sorted = db.list(query().select(ID)).await;
     if pair.field.class == Class::Json {
         return assert!(matches!(sorted, Err(Error::Unsupported(_))), "{case}");
@@ -208,6 +219,9 @@ async fn check_order(
     let mut expected: Vec<_> =
         model.values().map(|row| (pair.key(&row.values[at]), row.id)).collect();
     expected.sort_by(|one, other| if descending { other.cmp(one) } else { one.cmp(other) });
+    if is_moved {
+        expected.sort_by_key(|(key, _)| (*key == Key::Null) != descending);
+    }
     assert!(
         !pair.has_order() || sorted.iter().eq(expected.iter().map(|it| &it.1)),
         "{case}: {sorted:?}"

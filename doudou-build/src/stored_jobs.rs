@@ -2,6 +2,8 @@
 //!
 //! A stored job or event is a request from an older version, so each job and topic becomes an OpenAPI document with one
 //! operation, and the rules for requests apply.
+//!
+//! Nothing else reads the types of a job. It needs no schema to run, so `#[jobs]` is a plain macro.
 
 use quote::{ToTokens, format_ident};
 use serde_json::{Map, Value, json};

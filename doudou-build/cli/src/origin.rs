@@ -1,5 +1,8 @@
 //! The source of the doudou crates. New projects use the source of this command, so that both
 //! have the same version.
+//!
+//! Only an installed command turns its checkout into a git dependency. One that runs from `target/`
+//! is being developed, so its projects must use the checkout itself.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

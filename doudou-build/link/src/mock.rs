@@ -1,4 +1,7 @@
 //! Adds a mock to a generated client: a type that answers each method with a test's closure.
+//!
+//! It answers before the request is encoded. A mock server would need the callee's validation rules
+//! and authentication, which the client doesn't have.
 
 use doudou_build::model::Service;
 use doudou_build::syntax::ident_text;

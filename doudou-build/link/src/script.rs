@@ -1,4 +1,7 @@
 //! The build script of a client crate.
+//!
+//! The client is generated at build time, because a copy would go stale. All modules of the callee
+//! are watched, because any of them may add an `impl` that serde needs.
 #![allow(clippy::print_stdout)] // Cargo reads a build script's standard output.
 
 use std::path::{Path, PathBuf};

@@ -34,6 +34,8 @@
 //! Schemas are compared in their [`normal`] form, so spelling doesn't matter. Unsupported keywords
 //! (`not`, `if`, `patternProperties`, …) break if their JSON differs. Callbacks, webhooks, links
 //! and servers aren't compared.
+//!
+//! Documents are compared instead of source code, because clients are built from documents.
 
 mod change;
 mod constraints;

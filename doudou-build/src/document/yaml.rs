@@ -2,6 +2,7 @@
 //!
 //! The parser is a port of libyaml, like those of Go and Python. Real documents rely on its lenient
 //! indentation rules.
+//! yaml-rust2 isn't used, because it refuses Docker's document.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,7 @@
 //! Implements `ProblemType` for error enums: the conversion to and from problem details.
+//!
+//! `derive(Problem)` is inert. The first included service of a crate implements the trait instead,
+//! so that several services can share an enum.
 
 use super::code::{Code, lines};
 use super::replies::encode::Access;

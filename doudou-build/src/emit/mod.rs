@@ -1,4 +1,7 @@
 //! Turns the model into text, one module per product. Emitters don't read files or use syn.
+//!
+//! They write text, because quoting, parsing and formatting tokens costs about seven times as much
+//! in an unoptimised build script.
 
 mod client;
 pub(crate) mod code;

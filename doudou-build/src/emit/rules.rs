@@ -1,4 +1,7 @@
 //! Generates the validation of a method's arguments.
+//!
+//! An `impl Validate` can come from anywhere, so the model can't know every type that has rules.
+//! For the others, the generated code asks rustc through the runtime's `Checkable`.
 
 use super::code::{Code, lines};
 use super::{fresh, survey, wire_names};

@@ -3,6 +3,13 @@
 //! Coroutines are expensive to compile, and the cost of one grows faster than its size. Decoding
 //! and encoding are therefore plain functions, and methods share coroutines in small groups.
 //! These coroutines aren't nested, because each level would copy the response.
+//!
+//! One coroutine per method would cost 5 to 6 ms each in `cargo check`. For the same reason, the
+//! calls of a client share one boxed future type.
+//!
+//! A request is authenticated first, then its body is read, and then its parameters are decoded, so
+//! that one function reads all bodies. A multipart form is read after the parameters, because it
+//! may be large.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,8 @@
 //! Writes the type descriptions for the runtime's work limit and for its check of requests
 //! (`doudou_rt::codec::Shape`).
+//!
+//! A flattened query needs the types of its fields too, because serde buffers them without a type
+//! hint.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! Paths with parameters: `/users/{id}/posts`.
+//!
+//! `Segment` is an exhaustive public enum and can't get another variant. A segment with several
+//! parts is therefore a literal with braces, and emitters read paths through
+//! `PathTemplate::pieces`.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,5 +1,8 @@
 //! Decides which lints generated code allows. Allowing a forbidden lint is an error, and so is
 //! allowing its group.
+//!
+//! If a package forbids a lint, the compiler is asked for the members of its groups. Only then does
+//! the generated code depend on the toolchain.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

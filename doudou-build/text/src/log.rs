@@ -3,6 +3,9 @@
 //!
 //! No subscriber is installed here, because the program may still install its own.
 
+// After a global subscriber of ours, the program's own `init()` would panic. A scoped one would
+// turn off the forwarding from `tracing` to `log`.
+
 use std::fmt::{self, Debug, Write as _};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};

@@ -1,4 +1,7 @@
 //! The thread-local context of the running handler, for logs, statements and outgoing calls.
+//!
+//! It is swapped in around each poll. A `tracing` span per request would cost more than most
+//! requests do.
 
 use std::cell::RefCell;
 use std::sync::Arc;

@@ -1,5 +1,7 @@
 //! The header that propagates a caller's deadline.
 
+// The deadline ends the calls that a handler makes, but not the handler itself.
+
 use std::time::{Duration, Instant};
 
 use http::header::{HeaderMap, HeaderName};

@@ -1,4 +1,6 @@
 //! Encodes the results of methods as responses.
+//!
+//! A response takes over the header map of its request, which saves an allocation.
 
 use super::json::Writer;
 use super::{Rejection, failed};

@@ -1,4 +1,8 @@
 //! Runs a method in the transaction that records its key.
+//!
+//! The method joins that transaction through its usual handle of the pool. A parameter would put
+//! `Db` into client crates, and a method could forget to use it. The key is inserted first, so the
+//! unique index makes a repeat wait, and a crash leaves no record that must time out.
 
 use std::pin::Pin;
 use std::time::Duration;

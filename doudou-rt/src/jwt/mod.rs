@@ -1,4 +1,7 @@
 //! JSON Web Tokens: a ready [`Authenticate`], with the service's own keys or those of a provider.
+//!
+//! Roles and scopes are read from the token, so the user's claims need no fields for them. They are
+//! checked during authentication, because `has_role` sees only the principal.
 
 mod claims;
 mod keys;

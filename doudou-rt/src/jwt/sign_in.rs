@@ -1,4 +1,7 @@
 //! Tells the documentation page how to sign in at the provider.
+//!
+//! The provider's URL is a setting, so the generated document lacks it. The page adds it in the
+//! browser.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};

@@ -2,6 +2,9 @@
 //!
 //! A refresh token has two random parts. The first stays the same and finds the session, whose row
 //! has the digest of the second. So every earlier token is recognised, without a row for each.
+//!
+//! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
+//! effect at once on all replicas.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! An HTML builder that escapes all dynamic text.
+//!
+//! The few pages need no template engine.
 
 use std::fmt::{self, Display, Write as _};
 

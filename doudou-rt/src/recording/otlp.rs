@@ -1,6 +1,10 @@
 //! Sends the recorded spans to an OpenTelemetry collector.
 //!
 //! The SDK's batch processor sends from its own thread, and drops spans while its queue is full.
+//!
+//! The spans are those of the recording instead of those of `tracing`, so the page and a collector
+//! show the same. They are exported when their request ends. This is a cargo feature, because its
+//! crates would slow down every build.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};

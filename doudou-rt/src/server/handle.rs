@@ -1,4 +1,7 @@
 //! Observing and stopping a server.
+//!
+//! One watch channel carries the server's stage to the workers, to systemd and to each `Handle`.
+//! Dropping the server sets the last stage.
 
 use std::fmt;
 use std::net::SocketAddr;

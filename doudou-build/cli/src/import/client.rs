@@ -1,4 +1,7 @@
 //! `doudou client`: writes a Rust client crate for a document.
+//!
+//! The types are written twice. The generator reads the plain ones, and the crate gets the tolerant
+//! ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,7 @@
 //! A service under `doudou run`, and the change-over from one process to the next.
+//!
+//! The command owns the listening socket, and passes it to each process as systemd does. The old
+//! process stops once the new one is ready, so no connection is refused.
 
 use std::collections::BTreeSet;
 use std::fs;

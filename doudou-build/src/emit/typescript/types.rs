@@ -1,4 +1,7 @@
 //! The types of JSON values. They describe the wire exactly, so the client converts nothing.
+//!
+//! An integer becomes a `bigint` only beyond 2^53, whatever its Rust type, so decoding needs no
+//! schema.
 
 use super::names::presence;
 use super::syntax::{self, Docs, array_of, key, literal, member, object_type, string};

@@ -1,4 +1,7 @@
 //! Evaluates `#[cfg]` and `#[cfg_attr]` from the variables that cargo gives a build script.
+//!
+//! Conditions are evaluated when a file is loaded. `#[service]` can't evaluate them, so the build
+//! script reports the errors of a method with `cfg_attr`.
 
 mod apply;
 

@@ -1,4 +1,6 @@
 //! The inverse of name resolution: a path by which generated code can refer to an item.
+//!
+//! A type without such a path, directly or through a `pub use`, is refused.
 
 use super::resolve::Query;
 use super::syntax::declaration;

@@ -1,4 +1,7 @@
 //! Graceful leave: the node announces its departure repeatedly and ignores all input.
+//!
+//! If it still handled gossip, it would join again. Before it leaves, it advertises that it is
+//! draining.
 
 use std::time::Duration;
 

@@ -4,6 +4,9 @@
 //! foca provides SWIM failure detection and gossip. This module adds joining (`join`), push/pull
 //! (`sync`), node metadata (`records`, `disseminate`), name conflicts (`names`), verification of
 //! deaths (`verify`) and leaving (`leave`).
+//!
+//! foca is not forked. All of this uses its public interface, as do the encryption and the
+//! workaround for its late `TurnUndead`.
 
 mod counters;
 mod detect;

@@ -1,4 +1,7 @@
 //! Name conflicts. A restarted node reclaims its name; between two live nodes, the older keeps it.
+//!
+//! The name identifies a member. A restarted process replaces its predecessor by a higher
+//! generation, and a duplicate is detected by probing the current holder of the name.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;

@@ -2,6 +2,7 @@
 //!
 //! A node that receives no responses declares healthy members dead. So a reported death is neither
 //! applied nor gossiped until the member has also failed to respond to this node.
+//! Otherwise the halves of a healed partition would also remove each other's healthy members.
 
 use std::collections::BTreeMap;
 use std::mem;

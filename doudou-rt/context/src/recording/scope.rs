@@ -1,4 +1,6 @@
 //! The recording of the request whose code runs on this thread.
+//!
+//! It has a thread-local of its own, so that `Current` stays small.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

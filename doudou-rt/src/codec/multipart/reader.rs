@@ -1,6 +1,7 @@
 //! A streaming parser for `multipart/form-data` (RFC 7578, RFC 2046 §5.1).
 //!
 //! The crate multer isn't used because it doesn't bound its buffer or the headers of a part.
+//! It also misreads file names that end in a backslash.
 
 use crate::body::disposition::Disposition;
 use crate::codec::Rejection;

@@ -1,4 +1,7 @@
 //! Validates parameters and bodies against their `#[garde(…)]` rules.
+//!
+//! The rules have the features of the service's own dependency on garde. Its reports name Rust
+//! fields, which generated tables translate to wire names.
 
 mod checkable;
 mod survey;

@@ -1,4 +1,6 @@
 //! The cluster registry page: diagram, member table and events. `live.js` polls for updates.
+//!
+//! An event stream would occupy one of the browser's few connections.
 
 mod condition;
 mod events;

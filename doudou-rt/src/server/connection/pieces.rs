@@ -3,6 +3,9 @@
 //! For a small response, a copy is cheaper than a vectored write. However, hyper chooses once per
 //! connection, copies whole frames, and never shrinks its buffer. A large body is therefore handed
 //! over in pieces, and it makes the next connections use vectored writes.
+//!
+//! Only servers that send nothing but JSON, and those with a runtime per core, copy responses.
+//! hyper's `pipeline_flush` stays off, because it delays a finished response.
 
 use bytes::Bytes;
 

@@ -1,4 +1,6 @@
 //! A socket that tracks activity for the timeouts.
+//!
+//! It lies below TLS, so that the timeouts cover handshakes too.
 
 use std::io::{self, IoSlice};
 use std::mem::{self, MaybeUninit};

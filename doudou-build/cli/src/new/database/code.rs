@@ -1,4 +1,7 @@
 //! Writes the code of a service for tables.
+//!
+//! The service calls `Db::release` only if its structs match the tables exactly. They don't where
+//! SQLite's column types or zero dates are approximated.
 
 use doudou_ddl::emit::File;
 

@@ -2,6 +2,7 @@
 //!
 //! The Dockerfile copies their folder to the root of the image. Unlike named contexts and secret
 //! mounts, that works with every builder.
+//! Both of those need `BuildKit`, and secret mounts would give credentials to the builder.
 
 use std::fs::{self, File};
 use std::path::PathBuf;

@@ -1,4 +1,7 @@
 //! Adapts the manifest of a service to a profile and to the cluster.
+//!
+//! The settings become an immutable `ConfigMap` that is named by its content. So a change replaces
+//! the pods, and a failed release can't harm the old ones.
 
 use std::hash::Hasher;
 

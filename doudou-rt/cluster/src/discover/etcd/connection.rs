@@ -1,4 +1,6 @@
 //! The shared connection to one responding member of etcd.
+//!
+//! A channel that balances over all members would keep using a dead one.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -10,6 +10,7 @@ mod computed;
 mod differences;
 mod expression_indexes;
 mod fields;
+mod guide;
 mod model;
 mod operations;
 mod per_parent;

@@ -14,15 +14,19 @@ pub(crate) async fn list(
 ) -> db::Result<Vec<String>> {
     let newest = TAGS.any(tag::NAME.eq_some(tag)).sort(article::ID.desc());
     let relations = (
-        parent(article::AUTHOR_ID).with(ARTICLES.count()),
+        parent(article::AUTHOR_ID.or_none()).with(ARTICLES.count()),
         TAGS.sort(tag::NAME.asc()).select(tag::NAME),
         FAVORITES.count(),
         FAVORITES.filter(favorite::READER_ID.is_in(reader)).exists(),
     );
     let rows = db.list_with(newest.limit(200), relations).await?;
     let mut lines = Vec::new();
-    for (article, (author, written), tags, likes, liked) in rows {
-        let (title, name) = (article.title, author.name);
+    for (article, author, tags, likes, liked) in rows {
+        let title = article.title;
+        let (name, written) = match &author {
+            Some((author, written)) => (&*author.name, *written),
+            None => ("a former author", 0),
+        };
         lines
             .push(format!("{title} by {name} ({written}) {tags:?}, likes: {likes}, mine: {liked}"));
     }
@@ -48,7 +52,11 @@ pub(crate) async fn reports(db: &Db) -> db::Result<()> {
     let busy = article::all().select(article::AUTHOR_ID).having(count().ge(2));
     assert_eq!(db.list(author::ID.in_query(busy).select(author::NAME)).await?, ["Ada"]);
 
-    let query = favorite::all().join(favorite::ARTICLE_ID).then_join(article::AUTHOR_ID);
+    let latest = ARTICLES.sort(article::ID.desc()).limit(1).select(article::TITLE);
+    assert_eq!(db.list_with(author::all(), latest).await?[0].1, ["Engines"]);
+
+    let query =
+        favorite::all().with_deleted().join(favorite::ARTICLE_ID).then_join(article::AUTHOR_ID);
     let rows: Vec<(Favorite, Article, Author, Author)> =
         db.list(query.and_join(favorite::READER_ID)).await?;
     assert_eq!((&*rows[0].2.name, &*rows[0].3.name), ("Ada", "Grace"));

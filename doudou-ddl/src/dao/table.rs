@@ -35,6 +35,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'
     }
     unique_indexes(code, binding, &name);
     full_text_indexes(code, binding);
+    super::references::write(code, binding, structs);
     code.push(&format!(
         "
         /// Matches all rows.

@@ -26,8 +26,10 @@ macro_rules! wrapper {
     };
 }
 
+mod arithmetic;
 mod change;
 mod column;
+mod computed;
 mod expr;
 mod filter;
 mod having;
@@ -38,15 +40,17 @@ mod order;
 mod search;
 mod select;
 
+pub use arithmetic::Amount;
 pub use change::{Insert, IntoInsert, Set};
 pub(crate) use change::{changes, whole_row};
 pub use column::{Aggregate, Column, count};
+pub use computed::{Computed, ComputedAggregate, Inputs, RowValue, sql};
 pub use expr::Expr;
 pub use filter::{Condition, Filter, Optional, Presence, Required};
 pub use having::Having;
 pub use join::Joined;
 pub use operand::{Assign, Maybe, Now, Operand, now};
-pub use order::{Order, Sortable};
+pub use order::{ComputedOrder, Order, Orders, Sortable};
 pub use search::FullText;
 pub use select::{IntoQuery, Query, Selection};
 

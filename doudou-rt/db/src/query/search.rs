@@ -3,10 +3,11 @@
 use std::marker::PhantomData;
 
 use super::Marker;
+use super::computed::Computed;
 use super::filter::{Condition, Filter};
 use super::operand::Maybe;
-use crate::sql::Search;
 use crate::sql::tree::Node;
+use crate::sql::{Search, Source};
 use crate::table::Table;
 
 /// A full-text index of `T`. The table's module has one in `search` for each `#[dd(fulltext)]`.
@@ -31,5 +32,12 @@ impl<T: Table> FullText<T> {
     pub fn matches_some(&self, text: impl Maybe<Item: AsRef<str>>) -> Filter<T> {
         let text = text.into_iter().find(|text| !text.as_ref().trim().is_empty());
         text.map(|text| self.matches(text)).into()
+    }
+
+    /// How well a row [`matches`](Self::matches) a text; more is better.
+    ///
+    /// It only compares the matches of one search. Each database has its own scale.
+    pub fn relevance(&self, text: impl AsRef<str>) -> Computed<T, f64> {
+        Computed::new(Source::Relevance(Search::new(self.0, text.as_ref())))
     }
 }

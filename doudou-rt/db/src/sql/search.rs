@@ -74,19 +74,23 @@ impl Search {
 }
 
 impl Scope<'_> {
+    /// Returns the positions of the indexed columns.
+    pub(super) fn searched(&self, search: &Search) -> Vec<usize> {
+        let names = self.shape.table().indexes[search.index].columns();
+        names.filter_map(|name| self.shape.position(name)).collect()
+    }
+
     pub(super) fn search(&self, search: &Search) -> Result<Found> {
         if search.wanted.is_empty() {
-            // A bare number in `ORDER BY` would be a position.
             return Ok(Found {
                 condition: Expr::Constant(false.into()),
-                relevance: Expr::cust("abs(0e0)"),
+                relevance: Expr::cust("0"),
             });
         }
         let table = self.shape.table();
         let index = &table.indexes[search.index];
-        let columns = index.columns().filter_map(|name| self.shape.position(name));
-        let columns = columns.map(|at| self.qualified(at)).collect();
-        let primary_key = self.shape.key().iter().map(|at| self.qualified(*at)).collect();
+        let columns = self.qualified(&self.searched(search));
+        let primary_key = self.qualified(self.shape.key());
         let name = self.builder.table(self.shape);
         self.dialect.search(search, Lookup { name, table, index, columns, primary_key })
     }

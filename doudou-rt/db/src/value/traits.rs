@@ -31,7 +31,7 @@ use crate::error::BoxError;
 #[diagnostic::on_unimplemented(
     message = "a column cannot hold `{Self}`",
     note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
-    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+    note = "`BigDecimal` needs doudou-rt's feature `bigdecimal`; types of `time` need `time`"
 )]
 pub trait Value: Sized {
     #[doc(hidden)]
@@ -72,13 +72,15 @@ pub trait Value: Sized {
 #[diagnostic::on_unimplemented(
     message = "a column cannot hold `{Self}`",
     note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",
-    note = "`BigDecimal` needs doudou-rt's feature `db-bigdecimal`; types of `time` need `db-time`"
+    note = "`BigDecimal` needs doudou-rt's feature `bigdecimal`; types of `time` need `time`"
 )]
 pub trait Field {
     /// The type without its `Option`.
     type Plain: Value;
     /// `Option<R>` if this type is an `Option`, otherwise `R`.
     type Map<R>;
+    /// `W`, as an `Option` if either that or this type is one.
+    type Either<W: Field>: Field<Plain = W::Plain>;
     #[doc(hidden)]
     const NULLABLE: bool;
     #[doc(hidden)]
@@ -95,6 +97,7 @@ pub trait Field {
 impl<V: Value> Field for V {
     type Plain = V;
     type Map<R> = R;
+    type Either<W: Field> = W;
     const NULLABLE: bool = false;
 
     fn bind(&self) -> Bound {
@@ -117,6 +120,7 @@ impl<V: Value> Field for V {
 impl<V: Value> Field for Option<V> {
     type Plain = V;
     type Map<R> = Option<R>;
+    type Either<W: Field> = Option<W::Plain>;
     const NULLABLE: bool = true;
 
     fn bind(&self) -> Bound {

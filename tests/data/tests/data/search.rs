@@ -134,6 +134,9 @@ async fn searches_agree_with_a_model() {
                 scores.len() == expected.len() && scores.is_sorted_by(|one, next| one.1 >= next.1),
                 "{text:?}: {scores:?}"
             );
+            let first = db.page_after(best(), None, 3).await.unwrap();
+            let rest = db.page_after(best(), first.next.as_deref(), 99).await.unwrap().items;
+            assert_eq!(rest.len() + first.next.map_or(0, |_| 3), expected.len(), "{text:?}");
             let listed = db.list_with(best().limit(5), parent(book::SHELF_ID)).await.unwrap();
             assert_eq!(listed.len(), expected.len().min(5), "{text:?}");
             assert_eq!(

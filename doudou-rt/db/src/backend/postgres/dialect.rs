@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Deferral, TableName};
+use doudou_schema::declared::{self, Deferral, IndexKey, IndexPart, Nulls, TableName};
 use doudou_schema::postgres::names::{clip, identifier, qualified};
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
@@ -46,6 +46,13 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     sorted_bytes: None,
     max_arguments: 65_535,
     max_bytes: 1_000_000_000,
+    integer_division: "/",
+    period_starts: [
+        "date(date_trunc('week', CAST(? AS timestamp)))",
+        "date(date_trunc('month', CAST(? AS timestamp)))",
+        "date(date_trunc('year', CAST(? AS timestamp)))",
+    ],
+    union_part: "(",
     default_row: "DEFAULT VALUES",
 };
 
@@ -195,6 +202,14 @@ impl Dialect for PostgresDialect {
         fill(&template, value)
     }
 
+    fn widen(&self, number: Expr, ty: &Type) -> Expr {
+        match ty {
+            Type::Integer { .. } => fill("CAST(? AS bigint)", number),
+            Type::Float { .. } => fill("CAST(? AS float8)", number),
+            _ => fill("CAST(? AS numeric)", number),
+        }
+    }
+
     fn sum(&self, view: Expr, _: &Column, form: &Form) -> Result<Expr> {
         Ok(match form.compared {
             // The sum of `real` values would be a `real`.
@@ -215,8 +230,14 @@ impl Dialect for PostgresDialect {
         })
     }
 
-    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, moves_null: bool) {
-        let template = match (descending, moves_null) {
+    fn sort(
+        &self,
+        query: &mut SelectStatement,
+        value: Expr,
+        descending: bool,
+        nulls: Option<Nulls>,
+    ) {
+        let template = match (descending, nulls.is_some()) {
             (false, false) => "? ASC",
             (false, true) => "? ASC NULLS FIRST",
             (true, false) => "? DESC",
@@ -234,10 +255,27 @@ impl Dialect for PostgresDialect {
         }
     }
 
-    fn report_conflict(&self, index: &declared::Index, _: Option<&str>) -> Option<String> {
-        let columns: Vec<_> = index.columns().map(identifier).collect();
-        let first = columns.first().filter(|_| index.deferral == Deferral::Never)?;
-        let condition = index.condition.as_ref().map(|sql| format!(" WHERE ({sql}\n)"));
+    fn report_conflict(
+        &self,
+        table: &declared::Table,
+        index: &declared::Index,
+        _: Option<&str>,
+    ) -> Option<String> {
+        let enclosed = |sql: &str| format!("({}\n)", self.declared(table, sql));
+        let part = |part: &IndexPart| match &part.key {
+            IndexKey::Column(name) => identifier(name),
+            IndexKey::Expression(sql) => enclosed(sql),
+        };
+        let columns: Vec<_> = index.parts.iter().map(part).collect();
+        let others = table.columns.iter().filter(|column| {
+            column.auto.is_none() && !table.key_columns().any(|key| key == column.name)
+        });
+        let mut candidates = index.columns().filter_map(|name| table.column(name)).chain(others);
+        let first = candidates
+            .find(|column| column.generated.is_none())
+            .filter(|_| index.deferral == Deferral::Never)?;
+        let first = identifier(&first.name);
+        let condition = index.condition.as_deref().map(|sql| format!(" WHERE {}", enclosed(sql)));
         Some(format!(
             " ON CONFLICT ({}){} DO UPDATE SET {first} = excluded.{first}",
             columns.join(", "),

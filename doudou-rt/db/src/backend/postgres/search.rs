@@ -23,6 +23,6 @@ pub(super) fn search(
     let [wanted, excluded] = search.quoted("", "-");
     Ok(Found {
         condition: with(format!("{document} @@ {query}"), format!("{wanted}{excluded}")),
-        relevance: with(format!("coalesce(ts_rank({document}, {query}), 0)::float8"), wanted),
+        relevance: with(format!("coalesce(ts_rank({document}, {query}), 0)"), wanted),
     })
 }

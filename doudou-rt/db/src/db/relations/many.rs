@@ -5,13 +5,13 @@ use std::marker::PhantomData;
 
 use sea_query::BinOper;
 
-use super::fetch::{Fetch, KeyOf, Yield, key_of};
+use super::fetch::{Fetch, Yield};
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::Result;
-use crate::query::{Column, Filter, Order, Presence, Selection, count};
-use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Step};
+use crate::query::{Column, Filter, Orders, Presence, Selection, count};
+use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
 use crate::value::{Field, Read};
 
@@ -24,15 +24,15 @@ pub struct Many<T, R> {
     first: Step,
     /// The step from the link table.
     second: Option<Step>,
-    key_of: KeyOf,
-    filter: Option<Rows>,
-    sorts: Vec<Sort>,
+
+    /// `None` stands for all rows, because a constant cannot call `Table::shape`.
+    select: Option<Select>,
     tables: PhantomData<fn() -> (T, R)>,
 }
 
 /// Returns the relation from a row to the rows that refer to it through `column`.
 pub const fn children<T: Table, R: Table, V: Field>(column: Column<R, V, T>) -> Many<T, R> {
-    Many::new(column.to_children(), None, key_of::<V>)
+    Many::new(column.to_children(), None)
 }
 
 /// Returns the relation from a row to the rows that a link table pairs it with. `from` refers to
@@ -41,12 +41,12 @@ pub const fn linked<T: Table, R: Table, Link: Table, V: Field, W>(
     from: Column<Link, V, T>,
     to: Column<Link, W, R>,
 ) -> Many<T, R> {
-    Many::new(from.to_children(), Some(to.to_parent()), key_of::<V>)
+    Many::new(from.to_children(), Some(to.to_parent()))
 }
 
 impl<T: Table, R: Table> Many<T, R> {
-    const fn new(first: Step, second: Option<Step>, key_of: KeyOf) -> Self {
-        Self { first, second, key_of, filter: None, sorts: Vec::new(), tables: PhantomData }
+    const fn new(first: Step, second: Option<Step>) -> Self {
+        Self { first, second, select: None, tables: PhantomData }
     }
 
     /// Matches the rows of `T` with a related row that matches `filter`. `not()` matches all
@@ -56,7 +56,7 @@ impl<T: Table, R: Table> Many<T, R> {
             return Filter::new(Node::Absent);
         }
         let (first, second) = (self.first.relation(), self.second.map(Step::relation));
-        let mut rows = self.filter(filter).rows();
+        let mut rows = self.filter(filter).take().rows;
         if let Some(second) = second {
             rows = Rows::new(first.target, rows.related_through(second));
         }
@@ -65,14 +65,23 @@ impl<T: Table, R: Table> Many<T, R> {
 
     /// Keeps only the related rows that match.
     pub fn filter<P>(mut self, filter: Filter<R, P>) -> Self {
-        self.filter = Some(self.rows().combine(BinOper::And, filter.0));
-        self
+        let select = self.take();
+        let rows = select.rows.combine(BinOper::And, filter.0);
+        Self { select: Some(Select { rows, ..select }), ..self }
     }
 
     /// Appends sort keys for the related rows of each row.
-    pub fn sort(mut self, orders: impl IntoIterator<Item = Order<R>>) -> Self {
-        self.sorts.extend(orders.into_iter().map(|order| order.0));
-        self
+    pub fn sort(mut self, orders: impl Orders<R>) -> Self {
+        let mut select = self.take();
+        orders.append_to(&mut select);
+        Self { select: Some(select), ..self }
+    }
+
+    /// Loads at most this many related rows for each row. `count`, `exists` and `any` ignore it.
+    ///
+    /// With an index on the foreign key and the sort keys, the database reads only those rows.
+    pub fn limit(mut self, rows: u32) -> Self {
+        Self { select: Some(Select { limit: Some(rows.into()), ..self.take() }), ..self }
     }
 
     /// Loads only the given values. With an aggregate among them, the others form the groups.
@@ -80,19 +89,16 @@ impl<T: Table, R: Table> Many<T, R> {
     where
         S: Selection<R, Row: Read + Send + 'static>,
     {
-        let mut terms = Vec::new();
-        selection.push_terms(&mut terms);
-        Related::rows::<S::Row>(self.fetch(Projection::Terms(terms)))
+        let mut fetch = self.fetch();
+        selection.add_to(&mut fetch.select);
+        Related::rows::<S::Row>(fetch)
     }
 
     /// Loads the number of related rows.
-    pub fn count(self) -> Related<T, u64> {
-        let (unsorted, mut terms) = (Self { sorts: Vec::new(), ..self }, Vec::new());
-        Selection::<R>::push_terms(count(), &mut terms);
-        Related::rows::<u64>(Fetch {
-            yields: Yield::Count,
-            ..unsorted.fetch(Projection::Terms(terms))
-        })
+    pub fn count(mut self) -> Related<T, u64> {
+        let mut select = Select::new(self.take().rows);
+        count::<R>().add_to(&mut select);
+        Related::rows::<u64>(Fetch { yields: Yield::Count, select, ..self.fetch() })
     }
 
     /// Loads whether there is a related row.
@@ -105,19 +111,17 @@ impl<T: Table, R: Table> Many<T, R> {
         self.into_related().nest(relations)
     }
 
-    fn rows(&mut self) -> Rows {
-        self.filter.take().unwrap_or_else(|| Rows::new(R::shape(), Node::Absent))
+    fn take(&mut self) -> Select {
+        self.select.take().unwrap_or_else(|| Select::new(Rows::new(R::shape(), Node::Absent)))
     }
 
-    fn fetch(mut self, projection: Projection) -> Fetch {
-        let rows = self.rows();
+    fn fetch(mut self) -> Fetch {
         Fetch {
             operation: "load",
             owner: T::shape(),
             path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
             yields: Yield::List,
-            select: Select { projection, sorts: self.sorts, ..Select::new(rows) },
-            key_of: self.key_of,
+            select: self.take(),
         }
     }
 }
@@ -127,19 +131,19 @@ impl<T: Table, R: Table> IntoRelated for Many<T, R> {
     type Value = Vec<R>;
 
     fn into_related(self) -> Related<T, Vec<R>> {
-        Related::rows::<R>(self.fetch(Projection::Row))
+        Related::rows::<R>(self.fetch())
     }
 }
 
 impl<T, R> Clone for Many<T, R> {
     fn clone(&self) -> Self {
-        Self { filter: self.filter.clone(), sorts: self.sorts.clone(), ..*self }
+        Self { select: self.select.clone(), ..*self }
     }
 }
 
 impl<T, R> fmt::Debug for Many<T, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Many").field("filter", &self.filter).finish_non_exhaustive()
+        f.debug_struct("Many").field("select", &self.select).finish_non_exhaustive()
     }
 }
 
@@ -155,7 +159,7 @@ impl<S: Tenancy> Db<S> {
         admit!(self, P);
         let db = admit!(self, C);
         async move {
-            let fetch = Fetch { operation: "children", ..children(column).fetch(Projection::Row) };
+            let fetch = Fetch { operation: "children", ..children(column).fetch() };
             db.load_rows(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
         }
     }

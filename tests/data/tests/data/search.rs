@@ -1,4 +1,5 @@
 //! Full-text search against a model, and its query plans.
+#![allow(clippy::print_stdout, reason = "cargo shows it to those who ask")]
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -202,15 +203,21 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
         }
 
         let is_postgres = db.backend() == Backend::Postgres;
-        db.insert(item::New { id: 1, body: String::new() }.with([item::STORY.set("running cats")]))
-            .await
-            .unwrap();
+        db.insert(
+            item::New { id: 1, body: String::new() }
+                .with([item::CODE.set("a"), item::STORY.set("running cats")]),
+        )
+        .await
+        .unwrap();
         assert_eq!(
             db.exists(item::search::STORY_IDX.matches("the cat runs")).await.unwrap(),
             is_postgres
         );
-        // All of these words would not fit into a `tsvector`.
-        let long = String::from_iter((0..20_000).map(|number| format!("a w{number:060} ")));
+        // The whole text would be too much for a `tsvector`, or for MySQL's regular expressions.
+        let long = match is_postgres {
+            true => (0..20_000).map(|number| format!("w{number:060} ")).collect(),
+            false => "a ".repeat(500_000),
+        };
         db.patch(0, [book::BODY.set(long)]).await.unwrap();
         assert_eq!(best("two -\"a b\"").await, [0]);
     })
@@ -222,17 +229,22 @@ async fn searches_use_their_index() {
     let rows = setting("DOUDOU_ROWS", 2000).cast_signed();
     on_all(async |db| {
         let db = db.all_tenants();
-        let title = |id| {
-            if id == 7 {
-                "the otter"
-            } else if id % 10 == 0 {
-                "cats"
-            } else {
-                "dogs"
-            }
+        // Building the index afterwards is faster.
+        let remove = match db.backend() {
+            Backend::Sqlite => "DROP TRIGGER `book.doudou_search(title,body)_insert`",
+            Backend::Postgres => "DROP INDEX words",
+            _ => "DROP INDEX words ON book",
         };
-        let books = (0..rows).map(|id| titled(id, title(id)).with([book::BRANCH.set(1)]));
-        db.insert_many(books).await.unwrap();
+        db.execute(remove, ()).await.unwrap();
+        let books = (0..1000).map(|id| titled(id, if id % 10 == 0 { "cats" } else { "dogs" }));
+        db.tenant(1).insert_many(books).await.unwrap();
+        for start in (1000..rows).step_by(1000) {
+            let copy = "INSERT INTO book (id, branch, shelf_id, title) \
+                        SELECT id + ?, branch, shelf_id, title FROM book WHERE id BETWEEN 0 AND 999";
+            db.execute(copy, (start,)).await.unwrap();
+        }
+        db.patch(7, [book::TITLE.set("the otter")]).await.unwrap();
+        db.sync(TABLES).await.unwrap();
         let (explain, signs) = match db.backend() {
             Backend::Sqlite => (
                 "EXPLAIN QUERY PLAN",

@@ -75,8 +75,7 @@ async fn an_index_survives_renames_and_rebuilds_and_leaves_nothing() {
 
         let mut options = Options::default();
         options.prune = true;
-        let mut apply = ApplyOptions::default();
-        apply.allow = vec![Allow::Drop];
+        let apply = ApplyOptions { allow: vec![Allow::Drop], ..ApplyOptions::default() };
         for rest in [item("").replace("i32", "i64"), String::new()] {
             shop.settle(&item(STORY).replace("i32", "i64")).await;
             assert!(shop.has_index().await);
@@ -101,7 +100,7 @@ async fn both_versions_search_during_a_rename() {
         shop.run("INSERT INTO item (id, story) VALUES (4, 'otter')").await;
         shop.run("UPDATE item SET story = 'cat' WHERE id = 2").await;
         shop.start("1.0", &item(BODY)).await.unwrap();
-        remains(shop.command(&item(STORY)).await, "drop the full-text index (body)");
+        remains(shop.command(&item(STORY)).await, "waits for shop 1.0");
         for index in [BODY_IDX, STORY_IDX] {
             assert_eq!(shop.otters(index).await, [1, 3, 4], "{:?}", shop.kind);
         }

@@ -163,6 +163,10 @@ impl Records {
 
     /// Returns a command that repeats a request, without its secrets and its body.
     fn curl(&self, entry: &Entry, path: &str) -> String {
+        // A part of a request may do something else, such as a delete without its `dry=true`.
+        if entry.is_head_cut {
+            return "# No command: the URL or the headers were too long to record.".to_owned();
+        }
         let lines = entry.text(entry.headers);
         let (mut headers, mut host) = (HeaderMap::new(), "localhost");
         for (name, value) in lines.lines().filter_map(|line| line.split_once(':')) {

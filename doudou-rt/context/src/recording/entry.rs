@@ -128,6 +128,8 @@ pub struct Entry {
     pub target: Text,
     /// A line `name:value` for each request header that fitted.
     pub headers: Text,
+    /// Whether the target was shortened, or a header didn't fit.
+    pub is_head_cut: bool,
     /// The first tenant for which it made a database handle.
     pub tenant: Option<Text>,
     /// The time at which the work began.
@@ -155,6 +157,7 @@ impl Entry {
             name: Text::default(),
             target: Text::default(),
             headers: Text::default(),
+            is_head_cut: false,
             tenant: None,
             start,
             duration: None,
@@ -179,15 +182,16 @@ impl Entry {
         self.spans.clear();
         self.text.clear();
         self.tenant = None;
+        self.is_head_cut = false;
         (self.key, self.origin, self.start, self.omitted) = (key, origin, start, 0);
         (self.duration, self.outcome) = (None, Outcome::Unfinished);
-        (self.id, self.name) = (self.push(id), self.push(shortened(name)));
+        (self.id, self.name) = (self.push(id), self.push(&shortened(name)));
         (self.target, self.headers, self.traced) = Default::default();
     }
 
     pub(super) fn set_tenant(&mut self, tenant: &str) {
         if self.tenant.is_none() {
-            self.tenant = Some(self.push(shortened(tenant)));
+            self.tenant = Some(self.push(&shortened(tenant)));
         }
     }
 
@@ -197,7 +201,8 @@ impl Entry {
         target: &str,
         headers: impl Iterator<Item = (&'a str, &'a [u8])>,
     ) {
-        self.target = self.push(shortened(target));
+        self.target = self.push(&shortened(target));
+        self.is_head_cut = target.len() > LONGEST_TEXT;
         let start = self.text.len();
         for (name, value) in headers {
             if self.text.len() + name.len() + value.len() < LONGEST_HEAD {
@@ -205,6 +210,8 @@ impl Entry {
                 self.text.push(b':');
                 self.text.extend_from_slice(value);
                 self.text.push(b'\n');
+            } else {
+                self.is_head_cut = true;
             }
         }
         self.headers = Text(start as u32, self.text.len() as u32);
@@ -230,7 +237,7 @@ impl Entry {
         if self.duration.is_some() {
             return None;
         }
-        let text = shortened(text);
+        let text = &*shortened(text);
         let same =
             self.spans.iter().rposition(|it| it.kind == span.kind && self.bytes(it.text) == text);
         let is_notable = span.duration.is_some_and(|it| it >= SLOW || span.outcome.is_failure());
@@ -261,6 +268,11 @@ impl Entry {
     }
 }
 
-fn shortened(text: &str) -> &[u8] {
-    &text.as_bytes()[..text.floor_char_boundary(LONGEST_TEXT)]
+/// Cuts a long text, and marks the cut.
+fn shortened(text: &str) -> Cow<'_, [u8]> {
+    if text.len() <= LONGEST_TEXT {
+        return text.as_bytes().into();
+    }
+    let end = text.floor_char_boundary(LONGEST_TEXT - '…'.len_utf8());
+    [&text[..end], "…"].concat().into_bytes().into()
 }

@@ -327,3 +327,17 @@ fn the_log_and_the_recording_name_the_tenant() {
     node.program.wait_for_log(r#"tenant="42""#);
     eventually(|| node.requests("").to_string().contains(r#""tenant":"42""#));
 }
+
+#[test]
+fn no_command_repeats_a_part_of_a_request() {
+    let node = start(&program::new_ip(), None, &[]);
+    for (id, query, header, start) in
+        [("whole", 9, 9, "curl"), ("url", 3000, 9, "#"), ("head", 9, 9000, "#")]
+    {
+        let headers = [format!("x-request-id: {id}"), format!("x-note: {}", "n".repeat(header))];
+        node.get(&format!("/tickets/1?q={}", "q".repeat(query)), &[&headers[0], &headers[1]]);
+        let shown = || node.requests(&format!("show={id}"));
+        eventually(|| shown()["curl"].is_string());
+        assert!(shown()["curl"].as_str().unwrap().starts_with(start), "{id}");
+    }
+}

@@ -1,4 +1,4 @@
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, NaiveDate, NaiveDateTime, Utc};
 use doudou_ddl::Table;
 use rust_decimal::Decimal;
 
@@ -39,18 +39,23 @@ pub struct Account {
     #[dd(tenant)]
     pub org: i64,
     pub email: String,
+    pub seen_at: NaiveDateTime,
     pub visits: i32,
 }
 
 /// An [`Account`] for a database that indexes no expressions.
 #[derive(Debug, Table)]
-#[dd(unique(name = "member_login", columns(org, login)))]
+#[dd(unique(name = "member_login", columns(org, login, day)))]
 pub struct Member {
     #[dd(pk, auto)]
     pub id: i64,
     #[dd(tenant)]
     pub org: i64,
+    #[dd(charset = "latin1")]
     pub email: String,
+    pub seen_at: NaiveDateTime,
+    #[dd(generated = "seen_at", stored)]
+    pub day: Option<NaiveDate>,
     #[dd(generated = "lower(email)", stored)]
     pub login: Option<String>,
     pub visits: i32,

@@ -65,7 +65,13 @@ impl Db {
     }
 
     fn of_tenant(&self, id: Bound) -> Self {
-        let text: Arc<str> = id.to_tagged()[1..].into();
+        let text: Arc<str> = match &id {
+            Bound::Text(text) => text.as_str().into(),
+            Bound::Integer(number) if let Ok(number) = i64::try_from(*number) => {
+                number.to_string().into()
+            }
+            _ => id.to_tagged()[1..].into(),
+        };
         Current::set_tenant(&text);
         recording::set_tenant(&text);
         self.with_view(|view| view.reach = Reach::One(id, text))

@@ -346,7 +346,8 @@ fn unique_values(
         } else if shape.key().is_empty() && !builder.can.update_returns {
             return None;
         } else {
-            computed = computed.combine(BinOper::And, builder.same_part(shape, &part.key, row)?);
+            computed =
+                computed.combine(BinOper::And, builder.same_part(shape, (index, &part.key), row)?);
         }
     }
     (index.kind <= IndexKind::Unique).then_some((pairs, computed))

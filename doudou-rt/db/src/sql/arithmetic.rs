@@ -66,7 +66,13 @@ impl Scope<'_> {
                 column.name
             )));
         }
-        self.finish(self.number(formula)?, column, form)
+        let value = self.finish(self.number(formula)?, column, form)?;
+        // The value is checked for its field before it is stored, so it must be rounded already.
+        Ok(if self.layout.admits_unreadable(at) {
+            self.dialect.fit(value, &form.stored)
+        } else {
+            value
+        })
     }
 
     /// Returns a number in the form that a column stores.

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Nulls, TableName};
+use doudou_schema::declared::{self, TableName};
 use sea_query::{
     BinOper, Expr, Func, InsertStatement, Order, QueryBuilder, QueryStatement, SelectStatement,
     SqlWriterValues, Value,
@@ -60,6 +60,8 @@ pub(crate) struct Capabilities {
     pub(crate) rewrites_strings: bool,
     /// Whether the error for a violated foreign key names it.
     pub(crate) names_foreign_keys: bool,
+    /// Whether every foreign key has an index.
+    pub(crate) indexes_foreign_keys: bool,
     /// The number of leading bytes by which values are sorted, if the others are ignored.
     pub(crate) sorted_bytes: Option<usize>,
     /// The maximum number of arguments of a statement.
@@ -228,18 +230,9 @@ pub(crate) trait Dialect: Send + Sync {
         Func::cust(function).arg(value).into()
     }
 
-    /// Adds a sort key. `nulls` is set only if the database would put `NULL` at the other end.
-    fn sort(
-        &self,
-        query: &mut SelectStatement,
-        value: Expr,
-        descending: bool,
-        nulls: Option<Nulls>,
-    ) {
-        if let Some(place) = nulls {
-            let order = if place == Nulls::First { Order::Desc } else { Order::Asc };
-            query.order_by_expr(fill("(?) IS NULL", value.clone()), order);
-        }
+    /// Adds a sort key. `moves_null` is set only without [`Capabilities::sorts_null_first`], for a
+    /// key whose `NULL` must be made the least value.
+    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, _moves_null: bool) {
         query.order_by_expr(value, if descending { Order::Desc } else { Order::Asc });
     }
 
@@ -254,6 +247,22 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns a decimal in the form that a column stores.
     fn unscaled(&self, number: Scaled, _: &Column, _: &Form) -> Result<Expr> {
         Ok(number.value)
+    }
+
+    /// Rounds or spells the result of an expression as a column of this type stores it.
+    fn fit(&self, value: Expr, ty: &Type) -> Expr {
+        match ty {
+            Type::Date => fill("CAST(? AS date)", value),
+            Type::Decimal { scale, .. } => {
+                fill(&format!("round(?, {scale})"), self.widen(value, ty))
+            }
+            _ => value,
+        }
+    }
+
+    /// Converts a text to the character set of a column.
+    fn in_charset(&self, text: Expr, _: &declared::Table, _: &declared::Column) -> Expr {
+        text
     }
 
     /// Returns the sum of a column's view, or 0.

@@ -74,7 +74,7 @@ impl Builder {
         }
         for (at, sort) in select.sorts.iter().enumerate() {
             let value = Expr::col((LIST, sort_name(at)));
-            self.dialect.sort(&mut clauses, value, sort.descending, self.moved_nulls(select, sort));
+            self.add_sort(&mut clauses, (&own, value), select, sort)?;
         }
         let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
         let writer = self.write_select(writer, select, self.source(select, Content::Listed)?);

@@ -100,7 +100,9 @@ impl Scope<'_> {
     /// Returns a formula as the new value of a column.
     pub(super) fn assigned(&self, formula: &Formula, column: usize) -> Result<Expr> {
         match &*formula.source {
-            Source::Sql(sql, inputs) => self.handwritten_value(sql, inputs),
+            Source::Sql(sql, inputs) => Ok(self
+                .dialect
+                .fit(self.handwritten_value(sql, inputs)?, &self.layout.forms[column].stored)),
             _ => self.arithmetic_for(formula, column),
         }
     }

@@ -1,13 +1,13 @@
 //! Finds the row that a new one would meet in an index of expressions.
 
-use doudou_schema::declared::IndexKey;
+use doudou_schema::declared::{Index, IndexKey};
 use sea_query::{Expr, ExprTrait as _, Query};
 
 use super::builder::Builder;
 use super::scope::Scope;
 use super::tree::{Changes, Indexed, Node};
 use crate::error::Result;
-use crate::table::Shape;
+use crate::table::{Shape, Type};
 use crate::value::Bound;
 
 impl Builder {
@@ -15,7 +15,7 @@ impl Builder {
     pub(crate) fn same_part(
         &self,
         shape: &'static Shape,
-        key: &'static IndexKey,
+        (index, key): (&Index, &'static IndexKey),
         row: &Changes,
     ) -> Option<Node> {
         let (sql, column) = match key {
@@ -35,7 +35,12 @@ impl Builder {
         };
         let values =
             self.scope(shape, None).named_in(sql).into_iter().map(value).collect::<Option<_>>()?;
-        Some(Node::Indexed(Box::new(Indexed { sql, column, values })))
+        Some(Node::Indexed(Box::new(Indexed {
+            sql,
+            column,
+            values,
+            matches_null: index.nulls_not_distinct,
+        })))
     }
 }
 
@@ -50,12 +55,16 @@ impl Scope<'_> {
         let mut given = vec![Expr::cust("1")];
         empty.expr(Expr::cust("1"));
         for (at, value) in &part.values {
-            empty.column(self.shape.columns()[*at].name.as_str());
-            given.push(match value {
-                Bound::Null => Expr::cust("NULL"),
-                value => self
-                    .dialect
-                    .operand(self.store(*at, value.clone())?, &self.layout.forms[*at].stored),
+            let column = &self.shape.columns()[*at];
+            let ty = &self.layout.forms[*at].stored;
+            let argument = self.dialect.operand(self.store(*at, value.clone())?, ty);
+            empty.column(column.name.as_str());
+            given.push(match (value, ty) {
+                (Bound::Null, _) => Expr::cust("NULL"),
+                (_, Type::Text { .. } | Type::Enum(_)) => {
+                    self.dialect.in_charset(argument, self.shape.table(), column)
+                }
+                _ => argument,
             });
         }
         empty.from(self.builder.table_ref(self.shape)).and_where(Expr::Constant(false.into()));
@@ -63,8 +72,15 @@ impl Scope<'_> {
         let template = format!(
             "(SELECT ? FROM (SELECT * FROM ? AS doudou_types UNION ALL SELECT {marks}) AS doudou_new)"
         );
-        let parts = [self.declared(part.sql), empty.into()].into_iter().chain(given);
-        let own = part.column.map_or_else(|| self.declared(part.sql), |at| self.column(at));
-        Ok(own.eq(Expr::cust_with_exprs(template, parts)))
+        let expression = self.declared(part.sql);
+        let (own, new) = match part.column {
+            Some(at) => {
+                (self.column(at), self.dialect.fit(expression, &self.layout.forms[at].stored))
+            }
+            None => (expression.clone(), expression),
+        };
+        let new = Expr::cust_with_exprs(template, [new, empty.into()].into_iter().chain(given));
+        let equal = own.clone().eq(new.clone());
+        Ok(if part.matches_null { equal.or(own.is_null().and(new.is_null())) } else { equal })
     }
 }

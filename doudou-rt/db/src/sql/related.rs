@@ -42,7 +42,8 @@ impl Builder {
     /// Selects the related rows of some owners. A limit applies to each owner.
     ///
     /// Each then gets a query of its own in a union, which stops early in an index. A window function
-    /// would read all rows of the owners, and MariaDB and SQLite have no lateral join.
+    /// would read all rows of the owners, and MariaDB and SQLite have no lateral join. The databases append the
+    /// parts of `UNION ALL` as they come, although SQL promises no order; the tests check that.
     pub(crate) fn select_related(&self, select: &Select) -> Result<Statement> {
         let Some(owners) = select.owners.as_deref().filter(|_| select.is_limited()) else {
             return self.select(select);

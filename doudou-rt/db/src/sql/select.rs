@@ -5,6 +5,7 @@ use sea_query::{BinOper, Expr, ExprTrait as _, LockType, Query, QueryStatement, 
 
 use super::builder::{Builder, Effect, Statement, Writer};
 use super::cache::Outline;
+use super::dialect::fill;
 use super::folded::sort_name;
 use super::formula::formula_name;
 use super::scope::Scope;
@@ -54,7 +55,7 @@ impl Builder {
         let is_one_scan = self.can.joins_ranges || !select.formulas.is_empty();
         // An index that has `NULL` at its other end can still serve each of the two parts.
         if let ([Node::Absent], Some(&first)) = (&ranges[..], select.sorts.first())
-            && self.moved_nulls(select, &first).is_some()
+            && self.moves_null(select, &first)
             && !is_one_scan
         {
             let parts = [first.has_null_first(), !first.has_null_first()];
@@ -95,11 +96,34 @@ impl Builder {
         .map(|statement| reading(statement, select))
     }
 
-    /// Returns the place of `NULL` if a sort key must state it. That keeps an index from serving the
-    /// order, unless it declares the same place.
-    pub(super) fn moved_nulls(&self, select: &Select, sort: &Sort) -> Option<Nulls> {
+    /// Adds a sort key of a query, with `NULL` in its place.
+    pub(super) fn add_sort(
+        &self,
+        query: &mut SelectStatement,
+        (scope, value): (&Scope<'_>, Expr),
+        select: &Select,
+        sort: &Sort,
+    ) -> Result<()> {
+        let moves_null = self.moves_null(select, sort);
+        if moves_null && self.can.sorts_null_first {
+            // A server may not see that the test follows from the groups.
+            let is_group = select.groups().is_some() && !sort.term.is_aggregate();
+            let test = if is_group {
+                fill("min(? IS NULL)", scope.term(sort.term)?)
+            } else {
+                fill("(?) IS NULL", value.clone())
+            };
+            self.dialect.sort(query, test, sort.has_null_first(), false);
+        }
+        self.dialect.sort(query, value, sort.descending, moves_null && !self.can.sorts_null_first);
+        Ok(())
+    }
+
+    /// Returns whether a sort key must say where `NULL` belongs. That keeps an index from serving
+    /// the order, unless it declares the same place.
+    fn moves_null(&self, select: &Select, sort: &Sort) -> bool {
         if sort.has_null_least() == self.can.sorts_null_first {
-            return None;
+            return false;
         }
         let Sort { term, path, .. } = *sort;
         let shape = select.rows.shape;
@@ -108,12 +132,11 @@ impl Builder {
                 && part.nulls == Some(if part.descending { Nulls::Last } else { Nulls::First })
                 && sort.has_null_least()
         };
-        let is_moved = !path.is_empty()
+        !path.is_empty()
             || select.is_nullable(term.column)
                 && term.function != Some(Function::Count)
                 && (!select.rows.node.settles_null(term)
-                    || shape.indexes().any(|index| index.parts.iter().any(declares_place)));
-        is_moved.then_some(if sort.has_null_first() { Nulls::First } else { Nulls::Last })
+                    || shape.indexes().any(|index| index.parts.iter().any(declares_place)))
     }
 
     /// Counts the result rows, ignoring limit and offset.
@@ -292,7 +315,7 @@ impl Builder {
                 query.expr_as(value, sort_name(at));
                 value = Expr::col(sort_name(at));
             }
-            self.dialect.sort(&mut query, value, sort.descending, self.moved_nulls(select, sort));
+            self.add_sort(&mut query, (&scope, value), select, sort)?;
         }
         Ok(query)
     }

@@ -244,6 +244,8 @@ pub(crate) struct Indexed {
     pub(crate) column: Option<usize>,
     /// The new row's values in the columns that the expression uses.
     pub(crate) values: Vec<(usize, Bound)>,
+    /// Whether the index takes two `NULL` for equal.
+    pub(crate) matches_null: bool,
 }
 
 /// The elements that a list is searched for, as JSON texts. There is at least one.

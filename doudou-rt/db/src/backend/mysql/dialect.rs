@@ -51,6 +51,7 @@ impl MySqlDialect {
             has_zero_dates: true,
             rewrites_strings: true,
             names_foreign_keys: true,
+            indexes_foreign_keys: true,
             sorted_bytes: Some(1024),
             max_arguments: 65_535,
             max_bytes: packet,
@@ -264,6 +265,21 @@ impl Dialect for MySqlDialect {
             Type::Float { .. } => fill("(? + 0e0)", number),
             _ => number,
         }
+    }
+
+    fn in_charset(&self, text: Expr, table: &declared::Table, column: &declared::Column) -> Expr {
+        let stated = [&column.collation, &column.charset, &table.collation, &table.charset];
+        let stated = stated.into_iter().flatten().next().map_or("utf8mb4", String::as_str);
+        let charset = stated.split('_').next().unwrap_or(stated);
+        if charset.starts_with("utf8") {
+            return text;
+        }
+        let mut target = format!("USING {})", self.quote(charset));
+        // The conversion has the default collation, which would clash with another one.
+        if stated != charset {
+            target = format!("{target} COLLATE {}", self.quote(stated));
+        }
+        Expr::cust_with_exprs("CONVERT(? ?", [text, Expr::cust(target)])
     }
 
     fn sum(&self, view: Expr, _: &Column, _: &Form) -> Result<Expr> {

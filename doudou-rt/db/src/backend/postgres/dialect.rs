@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Deferral, IndexKey, IndexPart, Nulls, TableName};
+use doudou_schema::declared::{self, Deferral, IndexKey, IndexPart, TableName};
 use doudou_schema::postgres::names::{clip, identifier, qualified};
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
@@ -42,6 +42,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     has_zero_dates: false,
     rewrites_strings: false,
     names_foreign_keys: true,
+    indexes_foreign_keys: false,
     sorted_bytes: None,
     max_arguments: 65_535,
     max_bytes: 1_000_000_000,
@@ -225,14 +226,8 @@ impl Dialect for PostgresDialect {
         })
     }
 
-    fn sort(
-        &self,
-        query: &mut SelectStatement,
-        value: Expr,
-        descending: bool,
-        nulls: Option<Nulls>,
-    ) {
-        let template = match (descending, nulls.is_some()) {
+    fn sort(&self, query: &mut SelectStatement, value: Expr, descending: bool, moves_null: bool) {
+        let template = match (descending, moves_null) {
             (false, false) => "? ASC",
             (false, true) => "? ASC NULLS FIRST",
             (true, false) => "? DESC",

@@ -47,6 +47,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     has_zero_dates: false,
     rewrites_strings: false,
     names_foreign_keys: false,
+    indexes_foreign_keys: true,
     sorted_bytes: None,
     max_arguments: 32_766,
     max_bytes: 1_000_000_000,
@@ -265,6 +266,25 @@ impl Dialect for SqliteDialect {
     fn unscaled(&self, number: Scaled, column: &Column, form: &Form) -> Result<Expr> {
         let units = Units::of(column, form)?.ok_or_else(|| inexact(column))?;
         Ok(units.write(exact(number.at(units.scale), column)))
+    }
+
+    fn fit(&self, value: Expr, ty: &Type) -> Expr {
+        let template = match *ty {
+            Type::Date => "coalesce(date(?), ?)".to_owned(),
+            // A text is a stored decimal, whose digits a float might lose.
+            Type::Decimal { scale, .. } => format!(
+                "iif(typeof(?) IN ('text', 'null'), ?, printf('%.{scale}f', round(?, {scale})))"
+            ),
+            // SQLite's own functions write a space before the time.
+            Type::DateTime { digits, is_utc } => format!(
+                "iif(? LIKE '% %', substr(replace(?, ' ', 'T') || iif(? LIKE '%.%', '', '.') \
+                 || '000000', 1, {}) || '{}', ?)",
+                19 + digits + u8::from(digits > 0),
+                if is_utc { "Z" } else { "" }
+            ),
+            _ => return value,
+        };
+        fill(&template, value)
     }
 
     fn sum(&self, view: Expr, column: &Column, form: &Form) -> Result<Expr> {

@@ -1,6 +1,7 @@
 //! Reads the related rows of many rows, and groups them by their owners.
 
 use crate::db::handle::Db;
+use crate::driver::errors::warn_once;
 use crate::error::Result;
 use crate::sql::tree::{Owners, Relation, Select};
 use crate::table::Shape;
@@ -90,11 +91,11 @@ impl Found {
 impl Fetch {
     /// Returns the rows of each key. Owners that share a row each get a copy.
     pub(super) async fn run<R: Read, V: Gather<R>>(
-        self,
+        mut self,
         db: &Db,
         keys: &[Bound],
     ) -> Result<Vec<Option<V>>> {
-        let most = if self.yields == Yield::Parent { 1 } else { usize::MAX };
+        let most = if self.yields == Yield::Parent { 1 } else { self.lift_limit(db) };
         let keys = keys.chunks(self.path[0].columns.len());
         let found = self.find(db, distinct(keys.clone()), R::WIDTH).await?;
         let mut values = Vec::with_capacity(keys.len());
@@ -106,6 +107,24 @@ impl Fetch {
             values.push(Some(value));
         }
         Ok(values)
+    }
+
+    /// Removes a limit that would make the database scan a table once for each owner. Returns the
+    /// number of rows that each owner keeps.
+    fn lift_limit(&mut self, db: &Db) -> usize {
+        let Some(limit) = self.select.limit else { return usize::MAX };
+        let Relation { target, target_columns, .. } = self.path[0];
+        let mut names = target_columns.iter().map(|column| &target.columns()[*column].name);
+        if !db.0.shared.pool.source.builder().can.indexes_foreign_keys
+            && !names.any(|name| target.indexes().any(|index| target.leads(index, name)))
+        {
+            self.select.limit = None;
+            warn_once(format!(
+                "a `limit` reads all related rows of `{}`; give their foreign key `#[dd(index)]`",
+                target.name()
+            ));
+        }
+        limit as usize
     }
 
     async fn find(mut self, db: &Db, mut keys: Vec<&[Bound]>, width: usize) -> Result<Found> {

@@ -151,6 +151,9 @@ async fn reads(db: &Db<Tenant>, lines: &[Line], formula: &Formula, values: &[Opt
     sorts(db, query, |at| (lines[at].checked, values[at].is_none(), values[at])).await;
     sorts(db, line::all().sort((formula.to::<f64>() / 3.0).asc()), |at| values[at]).await;
 
+    let flags = line::all().select(CHECKED).distinct().sort(CHECKED.asc().nulls_last());
+    assert!(db.list(flags).await.unwrap().is_sorted_by_key(|flag| (flag.is_none(), *flag)));
+
     let mut groups = BTreeMap::<_, (u64, i64)>::new();
     for (line, value) in lines.iter().zip(values) {
         let group = groups.entry(*value).or_default();
@@ -254,6 +257,13 @@ async fn writes(db: &Db<Tenant>, mut lines: Vec<Line>, formula: &Formula, values
         changed.push(line.clone());
     }
     assert_eq!(by_id(db.update_returning(QUANTITY.gt(1), sets).await.unwrap()), changed);
+
+    let doubled = PRICE.set_from(sql::<Decimal, _>("? * 2", (PRICE,)));
+    lines[0].price *= Decimal::TWO;
+    assert_eq!(db.patch((1, 0), doubled).await.unwrap(), lines[0]);
+    let touched = SOLD_AT.set_from(sql::<DateTime<chrono::Utc>, _>("'2026-01-02 03:04:05'", ()));
+    lines[0].sold_at = "2026-01-02T03:04:05Z".parse().unwrap();
+    assert_eq!(db.patch((1, 0), touched).await.unwrap(), lines[0]);
 
     let delete = async || db.delete_returning(RETURNED.ge(0)).await.unwrap();
     let deleted = futures_util::future::join_all([delete(), delete()]).await.concat();

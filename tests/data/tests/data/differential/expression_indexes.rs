@@ -15,6 +15,7 @@ macro_rules! check {
     ($name:expr, $pool:expr, $table:ident, $index:ident) => {{
         let random = &mut StdRng::seed_from_u64(1);
         let mut model = BTreeMap::<(i64, String), i32>::new();
+        let seen_at = "2026-01-05T09:00:00".parse().unwrap();
         let index = $table::unique::$index;
         for round in 0..12 {
             let calls = [(); 4].map(|()| {
@@ -25,7 +26,7 @@ macro_rules! check {
                 *model.entry((*org, email.to_lowercase())).or_default() += 1;
             }
             let visit = async |(org, email): (i64, String)| {
-                let new = $table::New { email: email.clone(), visits: 1 };
+                let new = $table::New { email: email.clone(), seen_at, visits: 1 };
                 let row =
                     $pool.tenant(org).upsert_with(new, index, $table::VISITS.increase(1)).await;
                 let row = row.unwrap_or_else(|error| panic!("{}: {error}", $name));
@@ -37,7 +38,8 @@ macro_rules! check {
         let found = $pool.all_tenants().list(query).await.unwrap();
         assert_eq!(BTreeMap::from_iter(found), model, "{}", $name);
 
-        let rows = ["x", "y", "X"].map(|email| $table::New { email: email.into(), visits: 0 });
+        let rows =
+            ["x", "y", "X"].map(|email| $table::New { email: email.into(), seen_at, visits: 0 });
         let rows = $pool.tenant(1).upsert_many(rows, index).await.unwrap();
         assert_eq!((rows[2].id, &*rows[2].email), (rows[0].id, "X"), "{}", $name);
     }};

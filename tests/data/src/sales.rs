@@ -32,7 +32,7 @@ pub struct Line {
 }
 
 #[derive(Debug, Table)]
-#[dd(unique(name = "login", columns(org, expr = "lower(email)")))]
+#[dd(unique(name = "login", columns(org, expr = "lower(`email`)")))]
 pub struct Account {
     #[dd(pk, auto)]
     pub id: i64,

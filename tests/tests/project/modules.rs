@@ -94,7 +94,10 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
     let mut found: Vec<_> = missing.map(|name| format!("`{name}` is not in the order")).collect();
     found.extend(unknown.map(|name| format!("`{name}` is not a module")));
 
-    let (of_root, of_parent) = (reexports(&code[""], true), reexports(tokens, parent.is_empty()));
+    let of_root = reexports(&code[""], true);
+let mut of_parent = reexports(tokens, parent.is_empty());
+// A function may share its name with a module, which a path then means.
+of_parent.retain(|(name, _)| !children.contains(name));
     // Returns the name that a path takes from the parent, also through the crate root.
     let name_in_parent = |path: &Vec<_>| match path.strip_prefix(parent) {
         Some(rest) => rest.first().copied(),

@@ -66,7 +66,10 @@ pub(super) fn enclosed(sql: &str) -> Result<(), String> {
 }
 
 /// Translates the spellings that only MySQL has. SQL that PostgreSQL printed stays as it is.
-pub(super) fn translate(table: &Table, sql: &str) -> Result<String, String> {
+///
+/// # Errors
+/// The SQL is not one expression.
+pub fn translate(table: &Table, sql: &str) -> Result<String, String> {
     let is_bool = |token: &Token<'_>| {
         token.name().and_then(|name| table.column(&name)).is_some_and(|it| it.ty == Type::Bool)
     };

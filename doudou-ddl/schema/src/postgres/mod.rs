@@ -48,3 +48,5 @@ mod vacuum;
 
 #[cfg(feature = "postgres")]
 pub use connection::Connection;
+#[cfg(feature = "postgres")]
+pub use expression::translate;

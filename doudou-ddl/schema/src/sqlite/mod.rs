@@ -45,3 +45,5 @@ pub use describe::describe;
 pub use error::Error;
 pub use open::{connect_options, open};
 pub use run::{apply, definitions, plan};
+#[doc(hidden)]
+pub use write::expression as translate;

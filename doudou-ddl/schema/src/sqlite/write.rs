@@ -243,7 +243,10 @@ pub(super) const UUID: &str = "lower(printf('%s-%s-4%.3s-a%.3s-%s', hex(randombl
                     hex(randomblob(2)), hex(randomblob(2)), hex(randomblob(6))))";
 
 /// Translates an expression: quoting, and the operators and functions whose meaning differs.
-fn expression(table: &Table, sql: &str) -> Result<String, Error> {
+///
+/// # Errors
+/// The SQL has an open quote or comment.
+pub fn expression(table: &Table, sql: &str) -> Result<String, Error> {
     match &*sql.to_lowercase() {
         "uuid()" => return Ok(UUID.to_owned()),
         "curdate()" | "current_date()" => return Ok("current_date".to_owned()),

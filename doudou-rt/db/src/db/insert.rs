@@ -18,6 +18,8 @@ use crate::value::{Bound, Fetched};
 /// Limits of one statement of `insert_many`, below those of the database.
 const MAX_ROWS: usize = 1000;
 const MAX_BYTES: usize = 32 << 20;
+/// Each formula has its own text, and may repeat its arguments.
+const MAX_FORMULAS: usize = 200;
 /// The largest `insert_many` that shares a transaction with other writes.
 const MAX_SHARED_ROWS: usize = 100;
 
@@ -115,9 +117,16 @@ impl Db {
 pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
     let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
     let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
+    let of_value = |value: &Bound| match value {
+        Bound::Text(text) | Bound::Decimal(text) => 48 + text.len(),
+        Bound::Bytes(bytes) => 48 + bytes.len(),
+        _ => 48,
+    };
     let size = |(_, change): &(usize, Change)| match change {
-        Change::To(Bound::Text(text) | Bound::Decimal(text)) => 48 + text.len(),
-        Change::To(Bound::Bytes(bytes)) => 48 + bytes.len(),
+        Change::To(value) => of_value(value),
+        Change::Computed(formula) => {
+            max_bytes / MAX_FORMULAS + formula.values().into_iter().map(of_value).sum::<usize>()
+        }
         _ => 48,
     };
     let (mut batches, mut rest) = (Vec::new(), rows);

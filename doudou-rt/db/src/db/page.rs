@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use doudou_schema::declared::names;
 use futures_util::{Stream, TryStreamExt as _, stream};
 use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
@@ -179,7 +180,11 @@ fn check_pageable(select: &Select, size: u32) -> Result<()> {
 
 /// Identifies a sort key within a cursor.
 fn label(select: &Select, sort: Sort) -> String {
-    let name = select.rows.shape.columns().get(sort.term.column).map_or("", |column| &column.name);
+    let name = match select.formula(sort.term.column) {
+        // A cursor must not reveal SQL.
+        Some(formula) => &names::hashed("", [].iter(), &formula.outline()),
+        None => &select.rows.shape.columns()[sort.term.column].name,
+    };
     let nulls = if sort.has_null_least() { "" } else { "^" };
     format!("{name}{nulls}{}", if sort.descending { '<' } else { '>' })
 }

@@ -42,6 +42,16 @@ pub enum Input {
     Column(usize),
 }
 
+impl Input {
+    fn column(&self) -> Option<usize> {
+        if let Self::Column(column) = self { Some(*column) } else { None }
+    }
+
+    fn value(&self) -> Option<&Bound> {
+        if let Self::Value(value) = self { Some(value) } else { None }
+    }
+}
+
 impl PartialEq for Formula {
     fn eq(&self, other: &Self) -> bool {
         self.source == other.source && self.field.kind == other.field.kind
@@ -54,6 +64,33 @@ impl Formula {
             source: Arc::new(source),
             field: &const { FieldType::of::<V>() },
             is_nullable: V::NULLABLE,
+        }
+    }
+
+    /// Describes the formula without its values.
+    pub(crate) fn outline(&self) -> String {
+        match &*self.source {
+            Source::Term(term) => format!("{term:?}"),
+            Source::Value(_) => "?".to_owned(),
+            Source::Converted(inner) => inner.outline(),
+            Source::Arithmetic(left, operator, right) => {
+                format!("({} {operator:?} {})", left.outline(), right.outline())
+            }
+            Source::Sql(sql, inputs) => {
+                format!("{sql} {:?}", Vec::from_iter(inputs.iter().map(Input::column)))
+            }
+            Source::Relevance(_) => "relevance".to_owned(),
+        }
+    }
+
+    /// Returns the values that the program gave it.
+    pub(crate) fn values(&self) -> Vec<&Bound> {
+        match &*self.source {
+            Source::Term(_) | Source::Relevance(_) => Vec::new(),
+            Source::Value(value) => vec![value],
+            Source::Converted(inner) => inner.values(),
+            Source::Arithmetic(left, _, right) => [left.values(), right.values()].concat(),
+            Source::Sql(_, inputs) => inputs.iter().filter_map(Input::value).collect(),
         }
     }
 }
@@ -147,10 +184,7 @@ impl Scope<'_> {
                 [left, right].map(|side| self.inputs(side, by_name)).concat()
             }
             Source::Sql(sql, inputs) => {
-                let typed = inputs.iter().filter_map(|input| match input {
-                    Input::Column(column) => Some(*column),
-                    Input::Value(_) => None,
-                });
+                let typed = inputs.iter().filter_map(Input::column);
                 typed.chain(self.named_in(if by_name { sql } else { "" })).collect()
             }
         }

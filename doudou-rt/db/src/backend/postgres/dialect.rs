@@ -293,6 +293,10 @@ impl Dialect for PostgresDialect {
         Some((SKIP_IDS, vec![qualified(table).into(), clip(column).into(), id.into()]))
     }
 
+    fn declared(&self, table: &declared::Table, sql: &str) -> String {
+        doudou_schema::postgres::translate(table, sql).unwrap_or_else(|_| sql.to_owned())
+    }
+
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
         handwritten::condition(sql, arguments)
     }

@@ -336,6 +336,11 @@ impl Dialect for SqliteDialect {
     /// A transaction holds the lock of the whole database, so no conflict can arise after a read.
     fn lock_conflict(&self, _: &mut InsertStatement, _: &declared::Table, _: &str) {}
 
+    fn declared(&self, table: &declared::Table, sql: &str) -> String {
+        let table = doudou_schema::mysql::lower::lenient(table);
+        doudou_schema::sqlite::translate(&table, sql).unwrap_or_else(|_| sql.to_owned())
+    }
+
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr> {
         let empty = Catalogue::default();
         handwritten::condition(sql, arguments, self.catalogue.as_deref().unwrap_or(&empty), table)

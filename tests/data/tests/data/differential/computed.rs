@@ -227,6 +227,11 @@ async fn refusals(db: &Db<Tenant>, lines: &[Line]) {
     fails!(db.list((PRICE / Decimal::TEN).is_null()), Error::Unsupported(_), "quotient");
     fails!(db.update_where(ID.ge(0), QUANTITY.set_from(QUANTITY - 9)), Error::Invalid { .. });
     fails!(db.update_returning(ID.ge(0), ID.increase(99)), Error::Unsupported(_));
+    let cursor = db.page_after(line::all().sort((ID + 1).asc()), None, 1).await.unwrap().next;
+    fails!(
+        db.page_after(line::all().sort((ID * 2).asc()), cursor.as_deref(), 1),
+        Error::Invalid { .. }
+    );
     let overflow = line::all().select(ID * i64::MAX);
     fails!(db.list(overflow), Error::Invalid { .. } | Error::Decode { .. });
     let copy = lines[0].into_insert().with(ID.set_from(ID + 99));

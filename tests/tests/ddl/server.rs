@@ -33,14 +33,18 @@ pub(crate) struct TestServer {
 }
 
 /// Every server under test, the private MariaDB first. The tests of tables also get a private
-/// MySQL. Starts them at the first call.
+/// MySQL, and with `DOUDOU_WITH_MYSQL` all tests do. Starts them at the first call.
 pub(crate) fn servers() -> &'static [TestServer] {
     static SERVERS: OnceLock<Vec<TestServer>> = OnceLock::new();
     SERVERS.get_or_init(|| {
         let others = other_urls().filter(|url| !url.starts_with("postgres"));
-        let mysql = (env!("CARGO_CRATE_NAME") == "ddl").then(|| private_mysql("-mysql", &[]));
+        let mysql = match std::env::var_os("DOUDOU_WITH_MYSQL") {
+            Some(_) => Some(private_mysql("-shared-mysql", &[]).expect(NO_MYSQL)),
+            None if env!("CARGO_CRATE_NAME") == "ddl" => private_mysql("-mysql", &[]),
+            None => None,
+        };
         std::iter::once(private("", &[], &[]))
-            .chain(mysql.flatten())
+            .chain(mysql)
             .chain(others.map(TestServer::at))
             .collect()
     })
@@ -114,7 +118,7 @@ pub(crate) fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) ->
 
 /// The reason to skip a test without [`private_mysql`].
 pub(crate) const NO_MYSQL: &str =
-    "DOUDOU_MYSQLD names no MySQL server, and micromamba can't install one";
+    "DOUDOU_MYSQLD names no MySQL server; `tests/run` installs one where it can";
 
 /// Starts the MySQL server whose program `DOUDOU_MYSQLD` names, with its binary log.
 pub(crate) fn private_mysql(suffix: &str, options: &[&str]) -> Option<TestServer> {

@@ -5,20 +5,37 @@ use std::time::Instant;
 use super::handle::Db;
 use super::lease::Lease;
 use super::session::Session;
-use crate::driver::{Access, Outcome, Script};
-use crate::error::Result;
+use crate::driver::{Access, Outcome, Script, Search, StoredCode};
+use crate::error::{Error, Result};
 use crate::value::{Arguments, Bound, Read};
 
 impl Db {
     /// Runs handwritten SQL with a `?` for each argument, and returns its rows.
     ///
     /// A table's struct is read by the names of its columns, and any other value by position. The
-    /// rules of [`execute`](Self::execute) apply. If the rows of a write cannot be read, the
-    /// error is `Error::Unreturned`.
+    /// rules of [`execute`](Self::execute) apply. If the rows of a write, or of a stored function
+    /// that may write, cannot be read, the error is `Error::Unreturned`.
     pub async fn query<R: Read>(&self, sql: &str, arguments: impl Arguments) -> Result<Vec<R>> {
         let outcome = self.run_script("query", sql, arguments.into_arguments(), true).await?;
-        let rows = outcome.rows.all_by_name(outcome.has_star);
-        rows.map_err(|error| if outcome.writes { error.after_write() } else { error })
+        let error = match outcome.rows.all_by_name(outcome.has_star) {
+            Err(error) if outcome.writes => return Err(error.after_write()),
+            Err(error) => error,
+            rows => return rows,
+        };
+        Err(Box::pin(self.after_query(sql, error)).await)
+    }
+
+    /// Converts the failure to read the rows of a query, if it calls a function that may write.
+    async fn after_query(&self, sql: &str, error: Error) -> Error {
+        let Some(search) = self.0.shared.pool.source.search(StoredCode::Functions(sql)) else {
+            return error;
+        };
+        let function = match async { self.session("query").await?.find_name(search).await }.await {
+            Ok(None) => return error,
+            Ok(Some(name)) => format!("the function `{name}`"),
+            Err(_) => "a function".to_owned(),
+        };
+        Error::Unreturned(format!("{function} may have written, but the result is lost: {error}"))
     }
 
     /// Runs handwritten SQL with a `?` for each argument. Returns the number of affected rows.
@@ -58,6 +75,13 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Returns the first name that a query of the catalogue finds.
+    pub(super) async fn find_name(&mut self, (text, arguments): Search) -> Result<Option<String>> {
+        let settings = self.settings(false)?;
+        let script = Script { text, arguments, fetch: true, is_pinned: false, settings };
+        self.lease.connection()?.run_script(script).await?.rows.first()
+    }
+
     pub(super) async fn run_script(
         &mut self,
         sql: &str,

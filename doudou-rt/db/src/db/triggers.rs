@@ -5,6 +5,7 @@ use sea_query::BinOper;
 use super::insert::add_lost_defaults;
 use super::session::Session;
 use super::upsert::Upsert;
+use crate::driver::StoredCode;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::Shape;
@@ -42,12 +43,41 @@ impl Session<'_> {
     }
 
     /// Returns the row of an update that reported none, if it has the new values all the same.
-    /// Otherwise fails with [`Error::NotFound`].
-    pub(super) async fn skipped_row(
-        &mut self,
-        mut rows: Rows,
-        changes: &Changes,
-    ) -> Result<Fetched> {
+    /// Otherwise fails with [`Error::NotFound`], or as [`Self::refuse_skipped`] does.
+    pub(super) async fn skipped_row(&mut self, rows: Rows, changes: &Changes) -> Result<Fetched> {
+        match self.row_with(rows.clone(), changes).await {
+            // An upsert goes on to insert.
+            Err(missing @ Error::NotFound { .. })
+                if matches!(self.operation, "patch" | "update") =>
+            {
+                self.refuse_skipped(rows, false).await.and(Err(missing))
+            }
+            result => result,
+        }
+    }
+
+    /// Fails if a write reported no row although that exists, and a trigger may have taken its place.
+    pub(super) async fn refuse_skipped(&mut self, rows: Rows, on_delete: bool) -> Result<()> {
+        let table = &self.builder.full_name(rows.shape);
+        let Some(search) =
+            self.shared.pool.source.search(StoredCode::Triggers { table, on_delete })
+        else {
+            return Ok(());
+        };
+        if self.select(&Select::new(rows)).await?.is_empty() {
+            return Ok(());
+        }
+        let Some(trigger) = self.find_name(search).await? else { return Ok(()) };
+        let verb = if self.operation == "delete" { "delete" } else { "update" };
+        Err(Error::Unreturned(format!(
+            "the trigger or rule `{trigger}` of `{}` has skipped the {verb}, and may have written \
+             something else; use `{verb}_where`",
+            table.name
+        )))
+    }
+
+    /// Returns the row if it already has the new values, or else [`Error::NotFound`].
+    async fn row_with(&mut self, mut rows: Rows, changes: &Changes) -> Result<Fetched> {
         let shape = rows.shape;
         let missing = Err(Error::NotFound { table: shape.name() });
         if !self.builder.can.diverts_rows

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_schema::declared::TableName;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
@@ -48,7 +49,22 @@ pub(crate) trait Source: Any + Send + Sync {
     fn defers_checks(&self) -> bool {
         false
     }
+
+    /// Returns a query of the catalogue that finds such code, unless there can be none.
+    fn search(&self, code: StoredCode<'_>) -> Option<Search>;
 }
+
+/// Code in the database through which a statement may write more than it reports.
+#[derive(Clone, Copy)]
+pub(crate) enum StoredCode<'a> {
+    /// The functions that handwritten SQL calls and that may write.
+    Functions(&'a str),
+    /// The triggers and rules of a table that can take the place of a delete, or else of an update.
+    Triggers { table: &'a TableName, on_delete: bool },
+}
+
+/// A query for names, with its arguments.
+pub(crate) type Search = (String, Vec<Bound>);
 
 /// The needs of an operation where writers take turns.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -230,6 +246,12 @@ pub(crate) struct Outcome {
 impl Outcome {
     /// Adds the facts about handwritten SQL.
     pub(crate) fn of_script(self, tokens: &[Token<'_>]) -> Self {
-        Self { has_star: tokens::has_star(tokens), writes: tokens::writes(tokens), ..self }
+        let has = |words| tokens.iter().any(|token| token.is(words));
+        let writes = tokens::writes(tokens)
+            || tokens::is_at(tokens, 0, "INSERT REPLACE")
+            || tokens::is_at(tokens, 0, "EXPLAIN ANALYZE")
+                && has("ANALYZE")
+                && has("INSERT SET DELETE");
+        Self { has_star: tokens::has_star(tokens), writes, ..self }
     }
 }

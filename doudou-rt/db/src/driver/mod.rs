@@ -10,7 +10,8 @@ pub(crate) mod remote;
 
 pub(crate) use connection::Connection;
 pub(crate) use link::{
-    Access, Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Source, Step,
+    Access, Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Search, Source, Step,
+    StoredCode,
 };
 pub(crate) use pool::Pool;
 pub use pool::in_background;

@@ -1,5 +1,6 @@
 //! The behaviour that all database servers share: logging in, failovers, and stopping a session.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -8,9 +9,11 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::link::{Cancel, Failure, Link, Source};
+use super::link::{Cancel, Failure, Link, Search, Source, StoredCode};
 use crate::error::{Error, Result};
 use crate::sql::Builder;
+use crate::sql::tokens::Token;
+use crate::value::Bound;
 
 /// A connection that was idle for this long is tested before use.
 const TEST_AFTER: Duration = Duration::from_millis(500);
@@ -35,6 +38,9 @@ pub(crate) trait Server: Send + Sync + 'static {
     type Identity: Clone + Send + Sync;
 
     fn remote(&self) -> &Remote;
+
+    /// See [`Source::search`].
+    fn search(code: StoredCode<'_>) -> Option<Search>;
 
     /// Makes one attempt to open a connection.
     fn log_in(
@@ -233,6 +239,10 @@ impl<S: Server> Source for Arc<S> {
         Arc::clone(&self.remote().builder)
     }
 
+    fn search(&self, code: StoredCode<'_>) -> Option<Search> {
+        S::search(code)
+    }
+
     fn size(&self) -> Option<(usize, usize)> {
         None
     }
@@ -240,6 +250,14 @@ impl<S: Server> Source for Arc<S> {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
+}
+
+/// Completes a query that ends in `IN` with the names that a statement may call, in lower case.
+pub(crate) fn search_calls(query: &str, tokens: &[Token<'_>]) -> Option<Search> {
+    let calls = tokens.windows(2).filter(|pair| pair[1].is("("));
+    let names = BTreeSet::from_iter(calls.filter_map(|pair| pair[0].name()));
+    let sql = format!("{query} ({})", vec!["?"; names.len()].join(", "));
+    (!names.is_empty()).then(|| (sql, names.into_iter().map(Bound::from).collect()))
 }
 
 /// Implements [`Link::close`].

@@ -2,6 +2,7 @@
 
 use doudou_data_tests::dao::team;
 use doudou_data_tests::dao::user::{self, SCORE};
+use doudou_data_tests::domain::Team;
 use doudou_db::{Backend, Db, Error};
 
 use crate::postgres_server::servers;
@@ -96,4 +97,67 @@ async fn a_block_that_has_committed_does_not_report_a_timeout() {
     let database = servers()[0].database("committed").await;
     let db = start(&database.url, &[("DB_TIMEOUT_MS", "2000")]).await.unwrap();
     fails!(db.execute("DO 'BEGIN COMMIT; PERFORM pg_sleep(60); END'", ()), Error::Unconfirmed);
+}
+
+#[tokio::test]
+async fn a_function_that_has_written_does_not_report_a_failed_read() {
+    let (urls, _guard) = all_urls().await;
+    for url in &urls[1..] {
+        let db = start(url, &[]).await.unwrap();
+        let body = "BEGIN INSERT INTO calls VALUES (1); RETURN -1; END";
+        let (definition, other_write) = match db.backend() {
+            Backend::MySql => (format!("DETERMINISTIC {body}"), None),
+            _ => {
+                (format!("LANGUAGE plpgsql AS '{body}'"), Some("EXPLAIN ANALYZE DELETE FROM calls"))
+            }
+        };
+        db.execute("CREATE TABLE calls (n int)", ()).await.unwrap();
+        db.execute(&format!("CREATE FUNCTION charge() RETURNS int {definition}"), ())
+            .await
+            .unwrap();
+        let charge = async |db: Db| {
+            fails!(db.query::<u8>("SELECT sign(Charge())", ()), Error::Unreturned(_), "`charge`");
+            fails!(db.query::<u8>("SELECT sign(-1)", ()), Error::Decode { .. });
+            db.query::<u8>("SELECT count(*) FROM calls", ()).await
+        };
+        assert_eq!(charge(db.clone()).await.unwrap(), [1]);
+        assert_eq!(db.transaction(charge).await.unwrap(), [2]);
+        if let Some(sql) = other_write {
+            fails!(db.query::<u8>(sql, ()), Error::Unreturned(_));
+        }
+    }
+}
+
+/// Returns databases in which a delete or a rename of the team 1 only makes it its own parent.
+async fn with_replaced_writes() -> (Vec<Db>, impl Sized) {
+    let (urls, guard) = all_urls().await;
+    let mut all = Vec::new();
+    for url in urls.iter().filter(|url| !url.starts_with("mysql")) {
+        let db = start(url, &[]).await.unwrap();
+        db.insert(team::New { name: "ada".into() }).await.unwrap();
+        let mark = "UPDATE team SET parent_id = id WHERE id = OLD.id";
+        let mut action = format!("BEGIN {mark}; SELECT RAISE(IGNORE); END");
+        if db.backend() == Backend::Postgres {
+            let head = "CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql";
+            db.execute(&format!("{head} AS 'BEGIN {mark}; RETURN NULL; END'"), ()).await.unwrap();
+            action = "EXECUTE FUNCTION mark()".into();
+        }
+        for event in ["soft BEFORE DELETE", "review BEFORE UPDATE OF name"] {
+            let sql = format!("CREATE TRIGGER {event} ON team FOR EACH ROW {action}");
+            db.execute(&sql, ()).await.unwrap();
+        }
+        all.push(db);
+    }
+    (all, guard)
+}
+
+#[tokio::test]
+async fn an_update_that_a_trigger_replaces_is_not_reported_as_missing() {
+    let (all, _guard) = with_replaced_writes().await;
+    for db in all {
+        let renamed = Team { name: "bob".into(), ..db.get(1).await.unwrap() };
+        fails!(db.update(&renamed), Error::Unreturned(_), "`update_where`");
+        fails!(db.patch(1, team::NAME.set("bob")), Error::Unreturned(_));
+        fails!(db.patch(2, team::NAME.set("bob")), Error::NotFound { .. });
+    }
 }

@@ -8,8 +8,10 @@ use sqlx::{AssertSqlSafe, ConnectOptions as _, Executor as _, MySqlConnection, R
 use tokio::time::timeout;
 
 use super::link::MySqlLink;
-use super::{errors, session};
+use super::{errors, handwritten, session};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Tenure};
+use crate::driver::{Search, StoredCode};
+use crate::sql::tokens;
 
 pub(super) struct Server {
     pub(super) remote: Remote,
@@ -54,6 +56,14 @@ impl remote::Server for Server {
             is_full: errors::is_full(&error),
             may_pass: errors::may_pass(&error),
         })
+    }
+
+    /// The server doesn't enforce `READS SQL DATA`, and its triggers can't skip a row.
+    fn search(code: StoredCode<'_>) -> Option<Search> {
+        let StoredCode::Functions(sql) = code else { return None };
+        let query = "SELECT routine_name FROM information_schema.routines \
+                     WHERE routine_type = 'FUNCTION' AND routine_name IN";
+        remote::search_calls(query, &tokens::split(sql, handwritten::SYNTAX))
     }
 
     async fn kill(

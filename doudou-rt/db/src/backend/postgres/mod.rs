@@ -16,6 +16,7 @@ mod rows;
 mod server;
 mod settings;
 mod state;
+mod stored;
 mod syntax;
 mod tenant_role;
 mod wire;

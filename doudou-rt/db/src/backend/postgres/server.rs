@@ -10,8 +10,9 @@ use doudou_schema::postgres::connect::{self, Opened, Outlook};
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 use super::link::PostgresLink;
-use super::settings;
+use super::{settings, stored};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Tenure};
+use crate::driver::{Search, StoredCode};
 
 /// Lets the rest of a message see the sessions of the login role, whatever role is set.
 const AS_LOGIN_ROLE: &str = "SET LOCAL ROLE NONE";
@@ -113,6 +114,10 @@ impl remote::Server for Server {
             identity = identify(&mut connection, sql).await.unwrap_or(None);
         }
         Ok(PostgresLink::new(connection, Arc::clone(self), tenure, (is_pooled, identity), prelude))
+    }
+
+    fn search(code: StoredCode<'_>) -> Option<Search> {
+        stored::search(code)
     }
 
     async fn kill(link: &mut PostgresLink, session: &Identity, extent: Kill) -> sqlx::Result<bool> {

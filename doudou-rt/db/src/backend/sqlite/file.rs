@@ -12,7 +12,7 @@ use super::dialect::SqliteDialect;
 use super::errors::classify;
 use super::handwritten;
 use super::link::SqliteLink;
-use crate::driver::{Access, Link, Source};
+use crate::driver::{Access, Link, Search, Source, StoredCode};
 use crate::error::Result;
 use crate::sql::Builder;
 
@@ -101,6 +101,13 @@ impl Source for Arc<File> {
 
     fn builder(&self) -> Arc<Builder> {
         Arc::clone(&self.known().builder)
+    }
+
+    fn search(&self, code: StoredCode<'_>) -> Option<Search> {
+        let StoredCode::Triggers { table, .. } = code else { return None };
+        let sql = "SELECT name FROM sqlite_schema WHERE type = 'trigger' \
+                   AND tbl_name = ? COLLATE NOCASE AND sql LIKE '%raise%ignore%'";
+        Some((sql.into(), vec![table.name.clone().into()]))
     }
 
     fn size(&self) -> Option<(usize, usize)> {

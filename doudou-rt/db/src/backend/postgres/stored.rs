@@ -1,0 +1,33 @@
+//! Finds the functions, triggers and rules through which a statement may have written.
+
+use doudou_schema::postgres::names::{qualified, string};
+
+use super::handwritten::PLAIN;
+use crate::driver::{Search, StoredCode, remote};
+use crate::sql::tokens;
+
+/// Only a volatile function can write. Built-in ones have ids below 16384, and few of them do.
+const FUNCTIONS: &str = "SELECT proname::text FROM pg_catalog.pg_proc WHERE provolatile = 'v' \
+     AND (oid >= 16384 OR proname ~ '^(setval|pg_notify|lo_(creat|from|import|put|unlink))') \
+     AND lower(proname) IN";
+
+/// See [`Source::search`](crate::driver::Source::search).
+pub(super) fn search(code: StoredCode<'_>) -> Option<Search> {
+    let (table, on_delete) = match code {
+        StoredCode::Functions(sql) => {
+            return remote::search_calls(FUNCTIONS, &tokens::split(sql, PLAIN));
+        }
+        StoredCode::Triggers { table, on_delete } => (string(&qualified(table)), on_delete),
+    };
+    // The bits stand for `FOR EACH ROW`, `BEFORE` and the event. A trigger that always returns its
+    // row skips none, so a row that a policy protects stays `NotFound`.
+    let (bits, event, row) = if on_delete { (11, 4, "old") } else { (19, 2, "new") };
+    let sql = format!(
+        "SELECT tgname::text FROM pg_catalog.pg_trigger JOIN pg_catalog.pg_proc p ON p.oid = tgfoid \
+         WHERE tgrelid = {table}::regclass AND tgtype & {bits} = {bits} AND tgenabled <> 'D' \
+         AND prosrc ~* ? \
+         UNION ALL SELECT rulename::text FROM pg_catalog.pg_rewrite \
+         WHERE ev_class = {table}::regclass AND ev_type = '{event}' AND is_instead"
+    );
+    Some((sql, vec![format!(r"\mreturn\M(?!\s+{row}\M)").into()]))
+}

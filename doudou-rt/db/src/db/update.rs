@@ -141,7 +141,12 @@ impl Db {
                         session.write(session.builder.delete(&rows)?, false, &[], Some(&rows)).await
                     }
                 };
-                session.end(result.map(|done| done.affected)).await
+                let mut count = result.map(|done| done.affected);
+                if operation == "delete" && matches!(count, Ok(0)) {
+                    count =
+                        Box::pin(session.refuse_skipped(rows, changes.is_none())).await.and(count);
+                }
+                session.end(count).await
             })
         })
         .await

@@ -161,3 +161,31 @@ async fn an_update_that_a_trigger_replaces_is_not_reported_as_missing() {
         fails!(db.patch(2, team::NAME.set("bob")), Error::NotFound { .. });
     }
 }
+
+#[tokio::test]
+async fn a_delete_that_a_trigger_replaces_is_not_reported_as_missing() {
+    let (all, _guard) = with_replaced_writes().await;
+    for db in all {
+        db.delete_where(team::ID.eq(1)).await.unwrap();
+        assert_eq!(db.get::<Team>(1).await.unwrap().parent_id, Some(1));
+        fails!(db.delete::<Team>(1), Error::Unreturned(_), "`delete_where`");
+        fails!(db.delete::<Team>(2), Error::NotFound { .. });
+    }
+}
+
+#[tokio::test]
+async fn a_rule_replaces_a_delete_and_a_policy_does_not() {
+    let database = servers()[0].database("rule").await;
+    let db = start(&database.url, &[]).await.unwrap();
+    db.insert(team::New { name: "ada".into() }).await.unwrap();
+    let setup = "
+        CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN OLD; END';
+        CREATE TRIGGER audit BEFORE DELETE ON team FOR EACH ROW EXECUTE FUNCTION audit();
+        ALTER TABLE team ENABLE ROW LEVEL SECURITY;
+        CREATE POLICY reads ON team FOR SELECT USING (true); GRANT ALL ON team TO {}";
+    let reader = Db::connect(&database.account(setup).await).await.unwrap();
+    fails!(reader.delete::<Team>(1), Error::NotFound { .. });
+    let rule = "CREATE RULE soft AS ON DELETE TO team DO INSTEAD UPDATE team SET parent_id = id";
+    database.run(rule).await.unwrap();
+    fails!(db.delete::<Team>(1), Error::Unreturned(_), "`soft`");
+}

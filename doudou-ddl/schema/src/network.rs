@@ -92,6 +92,10 @@ fn describe_io_error(error: &io::Error) -> String {
             "the TLS handshake failed: {error}; the server needs a valid X.509 version 3 \
              certificate from a trusted CA"
         ),
+        Kind::InvalidData if error.to_string().contains("HandshakeFailure") => format!(
+            "the TLS handshake failed: {error}; the server needs TLS 1.2 or 1.3, and a key of the \
+             type RSA, P-256, P-384 or Ed25519"
+        ),
         Kind::InvalidData => format!("the TLS handshake failed: {error}"),
         _ if error.to_string().contains("lookup") => {
             format!("the host's name can't be resolved: {error}")

@@ -1,5 +1,6 @@
 //! Opens a database and sets its journal mode.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
@@ -52,6 +53,16 @@ pub fn connect_options(url: &str) -> Result<SqliteConnectOptions, Error> {
     })
 }
 
+/// Explains a path that was probably meant to be relative, as three slashes are in `SQLAlchemy`.
+fn misreading(file: &Path) -> Option<String> {
+    let relative = file.to_str()?.strip_prefix('/')?;
+    let is_likely =
+        relative.starts_with("./") || relative.starts_with("../") || !relative.contains('/');
+    is_likely.then(|| {
+        format!("three slashes begin an absolute path; a relative one is sqlite://{relative}")
+    })
+}
+
 /// Opens the database at a `sqlite:` URL. Statements wait up to `wait` for other connections.
 ///
 /// A new or empty file gets a write-ahead log (WAL), and any other file keeps its journal mode.
@@ -64,6 +75,7 @@ pub fn connect_options(url: &str) -> Result<SqliteConnectOptions, Error> {
 pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> {
     let (options, mode) = parse(url)?;
     let file = options.get_filename();
+    let misreading = misreading(file).map(|text| format!("; {text}")).unwrap_or_default();
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let failed = |problem: String| {
         Error::Open(format!("cannot open the database file {}: {problem}", file.display()))
@@ -83,7 +95,7 @@ pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> 
                  missing file)"
             }
         };
-        failed(format!("{error}; {advice}"))
+        failed(format!("{error}; {advice}{misreading}"))
     };
     let wait = wait.min(Duration::from_millis(i32::MAX.unsigned_abs().into()));
     let options = options.busy_timeout(wait).disable_statement_logging();

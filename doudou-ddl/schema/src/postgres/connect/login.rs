@@ -8,7 +8,7 @@ use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
 
 use super::options::{Host, Options};
 use super::tls::Mode;
-use super::{error, relay};
+use super::{error, passfile, relay};
 use crate::network;
 use crate::postgres::names::identifier;
 use crate::relay::Route;
@@ -55,11 +55,13 @@ fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
     // process's PGOPTIONS in front of them.
     let exported = std::env::var("PGOPTIONS").ok();
     let startup = options.startup.as_ref().filter(|it| Some(*it) != exported.as_ref());
+    let stored = || host.is_socket().then(|| passfile::for_socket(options, host))?;
+    let password = options.password.clone().or_else(stored);
     let mut url = format!("postgres://localhost:{}?", host.port);
     for (name, value) in [
         ("host", Some(&host.name)),
         ("user", Some(&options.user)),
-        ("password", options.password.as_ref()),
+        ("password", password.as_ref()),
         ("dbname", Some(&options.database)),
         ("options", startup),
     ] {

@@ -4,6 +4,7 @@ mod error;
 mod keywords;
 mod login;
 mod options;
+mod passfile;
 mod relay;
 mod session;
 mod silence;

@@ -48,6 +48,12 @@ pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
     doudou_schema::sqlite::open(url, options.wait)
         .await
         .map_err(|error| Error::Connection(error.to_string()))?;
+    if url.contains(":///./") || url.contains(":///../") {
+        doudou_text::log!(
+            WARN,
+            "the SQLite URL has an absolute path; a relative one follows two slashes, not three"
+        );
+    }
     let mut driver =
         driver.busy_timeout(options.wait).row_buffer_size(ROW_BUFFER).disable_statement_logging();
     for (name, compare) in collations::ALL {

@@ -2,6 +2,7 @@
 
 mod faults;
 mod hosts;
+mod logins;
 mod pooler;
 mod tables;
 mod transactions;

@@ -19,4 +19,6 @@ kind: StatefulSet
 metadata: { name: @name@ }
 spec:
   serviceName: @nodes@
+  # Kubernetes 1.35 without its patch of April 2026 doesn't replace a crashing pod with the next
+  # release. Delete such a pod if a rollout waits for it.
   podManagementPolicy: Parallel # nodes may start in any order

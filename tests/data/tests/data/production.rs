@@ -24,6 +24,10 @@ const ROLES: &str = "
 const AS_OWNER: &[&str] = &[
     "a_required_column_that_the_struct_lacks_is_no_fault_of_the_value",
     "a_sync_adds_no_unreadable_value",
+    "a_worker_outlasts_the_loss_of_its_table",
+    "an_unwritable_row_delays_only_its_job",
+    "missing_tables_are_named_with_their_cure",
+    "other_kinds_formats_and_prefixes_are_left_alone",
     "structs_are_read_by_name",
     "valid_statements_run",
 ];
@@ -82,19 +86,28 @@ pub(crate) fn is_pooled(db: &Db) -> bool {
     db.backend() == doudou_db::Backend::Postgres && is_on()
 }
 
-/// Returns a new database for a test, and a guard that removes it. In production, the role may only
-/// use rows, and the standby is the first host.
+/// Returns the URL with which a test uses a database of [`servers`]. In production, the role may
+/// only use rows, and the standby is the first host.
+pub(crate) fn url_for(url: &str, test: &str) -> String {
+    let Some(production) = production().filter(|_| !AS_OWNER.contains(&test)) else {
+        return url.to_owned();
+    };
+    let hosts = format!("@{},", production.standby.address());
+    as_service(url).replace('@', &hosts) + "?target_session_attrs=read-write"
+}
+
+/// Replaces the owner in a URL with the role that may only use rows.
+pub(crate) fn as_service(url: &str) -> String {
+    url.replace("//owner:", "//service:")
+}
+
+/// Returns a new database for a test, and a guard that removes it. See [`url_for`].
 pub(crate) async fn database(server: &TestServer, tables: Tables, test: &str) -> (Db, impl Sized) {
     let owner = Db::test_on(&server.url, tables).await;
-    let Some(production) = production().filter(|_| !AS_OWNER.contains(&test)) else {
+    if !is_on() || AS_OWNER.contains(&test) {
         return (owner, None);
-    };
+    }
     let name: Vec<String> = owner.query("SELECT current_database()", ()).await.unwrap();
-    let url = format!(
-        "postgres://service:secret@{},{}/{}?target_session_attrs=read-write",
-        production.standby.address(),
-        server.address(),
-        name[0]
-    );
+    let url = url_for(&format!("{}{}", server.url, name[0]), test);
     (Db::connect(&url).await.unwrap(), Some(owner))
 }

@@ -23,7 +23,13 @@ macro_rules! on_each {
             #[tokio::test]
             async fn $name() {
                 for server in crate::production::servers() {
-                    super::$name(&server.database("jobs").await.url).await;
+                    let database = server.database("jobs").await;
+                    let url = crate::production::url_for(&database.url, stringify!($name));
+                    if url != database.url {
+                        // The test's role can't create the tables.
+                        crate::open(&database.url).await;
+                    }
+                    super::$name(&url).await;
                 }
             }
         )*}
@@ -69,7 +75,10 @@ async fn open_with(url: &str, change: impl FnOnce(&mut Options)) -> Db {
 async fn open(url: &str) -> Db {
     let db = open_with(url, |_| {}).await;
     db.sync(JOBS).await.unwrap();
-    db.execute("CREATE TABLE IF NOT EXISTS effects (n bigint)", ()).await.unwrap();
+    // PostgreSQL asks for the right to create tables even if this one exists.
+    if !url.contains("//service:") {
+        db.execute("CREATE TABLE IF NOT EXISTS effects (n bigint)", ()).await.unwrap();
+    }
     db
 }
 

@@ -17,6 +17,7 @@ mod search;
 mod server;
 mod settings;
 mod state;
+mod stored;
 mod syntax;
 mod tenant_role;
 mod wire;

@@ -49,12 +49,13 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 const OWN: [&str; 3] = ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM"];
 
 /// The variables of the data layer.
-const DATABASE: [&str; 18] = [
+const DATABASE: [&str; 19] = [
     "DATABASE_URL",
     "DB_BLOCKING_ROWS",
     "DB_CHARSET",
     "DB_FINISH_RENAMES",
     "DB_HOST",
+    "DB_KEEPALIVES",
     "DB_PASSWD",
     "DB_POOL_SIZE",
     "DB_PORT",

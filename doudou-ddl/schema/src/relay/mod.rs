@@ -5,6 +5,7 @@
 //! there with TLS. A relay has a thread of its own and lasts as long as the process, because a pool
 //! may connect at any time. It serves only clients that know its random token.
 
+mod keepalives;
 mod trust;
 
 use std::any::TypeId;
@@ -18,6 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::crypto::ring;
 
+pub(crate) use keepalives::Keepalives;
 pub(crate) use trust::encrypt;
 
 /// The length of a relay's token, in bytes.
@@ -53,6 +55,7 @@ pub(crate) struct Route {
     pub(crate) checks_name: bool,
     /// The time limit of the handshake.
     pub(crate) timeout: Duration,
+    pub(crate) keepalives: Option<Keepalives>,
 }
 
 impl Route {
@@ -67,6 +70,9 @@ impl Route {
             (None, None) => TcpStream::connect((&*self.host, self.port)).await?,
         };
         stream.set_nodelay(true)?;
+        if let Some(keepalives) = self.keepalives {
+            keepalives.set(&stream);
+        }
         Ok(Box::new(stream))
     }
 }
@@ -105,12 +111,16 @@ impl Relay {
     }
 }
 
-fn start<H: Handshake>(route: Route) -> io::Result<Arc<Relay>> {
+fn random_token() -> io::Result<String> {
     let mut random = [0; 16];
     #[allow(deprecated, reason = "the driver and the server use ring")]
     let filled = ring::default_provider().secure_random.fill(&mut random);
     filled.map_err(|_| io::Error::other("the system has no random numbers"))?;
-    let token = format!("{:0TOKEN_LENGTH$x}", u128::from_ne_bytes(random));
+    Ok(format!("{:0TOKEN_LENGTH$x}", u128::from_ne_bytes(random)))
+}
+
+fn start<H: Handshake>(route: Route) -> io::Result<Arc<Relay>> {
+    let token = random_token()?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     listener.set_nonblocking(true)?;
     let relay = Arc::new(Relay { route, port: listener.local_addr()?.port(), token });
@@ -140,13 +150,16 @@ async fn accept<H: Handshake>(listener: tokio::net::TcpListener, relay: Arc<Rela
     }
 }
 
-/// Carries one connection until either side closes it.
 async fn serve<H: Handshake>(mut client: TcpStream, relay: Arc<Relay>) {
     let _ = client.set_nodelay(true);
-    let Some(server) = H::run(&mut client, &relay).await else {
-        return;
-    };
-    let (mut from_client, mut to_client) = client.split();
+    if let Some(server) = H::run(&mut client, &relay).await {
+        carry(client, server).await;
+    }
+}
+
+/// Carries one connection until either side closes it.
+async fn carry(client: impl Stream, server: impl Stream) {
+    let (mut from_client, mut to_client) = tokio::io::split(client);
     let (mut from_server, mut to_server) = tokio::io::split(server);
     tokio::select! {
         _ = tokio::io::copy(&mut from_client, &mut to_server) => {}

@@ -70,6 +70,9 @@ pub struct Options {
     /// `DB_TIMEOUT_MS`: the longest time of one statement; a longer one is stopped and fails with
     /// [`Error::Timeout`]. Default: no limit, also written as 0.
     pub timeout: Option<Duration>,
+    /// `DB_KEEPALIVES`: whether the pool sends TCP keepalives to a server on another machine. That
+    /// needs Linux, and copies all traffic once more. Default: `false`.
+    pub keepalives: bool,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
@@ -114,6 +117,7 @@ impl Options {
             pool_size: 10,
             wait: Duration::from_secs(30),
             timeout: None,
+            keepalives: false,
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
             is_sync_unset: false,
@@ -169,6 +173,7 @@ impl Options {
             pool_size: number(get, "DB_POOL_SIZE")?.map_or(base.pool_size, NonZeroU32::get),
             wait: number(get, "DB_WAIT_MS")?.map(NonZeroU32::get).map_or(base.wait, millis),
             timeout: number(get, "DB_TIMEOUT_MS")?.filter(|limit| *limit > 0).map(millis),
+            keepalives: switch(get, "DB_KEEPALIVES")?,
             slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
             sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
                 None => base.sync,
@@ -188,12 +193,9 @@ impl Options {
                     ))
                 })
             })?,
-            finish_renames: match get("DB_FINISH_RENAMES").map(|word| word.trim().to_lowercase()).as_deref() {
-                None | Some("false" | "0" | "no" | "off") => false,
-                Some("true" | "1" | "yes" | "on") => true,
-                Some(other) => return Err(Error::Config(format!("DB_FINISH_RENAMES is `{other}`; use true or false"))),
-            },
-            blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows), tenant_role: get("DB_TENANT_ROLE"),
+            finish_renames: switch(get, "DB_FINISH_RENAMES")?,
+            blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows),
+            tenant_role: get("DB_TENANT_ROLE"),
             ..base
         }
         .with_sources(|name| source(&lookup, name)))
@@ -227,4 +229,13 @@ fn number<N: FromStr>(get: impl Fn(&str) -> Option<String>, name: &str) -> Resul
     let invalid =
         |_| Error::Config(format!("{name} is `{text}`; expected a positive whole number"));
     text.trim().parse().map(Some).map_err(invalid)
+}
+
+/// Reads a variable that is `true` or `false`. An unset one is `false`.
+fn switch(get: &impl Fn(&str) -> Option<String>, name: &str) -> Result<bool> {
+    match get(name).map(|word| word.trim().to_lowercase()).as_deref() {
+        None | Some("false" | "0" | "no" | "off") => Ok(false),
+        Some("true" | "1" | "yes" | "on") => Ok(true),
+        Some(other) => Err(Error::Config(format!("{name} is `{other}`; use true or false"))),
+    }
 }

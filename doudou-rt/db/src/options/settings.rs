@@ -143,5 +143,12 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             "a role of PostgreSQL",
             "turns on row-level security for a tenant's handwritten SQL",
         ),
+        setting(
+            "DB_KEEPALIVES",
+            options.keepalives.to_string(),
+            "false",
+            "`true` or `false`",
+            "whether the pool sends TCP keepalives",
+        ),
     ]
 }

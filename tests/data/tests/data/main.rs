@@ -49,6 +49,7 @@ mod faults;
 mod foreign;
 mod handwritten;
 mod journal;
+mod keepalives;
 mod lent;
 mod lists;
 mod model;

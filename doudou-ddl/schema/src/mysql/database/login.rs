@@ -6,6 +6,7 @@ use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlSslMode};
 use super::{ConnectOptions, Error, Tls, error, relay};
 use crate::mysql::sql;
 use crate::network;
+use crate::relay::Keepalives;
 
 /// A connection, and the driver's options for further ones like it.
 type Login = (MySqlConnection, MySqlConnectOptions);
@@ -82,7 +83,7 @@ async fn log_in(
         Tls::VerifyCa => direct(options, MySqlSslMode::VerifyCa),
         Tls::VerifyIdentity => direct(options, MySqlSslMode::VerifyIdentity),
     };
-    let error = match driver.connect().await {
+    let error = match connect_with_keepalives(&driver).await {
         Err(error) if options.tls == Tls::Preferred => error,
         result => return Ok((result?, driver)),
     };
@@ -97,12 +98,25 @@ async fn log_in(
         (false, _) => return Err(error),
     };
     let driver = direct(options, mode);
-    let connection = driver.connect().await?;
+    let connection = connect_with_keepalives(&driver).await?;
     warnings.push(format!(
         "the connection to the database is not encrypted: {cause}; `tls=required` in the URL \
          refuses this, and `tls=disabled` accepts it"
     ));
     Ok((connection, driver))
+}
+
+/// Connects as the driver does, and sends TCP keepalives to a server on another machine.
+#[doc(hidden)]
+pub async fn connect_with_keepalives(
+    driver: &MySqlConnectOptions,
+) -> sqlx::Result<MySqlConnection> {
+    let host = driver.get_host().trim_matches(['[', ']']);
+    if driver.get_socket().is_some() || network::is_loopback(host) {
+        return driver.connect().await;
+    }
+    let tunnel = Keepalives::default().tunnel(host, driver.get_port(), "").await?;
+    tunnel.iter().fold(driver.clone(), MySqlConnectOptions::socket).connect().await
 }
 
 /// Returns the driver's options without the address and TLS.

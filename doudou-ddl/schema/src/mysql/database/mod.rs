@@ -37,6 +37,8 @@ pub use apply::{apply, apply_without_lock};
 pub use connection::Connection;
 pub use inspect::{Inspected, inspect};
 pub use lock::lock_status;
+#[doc(hidden)]
+pub use login::connect_with_keepalives;
 pub use options::{ConnectOptions, Tls};
 pub use plan::{Planned, plan};
 pub(super) use reverse::view_columns;

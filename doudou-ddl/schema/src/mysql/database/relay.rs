@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::{ConnectOptions, Tls, error};
-use crate::relay::{self, Handshake, Relay, Route, Stream};
+use crate::relay::{self, Handshake, Keepalives, Relay, Route, Stream};
 
 /// The first bytes of the packets that end or redirect a login.
 const OK: u8 = 0x00;
@@ -47,6 +47,7 @@ pub(super) fn route(
         identity: options.tls_cert.clone().zip(options.tls_key.clone()),
         checks_name: options.tls == Tls::VerifyIdentity,
         timeout: options.connect_timeout,
+        keepalives: Some(Keepalives::default()),
     })?;
     let driver = driver.host("127.0.0.1").port(relay.port).ssl_mode(MySqlSslMode::Disabled);
     Ok(driver.username(&ticket(&relay.token, options)))

@@ -23,8 +23,25 @@ impl fmt::Debug for Driver {
     }
 }
 
-async fn connect(driver: PgConnectOptions) -> sqlx::Result<(PgConnection, Driver)> {
-    Ok((driver.connect().await?, Driver(Box::new(driver))))
+fn is_local(host: &Host) -> bool {
+    host.is_socket()
+        || host.address.map_or(network::is_loopback(&host.name), |address| address.is_loopback())
+}
+
+/// Connects without the relay. A server on this machine can't vanish unnoticed, and needs no tunnel.
+async fn connect(
+    driver: PgConnectOptions,
+    options: &Options,
+    host: &Host,
+) -> sqlx::Result<(PgConnection, Driver)> {
+    let mut tunnel = None;
+    if let Some(keepalives) = options.keepalives.filter(|_| options.may_tunnel && !is_local(host)) {
+        let name = host.address.map_or_else(|| host.name.clone(), |address| address.to_string());
+        let suffix = format!("/.s.PGSQL.{}", host.port);
+        tunnel = keepalives.tunnel(name.trim_matches(['[', ']']), host.port, &suffix).await?;
+    }
+    let connection = tunnel.iter().fold(driver.clone(), PgConnectOptions::socket).connect().await?;
+    Ok((connection, Driver(Box::new(driver))))
 }
 
 /// Logs in. If `prefer` ends up without TLS on a network, that is added to `warnings`.
@@ -106,31 +123,34 @@ async fn negotiate(
                 identity,
                 checks_name: tls.mode == Mode::VerifyFull,
                 timeout: options.connect_timeout,
+                keepalives: options.keepalives,
             };
-            return connect(relay::route(driver, route)?).await;
+            let driver = relay::route(driver, route)?;
+            return Ok((driver.connect().await?, Driver(Box::new(driver))));
         }
         Mode::Disable => PgSslMode::Disable,
-        Mode::Prefer => return prefer_tls(driver, host, warnings).await,
+        Mode::Prefer => return prefer_tls(driver, options, host, warnings).await,
         Mode::Require => PgSslMode::Require,
         Mode::VerifyCa | Mode::VerifyFull => PgSslMode::VerifyFull,
     };
-    connect(driver.ssl_mode(mode)).await
+    connect(driver.ssl_mode(mode), options, host).await
 }
 
 /// The driver's own fall-back would be silent, and doesn't retry after a refusal of `pg_hba.conf`.
 async fn prefer_tls(
     driver: PgConnectOptions,
+    options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
 ) -> sqlx::Result<(PgConnection, Driver)> {
-    let is_local = host.address.map_or(network::is_loopback(&host.name), |it| it.is_loopback());
+    let is_local = is_local(host);
     let mode = if is_local { PgSslMode::Prefer } else { PgSslMode::Require };
     let is_refused = |error: &sqlx::Error| error::has_state(error, error::NOT_AUTHORIZED);
-    let first = match connect(driver.clone().ssl_mode(mode)).await {
+    let first = match connect(driver.clone().ssl_mode(mode), options, host).await {
         Err(error) if network::is_failed_handshake(&error) || is_refused(&error) => error,
         result => return result,
     };
-    let connection = match connect(driver.ssl_mode(PgSslMode::Disable)).await {
+    let connection = match connect(driver.ssl_mode(PgSslMode::Disable), options, host).await {
         Err(second) if is_refused(&first) && is_refused(&second) => return Err(first),
         result => result?,
     };

@@ -12,6 +12,7 @@ use super::syntax;
 use super::tls::Tls;
 use crate::network::{ESCAPING, invalid};
 use crate::plan::Error;
+use crate::relay::Keepalives;
 
 const PORT: u16 = 5432;
 
@@ -31,9 +32,10 @@ pub struct Options {
     pub(super) later_schemas: Vec<String>,
     /// The time zone for the sessions of the data layer. Default: UTC.
     pub time_zone: Option<String>,
-    /// The idle time and the interval of TCP keepalives in seconds, and their count, where given.
     /// `None` leaves keepalives to the server.
-    pub(super) keepalives: Option<[Option<u32>; 3]>,
+    pub(super) keepalives: Option<Keepalives>,
+    /// Whether the client sends keepalives also where that needs a tunnel. Default: `true`.
+    pub may_tunnel: bool,
     /// The time limit for connecting to each host. Default: 10 s.
     pub connect_timeout: Duration,
     /// The number of prepared statements that a connection keeps. Default: 100.
@@ -131,7 +133,9 @@ impl Options {
             schema: keywords.take("schema").or_else(|| schemas.next()),
             later_schemas: schemas.collect(),
             time_zone,
-            keepalives: (keywords.take("keepalives").as_deref() != Some("0")).then_some(keepalives),
+            keepalives: (keywords.take("keepalives").as_deref() != Some("0"))
+                .then_some(Keepalives(keepalives)),
+            may_tunnel: true,
             // In libpq, 0 means no limit.
             connect_timeout: Duration::from_secs(
                 if timeout == 0 { u32::MAX } else { timeout }.into(),

@@ -9,6 +9,7 @@ use super::{error, login, silence, syntax};
 use crate::network;
 use crate::plan::Error;
 use crate::postgres::names::{identifier, string};
+use crate::relay::Keepalives;
 
 /// The oldest supported version, as in `server_version_num`.
 const OLDEST: u32 = 140_000;
@@ -173,15 +174,16 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Ou
     })
 }
 
-/// Makes the server send TCP keepalives. The driver gives no access to our end of the socket.
-async fn keep_alive(connection: &mut PgConnection, values: [Option<u32>; 3]) -> sqlx::Result<()> {
+/// Makes the server send TCP keepalives.
+async fn keep_alive(connection: &mut PgConnection, values: Keepalives) -> sqlx::Result<()> {
+    let [usual_idle, usual_interval, usual_count] = Keepalives::USUAL;
     let [idle, interval, count] =
-        values.map(|value| value.map_or("NULL".to_owned(), |number| format!("'{number}'")));
+        values.0.map(|value| value.map_or("NULL".to_owned(), |number| format!("'{number}'")));
     let sql = format!(
         "SELECT set_config(name, coalesce(asked, usual), false) FROM pg_catalog.pg_settings \
-         JOIN (VALUES ('tcp_keepalives_idle', {idle}, '60'), \
-             ('tcp_keepalives_interval', {interval}, '10'), \
-             ('tcp_keepalives_count', {count}, '6')) AS own (name, asked, usual) USING (name) \
+         JOIN (VALUES ('tcp_keepalives_idle', {idle}, '{usual_idle}'), \
+             ('tcp_keepalives_interval', {interval}, '{usual_interval}'), \
+             ('tcp_keepalives_count', {count}, '{usual_count}')) AS own (name, asked, usual) USING (name) \
          WHERE asked IS NOT NULL OR source = 'default'"
     );
     connection.execute(AssertSqlSafe(sql)).await.map(drop)

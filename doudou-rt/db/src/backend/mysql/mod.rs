@@ -47,6 +47,11 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let _ = first.close().await;
     let builder = Builder::new(dialect, &options.prefix);
     let remote = Remote::new(target.to_string(), builder, !variables.is_read_only);
-    let server = Arc::new(Server { remote, driver, connect_timeout: target.connect_timeout });
+    let server = Arc::new(Server {
+        remote,
+        driver,
+        connect_timeout: target.connect_timeout,
+        sends_keepalives: options.keepalives,
+    });
     Ok(Pool::new(Box::new(server), options.pool_size, options))
 }

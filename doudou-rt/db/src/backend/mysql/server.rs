@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_schema::mysql::database::connect_with_keepalives;
 use sqlx::mysql::MySqlConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Executor as _, MySqlConnection, Row as _};
 use tokio::time::timeout;
@@ -17,6 +18,7 @@ pub(super) struct Server {
     pub(super) remote: Remote,
     pub(super) driver: MySqlConnectOptions,
     pub(super) connect_timeout: Duration,
+    pub(super) sends_keepalives: bool,
 }
 
 /// A session as the process list shows it. Another server, or this one after a restart, may have
@@ -44,7 +46,10 @@ impl remote::Server for Server {
 
     async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<MySqlLink, Refusal> {
         let open = async {
-            let mut inner = self.driver.connect().await?;
+            let mut inner = match self.sends_keepalives {
+                true => Box::pin(connect_with_keepalives(&self.driver)).await?,
+                false => self.driver.connect().await?,
+            };
             let variables = session::set_up(&mut inner).await?;
             let identity = identify(&mut inner).await;
             self.remote.note_role(variables.is_read_only);

@@ -51,6 +51,8 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
     let _ = first.connection.close().await;
     let builder = Builder::new(PostgresDialect, &options.prefix);
     let remote = Remote::new(target.to_string(), builder, !first.is_read_only);
-    let server = Server::new(remote, target.clone(), first.is_pooled, options.wait);
+    let mut target = target.clone();
+    target.may_tunnel = options.keepalives;
+    let server = Server::new(remote, target, first.is_pooled, options.wait);
     Ok(Pool::new(Box::new(Arc::new(server)), options.pool_size, options))
 }

@@ -35,9 +35,14 @@ pub(super) async fn act() -> bool {
     let (version, number): (usize, i64) = (version.parse().unwrap(), number.parse().unwrap());
     let mut cases = cases::accepted();
     cases.retain(|case| names.split(' ').any(|name| name == case.name));
-    let db = super::connect(url, &[("DB_FINISH_RENAMES", "true")]).await;
+    let mut db = super::connect(url, &[("DB_FINISH_RENAMES", "true")]).await;
     println!("\nconnected");
     db.release(tables(&cases, version), "shop", NAMES[version]).await.unwrap();
+    let service = crate::production::as_service(url);
+    if service != url {
+        db = super::connect(&service, &[("DB_SYNC", "check")]).await;
+        db.release(tables(&cases, version), "shop", NAMES[version]).await.unwrap();
+    }
     println!("ready");
     std::io::stdin().read_line(&mut String::new()).unwrap();
     let stop = Arc::new(AtomicBool::new(false));

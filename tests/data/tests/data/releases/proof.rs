@@ -13,7 +13,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use super::cases::{self, Case};
 use super::process::{self, Fleet, NAMES};
 use super::{command, connect, expire, has_column, release, tables_of};
-use crate::{all_urls, postgres_server, server};
+use crate::{all_urls, production, server};
 
 async fn release_under_load(url: &str, cases: &[Case], test: &str) {
     let seed = std::env::var("DOUDOU_SEED").map_or(1, |seed| seed.parse().unwrap());
@@ -73,7 +73,7 @@ async fn leftovers(db: &Db) -> Vec<String> {
         Backend::Sqlite => "SELECT name FROM sqlite_schema WHERE type IN ('trigger', 'view')",
         Backend::Postgres => {
             "SELECT proname::text FROM pg_proc WHERE proname LIKE 'doudou%' \
-             UNION ALL SELECT viewname::text FROM pg_views WHERE schemaname = 'public'"
+             UNION ALL SELECT viewname::text FROM pg_views WHERE schemaname = current_schema()"
         }
         _ => {
             "SELECT trigger_name FROM information_schema.triggers WHERE trigger_schema = DATABASE() \
@@ -128,7 +128,7 @@ async fn on_postgres() {
     if process::act().await {
         return;
     }
-    for server in postgres_server::servers() {
+    for server in production::servers() {
         for cases in releases(true) {
             release_under_load(
                 &server.database("release").await.url,

@@ -2,7 +2,7 @@
 
 use super::lex::{Spanned, Token, tokens};
 use super::model::read;
-use super::names::{identifier, string};
+use super::names::{clip, identifier, string};
 use crate::declared::{Table, Type};
 
 /// Rewrites `sql` without its comments. `replace` may return another text for the token at a
@@ -24,17 +24,17 @@ fn column_at(all: &[Spanned<'_>], at: usize) -> Option<String> {
     let after = all.get(at + 1).map(|it| &it.token);
     let is_other = before.is_some_and(|it| *it == Token::Symbol(':') || it.is_word("collate"))
         || matches!(after, Some(Token::Symbol('(' | '.')));
-    all[at].token.name().filter(|_| !is_other)
+    all[at].token.name().filter(|_| !is_other).map(|name| clip(&name).to_owned())
 }
 
-/// Returns the names in `sql` that may be columns.
+/// Returns the names in `sql` that may be columns, cut as the server cuts them.
 pub(super) fn columns(sql: &str) -> Vec<String> {
     let all = tokens(sql);
     (0..all.len()).filter_map(|at| column_at(&all, at)).collect()
 }
 
 pub(super) fn mentions(sql: &str, column: &str) -> bool {
-    columns(sql).iter().any(|name| name == column)
+    columns(sql).iter().any(|name| name == clip(column))
 }
 
 /// Returns the names of the functions that `sql` calls.

@@ -319,9 +319,7 @@ async fn random_pairs_keep_their_properties() {
     let mut bench = Bench::new().await;
     let mut options = Options::default();
     options.prune = true;
-    // Seed 5 fails, so only the long run has it: its sync is refused because PostgreSQL doesn't
-    // find a column with a very long name.
-    for seed in (0..soak().unwrap_or(12)).filter(|seed| *seed != 5 || soak().is_some()) {
+    for seed in 0..soak().unwrap_or(12) {
         let database = server::servers()[0].database("repeated").await;
         let mut source = open(&database).await;
         let server = source.server().clone();

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::declared::Table;
-use crate::postgres::expression::{columns, functions};
+use crate::postgres::expression::{functions, mentions};
 use crate::postgres::lex::tokens;
 use crate::postgres::session::{Fault, Session};
 use crate::postgres::types::column_type;
@@ -37,8 +37,7 @@ impl Custom {
             |sql: &str| Vec::from_iter(tokens(sql).iter().filter_map(|word| word.token.name()));
         let is_type = |name: &String| self.types.contains(name);
         let is_column = |name: &String| table.columns.iter().any(|column| column.name == *name);
-        let read = columns(sql);
-        let inputs = table.columns.iter().filter(|column| read.contains(&column.name));
+        let inputs = table.columns.iter().filter(|column| mentions(sql, &column.name));
         let mut types = inputs.map(|column| column_type(table, column));
         functions(sql).iter().any(|name| self.functions.contains(name))
             || names(sql).iter().any(|name| is_type(name) && !is_column(name))

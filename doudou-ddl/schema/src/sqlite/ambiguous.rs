@@ -2,7 +2,9 @@
 //!
 //! A struct doesn't name its dialect, so the operands decide. Where they can't, the plan says so.
 
-use crate::mysql::model::{ColumnType, IndexKey, Table};
+use std::collections::BTreeSet;
+
+use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Table};
 use crate::mysql::sql::lex::{Spanned, Token, tokens};
 
 const COMPARISONS: &str = "= <> != < <= > >= <=> ! && is in like regexp between not and or";
@@ -22,12 +24,16 @@ fn nesting(spanned: &Spanned<'_>) -> i32 {
 }
 
 fn column_type<'a>(table: &'a Table, spanned: &Spanned<'_>) -> Option<&'a ColumnType> {
+    column(table, spanned).map(|column| &column.ty)
+}
+
+fn column<'a>(table: &'a Table, spanned: &Spanned<'_>) -> Option<&'a Column> {
     let name = match &spanned.token {
         Token::Word(name) => *name,
         Token::Name(name) => name,
         _ => return None,
     };
-    table.column(name).map(|column| &column.ty)
+    table.column(name)
 }
 
 fn is_quoted_column(table: &Table, sql: &str, spanned: &Spanned<'_>) -> bool {
@@ -127,8 +133,14 @@ pub(super) fn warnings(table: &Table) -> Vec<String> {
             IndexKey::Expression(sql) => Some(sql),
             IndexKey::Column(_) => None,
         });
-    let warning = |sql: &String| Some(format!("in `{sql}`, {}", doubt(table, sql)?));
-    let mut warnings: Vec<_> = checks.chain(generated).chain(keys).filter_map(warning).collect();
+    let defaults = table.columns.iter().filter_map(|column| match &column.default {
+        Some(DefaultValue::Expression(sql)) => Some(sql),
+        _ => None,
+    });
+    let mut warnings = Vec::new();
+    for sql in checks.chain(generated).chain(keys).chain(defaults) {
+        warnings.extend(doubts(table, sql).iter().map(|doubt| format!("in `{sql}`, {doubt}")));
+    }
     for name in table.columns.iter().filter_map(|column| column.collation.as_ref()) {
         let known = ["_ci", "_cs", "_bin", "binary", "nocase"];
         if name != "C" && !known.iter().any(|ending| name.to_lowercase().ends_with(ending)) {
@@ -138,31 +150,79 @@ pub(super) fn warnings(table: &Table) -> Vec<String> {
     warnings
 }
 
-fn doubt(table: &Table, sql: &str) -> Option<&'static str> {
-    let mut all = tokens(sql).ok()?;
-    // These exist only in MySQL's dialect.
-    if all.iter().any(|spanned| matches!(spanned.token, Token::Name(_)) || is(spanned, "&& <=>")) {
-        return None;
-    }
+/// Returns the advice for each spelling that PostgreSQL or MySQL would compute differently.
+fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
+    let mut all = tokens(sql).unwrap_or_default();
+    // PostgreSQL gets backticks translated, so they show the dialect of the syntax alone.
+    let has_mysql_syntax =
+        all.iter().any(|spanned| matches!(spanned.token, Token::Name(_)) || is(spanned, "&& <=>"));
     resolve_quotes(table, sql, &mut all);
-    let has_fraction = all.iter().any(|spanned| {
+    let is_unclear =
+        |sides: [Operand; 2]| sides.contains(&Operand::Unknown) && !sides.contains(&Operand::Text);
+    let doubt = |(at, spanned): (usize, &Spanned<'_>)| {
+        let calls = |names| is(spanned, names) && all.get(at + 1).is_some_and(|next| is(next, "("));
+        let is_text = matches!(spanned.token, Token::Text(_));
+        Some(if !has_mysql_syntax && is(spanned, "||") && is_unclear(sides(table, &all, at)) {
+            "`||` may mean `OR` or join texts; write `OR`, or put `'' ||` between the two"
+        } else if !has_mysql_syntax && is_quoted_column(table, sql, spanned) {
+            "the double quotes enclose a text; write single quotes, or backticks for a column"
+        } else if calls("length") {
+            "`length` counts bytes; write `char_length` or `octet_length`"
+        } else if is(spanned, "/") && !has_fraction(table, &all, at) {
+            "`/` keeps the fraction; write `a / 2.0`, or `(a - a % 2) / 2.0` to drop it"
+        } else if is(spanned, "%") && has_fraction(table, &all, at) {
+            "`%` drops the fractions of its operands; compute with integers"
+        } else if is(spanned, "like") && case_matters(&all, at) {
+            "`LIKE` ignores case; write `lower(a) LIKE 'x%'`, or `substr(a, 1, 1) = 'X'`"
+        } else if is_text && sql[spanned.start..spanned.end].contains('\\') {
+            "a backslash escapes in a text, but not in a pattern; write `''`, or `LIKE 'a!_' ESCAPE '!'`"
+        } else if calls("greatest least concat") && has_optional_argument(table, &all[at + 1..]) {
+            "the databases differ on a `NULL` argument; put the optional column in `coalesce`"
+        } else {
+            return None;
+        })
+    };
+    all.iter().enumerate().filter_map(doubt).collect()
+}
+
+/// Counts the tokens before the first of `ends` outside brackets. See [`reach`] for `direction`.
+fn until<'a>(side: impl Iterator<Item = &'a Spanned<'a>>, direction: i32, ends: &str) -> usize {
+    let mut depth = 0;
+    side.take_while(|spanned| {
+        depth += direction * nesting(spanned);
+        depth > 0
+            || depth == 0 && ![ends, COMPARISONS, BOUNDARIES].iter().any(|list| is(spanned, list))
+    })
+    .count()
+}
+
+/// Returns whether an operand of the `/` or `%` at `at` is a decimal or a float.
+fn has_fraction(table: &Table, all: &[Spanned<'_>], at: usize) -> bool {
+    let start = at - until(all[..at].iter().rev(), -1, "+ -");
+    let end = at + until(all[at + 1..].iter(), 1, "+ - * / %");
+    all[start..=end].iter().any(|spanned| {
         matches!(spanned.token, Token::Number(number) if number.contains('.'))
             || matches!(
                 column_type(table, spanned),
                 Some(ColumnType::Decimal { .. } | ColumnType::Float { .. })
             )
-    });
-    let is_unclear =
-        |sides: [Operand; 2]| sides.contains(&Operand::Unknown) && !sides.contains(&Operand::Text);
-    if (0..all.len()).any(|at| is(&all[at], "||") && is_unclear(sides(table, &all, at))) {
-        Some("`||` may mean `OR` or join texts; write `OR`, or put `'' ||` between the two")
-    } else if all.windows(2).any(|pair| is(&pair[0], "length") && is(&pair[1], "(")) {
-        Some("`length` counts bytes; write `char_length` or `octet_length`")
-    } else if !has_fraction && all.iter().any(|spanned| is(spanned, "/")) {
-        Some("`/` keeps the fraction; write `a / 2.0`, or `(a - a % 2) / 2.0` to drop it")
-    } else if all.iter().any(|spanned| is_quoted_column(table, sql, spanned)) {
-        Some("the double quotes enclose a text; write single quotes, or backticks for a column")
-    } else {
-        None
-    }
+    })
+}
+
+/// Returns whether the `LIKE` at `at` may compare letters that differ in case.
+fn case_matters(all: &[Spanned<'_>], at: usize) -> bool {
+    let Some(Token::Text(pattern)) = all.get(at + 1).map(|next| &next.token) else { return true };
+    let end = at - usize::from(at > 0 && is(&all[at - 1], "not"));
+    let subject = &all[end - until(all[..end].iter().rev(), -1, "")];
+    pattern.contains(char::is_lowercase) && !is(subject, "lower")
+        || pattern.contains(char::is_uppercase) && !is(subject, "upper")
+        || all.get(at + 2).is_some_and(|next| is(next, "||"))
+}
+
+/// Returns whether the brackets at the start of `rest` hold an optional column without a substitute.
+fn has_optional_argument(table: &Table, rest: &[Spanned<'_>]) -> bool {
+    (1..until(rest.iter(), 1, "+ - * / %")).any(|at| {
+        column(table, &rest[at]).is_some_and(|column| column.nullable)
+            && !is(&rest[at.saturating_sub(2)], "coalesce ifnull")
+    })
 }

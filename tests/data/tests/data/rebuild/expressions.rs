@@ -42,11 +42,25 @@ async fn the_plan_names_a_spelling_that_stays_ambiguous() {
     for (option, notes) in [
         ("check = \"length(a) < 4\"", 1),
         ("check = \"n / 2 < 4\"", 1),
+        ("check = \"length(`a`) < `n` / 2\"", 2),
+        ("check = \"n / 2 * 1.5 < 4.5\"", 1),
+        ("check = \"(n + 0.5) * n / 2 < 4\"", 0),
+        ("check = \"(n - n % 2) / 2.0 < 4\"", 0),
+        ("check = \"n % 0.5 = 0\"", 1),
+        ("check = \"a LIKE 'x%'\"", 1),
+        ("unique(where = \"lower(a) LIKE 'X%'\")", 1),
+        ("check = \"a LIKE '%@%' AND lower(a) NOT LIKE 'x%'\"", 0),
+        ("check = r\"a LIKE '\\_%'\"", 1),
+        ("check = \"greatest(n, m) > 0\"", 1),
+        ("check = \"least(n, coalesce(m, 0)) < m\"", 0),
+        ("default = \"(7 / 2)\"", 1),
         ("collation = \"RTRIM\"", 1),
         ("check = \"char_length(a) < n / 2.0\"", 0),
     ] {
         let file = tempfile::NamedTempFile::with_suffix(".rs").unwrap();
-        let structs = format!("#[derive(Table)] struct T {{ n: i32, #[dd({option})] a: String }}");
+        let structs = format!(
+            "#[derive(Table)] struct T {{ n: i32, m: Option<i32>, #[dd({option})] a: String }}"
+        );
         std::fs::write(&file, structs).unwrap();
         let schema = doudou_ddl::parse(file.path(), "").unwrap().schema;
         let plan = doudou_ddl::sqlite::plan(&mut db.0, &schema, &db.1).await.unwrap();

@@ -308,7 +308,7 @@ impl Outline {
     fn rows(&mut self, scope: &Scope<'_>, rows: &Rows) -> Option<()> {
         self.key.push(rows.with_deleted.into());
         self.node(scope, &rows.node)?;
-        self.tenant(scope.builder, rows.shape)
+        self.own_tenant(scope)
     }
 
     /// Adds the tenant's part of [`Scope::visible`].
@@ -316,8 +316,19 @@ impl Outline {
         if shape.tenant().is_none() {
             return Some(());
         }
-        let scope = builder.scope(shape, None);
-        self.node(&scope, &scope.tenant_node().ok()?.unwrap_or(Node::Absent))
+        self.own_tenant(&builder.scope(shape, None))
+    }
+
+    fn own_tenant(&mut self, scope: &Scope<'_>) -> Option<()> {
+        if scope.shape.tenant().is_none() {
+            return Some(());
+        }
+        let tenant = scope.builder.tenant(scope.shape).ok()?;
+        self.key.push(tenant.is_some().into());
+        let Some((column, id)) = tenant else { return Some(()) };
+        let term = Term::column(column);
+        matches!(scope.equality(term), Equality::Operator).then_some(())?;
+        self.argument(scope, term, id)
     }
 
     fn column(&mut self, scope: &Scope<'_>, term: Term, is_ordered: bool) -> Option<()> {

@@ -214,7 +214,7 @@ fn possible_tables(tokens: &[Token<'_>]) -> Vec<String> {
 }
 
 impl Scope<'_> {
-    pub(super) fn tenant_node(&self) -> Result<Option<Node>> {
+    fn tenant_node(&self) -> Result<Option<Node>> {
         let equal = |(column, id): (usize, &Bound)| {
             Node::Compare(Term::column(column), BinOper::Equal, Right::Value(id.clone()))
         };

@@ -10,6 +10,10 @@ use crate::declared::{Index, IndexKey, IndexKind, IndexPart, Table};
 /// The text search configuration that has no stems and no stop words.
 const SIMPLE: &str = "simple";
 
+/// The characters that become spaces. The server would drop `<b>` as a tag, and take `a/b` or
+/// `node.js` for one word.
+pub const SEPARATORS: &str = "<>/.-+@&~";
+
 /// Returns the text search configuration of an index, as a literal.
 #[must_use]
 pub fn language(index: &Index) -> String {
@@ -33,9 +37,10 @@ pub fn document(table: &Table, index: &Index, write: fn(&str) -> String) -> Opti
     }
     // A `tsvector` holds 1 MB, and the index would reject a row with more.
     Some(format!(
-        "to_tsvector({}, \"left\"({}, 100000))",
+        "to_tsvector({}, translate(\"left\"({}, 100000), '{SEPARATORS}', '{}'))",
         language(index),
-        texts.join(" || ' ' || ")
+        texts.join(" || ' ' || "),
+        " ".repeat(SEPARATORS.len())
     ))
 }
 

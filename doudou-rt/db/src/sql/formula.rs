@@ -170,7 +170,11 @@ impl Scope<'_> {
                 }
             }
         }
-        self.handwritten(&(text + &sql[copied..]), &values)
+        text += &sql[copied..];
+        let value = self.handwritten(&text, &values)?;
+        // As a sort key, a bare integer would be the position of a column.
+        let is_integer = text.trim_matches(['(', ')', ' ']).parse::<i64>().is_ok();
+        Ok(if is_integer { fill("(? + 0)", value) } else { value })
     }
 
     /// Returns the columns that a formula has as inputs. `by_name` adds those that its SQL may name.

@@ -165,6 +165,7 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
             "हिन्दी",
             "手机",
             "C++",
+            "Vec<walrus> input/output node.js",
             &"x".repeat(99),
         ];
         let titles = ["otter and two cats", "otter otter otter cats", "otter otter and cats"];
@@ -182,6 +183,7 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
         for (text, id) in odd.iter().zip(3..) {
             assert_eq!(best(text).await, [id], "{text}");
         }
+        assert_eq!(best("walrus output node").await, [12]);
         let exclusions = String::from_iter(('一'..).take(999).map(|letter| format!("-{letter} ")));
         for text in [
             String::new(),
@@ -198,7 +200,7 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
         for length in (0..100 * setting("DOUDOU_ROUNDS", 1)).map(|round| round % 12) {
             best(&String::from_iter((0..length).map(|_| *pieces.choose(random).unwrap()))).await;
         }
-        for (text, count) in [(None, 13), (Some(" "), 13), (Some("-"), 0), (Some("two"), 1)] {
+        for (text, count) in [(None, 14), (Some(" "), 14), (Some("-"), 0), (Some("two"), 1)] {
             assert_eq!(db.count(WORDS.matches_some(text)).await.unwrap(), count);
         }
 

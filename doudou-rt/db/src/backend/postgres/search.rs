@@ -1,6 +1,6 @@
 //! Searches a GIN index.
 
-use doudou_schema::postgres::search::{document, language};
+use doudou_schema::postgres::search::{SEPARATORS, document, language};
 use sea_query::Expr;
 
 use crate::error::{Error, Result};
@@ -20,6 +20,13 @@ pub(super) fn search(
     let with = |sql: String, text: String| {
         Expr::cust_with_exprs(sql, columns.iter().cloned().chain([text.into()]))
     };
+    let mut search = search.clone();
+    // A stored `tsvector` has the server's own words.
+    if document.contains(SEPARATORS) {
+        for phrase in search.wanted.iter_mut().chain(&mut search.excluded) {
+            *phrase = phrase.replace(|letter| SEPARATORS.contains(letter), " ");
+        }
+    }
     let [wanted, excluded] = search.quoted("", "-");
     Ok(Found {
         condition: with(format!("{document} @@ {query}"), format!("{wanted}{excluded}")),

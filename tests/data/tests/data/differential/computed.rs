@@ -151,6 +151,7 @@ async fn reads(db: &Db<Tenant>, lines: &[Line], formula: &Formula, values: &[Opt
     sorts(db, query, |at| (lines[at].checked, values[at].is_none(), values[at])).await;
     sorts(db, line::all().sort((formula.to::<f64>() / 3.0).asc()), |at| values[at]).await;
 
+    sorts(db, line::all().sort(sql::<i32, _>("2", ()).desc()), |_| 0).await;
     let flags = line::all().select(CHECKED).distinct().sort(CHECKED.asc().nulls_last());
     assert!(db.list(flags).await.unwrap().is_sorted_by_key(|flag| (flag.is_none(), *flag)));
 

@@ -95,9 +95,9 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
     found.extend(unknown.map(|name| format!("`{name}` is not a module")));
 
     let of_root = reexports(&code[""], true);
-let mut of_parent = reexports(tokens, parent.is_empty());
-// A function may share its name with a module, which a path then means.
-of_parent.retain(|(name, _)| !children.contains(name));
+    let mut of_parent = reexports(tokens, parent.is_empty());
+    // A function may share its name with a module, which a path then means.
+    of_parent.retain(|(name, _)| !children.contains(name));
     // Returns the name that a path takes from the parent, also through the crate root.
     let name_in_parent = |path: &Vec<_>| match path.strip_prefix(parent) {
         Some(rest) => rest.first().copied(),

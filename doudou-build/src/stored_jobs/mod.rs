@@ -3,9 +3,11 @@
 //! A stored job or event is a request from an older version, so each job and topic becomes an OpenAPI document with one
 //! operation, and the rules for requests apply.
 
+mod topics;
+
 use quote::{ToTokens, format_ident};
 use serde_json::{Map, Value, json};
-use syn::{Expr, GenericArgument, Item, ItemTrait, Meta, PathArguments, parse_quote};
+use syn::{Item, ItemTrait, Meta, parse_quote};
 
 use crate::diagnostics::Severity;
 use crate::emit::{self, OpenApiVersion};
@@ -24,11 +26,12 @@ pub struct StoredJob {
     pub location: String,
     /// Whether it has a schedule.
     pub is_scheduled: bool,
-    /// Whether it is a topic. Its only argument is the `event`.
+    /// Whether it is a topic. Its argument is the `event`.
     pub is_topic: bool,
     /// An OpenAPI document whose only request body is the stored payload.
     pub document: String,
     /// The names and types of the arguments that have no schema, and so are missing in the document.
+    /// A topic whose name is computed also has `name`, with that expression.
     pub opaque: Vec<(String, String)>,
 }
 
@@ -38,12 +41,21 @@ pub(crate) fn read(mut modules: Modules, package: &str, builder: &Builder) -> Ve
     let mut found = Vec::new();
     for module in modules.ids() {
         for item in modules.items(module).to_vec() {
-            for stored in stored_in(&item, package) {
+            for stored in jobs_in(&item, package) {
                 let described;
                 (modules, described) = describe(modules, module, stored, &builder.settings.options);
                 found.push(described);
             }
         }
+    }
+    for topic in topics::find(&mut modules) {
+        let mut described;
+        (modules, described) =
+            describe(modules, topic.module, topic.stored(), &builder.settings.options);
+        if topic.is_computed {
+            described.opaque.push(("name".to_owned(), described.kind.clone()));
+        }
+        found.push(described);
     }
     found
 }
@@ -57,48 +69,24 @@ struct Stored<'a> {
     is_topic: bool,
 }
 
-fn stored_in<'a>(item: &'a Item, package: &str) -> Vec<Stored<'a>> {
-    match item {
-        Item::Const(item) => Vec::from_iter(topic(&item.ident, &item.ty, &item.expr)),
-        Item::Static(item) => Vec::from_iter(topic(&item.ident, &item.ty, &item.expr)),
-        Item::Trait(item) => {
-            let Some(first) = first_part(item, package) else { return Vec::new() };
-            let jobs = read_jobs(item).0.into_iter().filter(|job| cfg::hold(&job.function.0.attrs));
-            let stored = jobs.map(|job| {
-                let arguments = job.params.iter().filter_map(|param| match param {
-                    JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
-                    _ => None,
-                });
-                Stored {
-                    kind: format!("{first}.{}", job.name),
-                    ident: &job.function.0.sig.ident,
-                    arguments: arguments.collect(),
-                    is_scheduled: job.schedule.is_some(),
-                    is_topic: false,
-                }
-            });
-            stored.collect()
+fn jobs_in<'a>(item: &'a Item, package: &str) -> Vec<Stored<'a>> {
+    let Item::Trait(item) = item else { return Vec::new() };
+    let Some(first) = first_part(item, package) else { return Vec::new() };
+    let jobs = read_jobs(item).0.into_iter().filter(|job| cfg::hold(&job.function.0.attrs));
+    let stored = jobs.map(|job| {
+        let arguments = job.params.iter().filter_map(|param| match param {
+            JobParam::Argument(name, Declared(ty)) => Some((ident_text(name), *ty)),
+            _ => None,
+        });
+        Stored {
+            kind: format!("{first}.{}", job.name),
+            ident: &job.function.0.sig.ident,
+            arguments: arguments.collect(),
+            is_scheduled: job.schedule.is_some(),
+            is_topic: false,
         }
-        _ => Vec::new(),
-    }
-}
-
-/// Reads `NAME: Topic<T> = Topic::new("…")`. A name that is no literal counts by its expression.
-fn topic<'a>(ident: &'a syn::Ident, ty: &'a syn::Type, mut value: &Expr) -> Option<Stored<'a>> {
-    let syn::Type::Path(ty) = ty else { return None };
-    let last = ty.path.segments.last().filter(|last| last.ident == "Topic")?;
-    let PathArguments::AngleBracketed(generics) = &last.arguments else { return None };
-    let GenericArgument::Type(event) = generics.args.first()? else { return None };
-    while let Expr::MethodCall(call) = value {
-        value = &call.receiver;
-    }
-    let Expr::Call(new) = value else { return None };
-    let kind = match new.args.first()? {
-        Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(name), .. }) => name.value(),
-        other => other.to_token_stream().to_string(),
-    };
-    let arguments = vec![("event".to_owned(), event)];
-    Some(Stored { kind, ident, arguments, is_scheduled: false, is_topic: true })
+    });
+    stored.collect()
 }
 
 /// Returns the first part of the names of a trait's jobs, if it has `#[jobs]`.

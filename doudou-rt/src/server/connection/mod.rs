@@ -14,6 +14,7 @@ pub(super) mod tls;
 pub(super) mod upgrade;
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -35,6 +36,8 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
     pub(super) root_path: RootStripper,
+    /// Set once a request has used HTTP/1.0, which has no chunked responses.
+    pub(super) is_http_10: AtomicBool,
     /// The response to a head that hyper refused. The next request is its substitute.
     pub(super) bad_head: OnceLock<Box<Problem>>,
     /// Set once a response has switched protocols, or to `None` when HTTP ends without that.
@@ -80,6 +83,7 @@ impl Connection {
             peer,
             activity,
             root_path: RootStripper::default(),
+            is_http_10: AtomicBool::new(false),
             bad_head: OnceLock::new(),
             upgrade: OnceLock::new(),
         }
@@ -101,7 +105,7 @@ impl Connection {
         self.bad_head.get().is_none()
             && present.hosts == 1
             && !present.transfer_encoding
-            && request.version() != Version::HTTP_2
+            && request.version() == Version::HTTP_11
     }
 
     /// Returns the problem for a head that is too large, malformed or ambiguous.
@@ -116,6 +120,9 @@ impl Connection {
         }
         if self.is_plain_head(request, present) {
             return None;
+        }
+        if request.version() == Version::HTTP_10 {
+            self.is_http_10.store(true, Ordering::Relaxed);
         }
         let too_large = || HeadLimit::of(&self.shared.config).check(request);
         framing::refusal(request).or_else(too_large).map(Box::new)

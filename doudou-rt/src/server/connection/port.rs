@@ -28,6 +28,8 @@ pub(crate) struct Shared {
     pub(crate) peer: bool,
     /// Whether this port serves only the management pages.
     pub(crate) only_manage: bool,
+    /// Whether a request ends when its client closes its side.
+    pub(crate) cancel_on_disconnect: bool,
     /// Whether connections may copy responses; see [`pieces`](super::pieces).
     pub(crate) may_copy: bool,
     /// Whether the services are generated, and no setting adds a step before them.
@@ -66,7 +68,7 @@ impl Shared {
         let (http1, http2) = protocols(&config, &options);
         let (draining, connection_limit) =
             (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
-        let PortOptions { only_manage, cors, fallback, per_core, .. } = options;
+        let PortOptions { only_manage, cors, fallback, per_core, cancel_on_disconnect } = options;
         // A copy slows down files, and the access log would count copied bytes as sent.
         let has_files = !pipeline.router.sends_only_json || fallback.is_some();
         let may_copy = (per_core || !has_files) && !config.access_log;
@@ -84,6 +86,7 @@ impl Shared {
             health,
             peer,
             only_manage,
+            cancel_on_disconnect,
             may_copy,
             is_direct,
             cors,

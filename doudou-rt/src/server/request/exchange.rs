@@ -8,11 +8,12 @@ use std::task::{Context, Poll};
 
 use doudou_context::recording::{Outcome, Root};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
-use http::{Method, StatusCode};
+use http::{Method, StatusCode, Version};
 use http_body::Body as _;
 
 use super::event_streams::{StreamStop, is_event_stream};
 use super::outgoing::{InFlight, LogContext, Observers, Outgoing};
+use crate::body::events::X_STREAM_START;
 use crate::codec::disable_buffering;
 use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID};
@@ -203,6 +204,23 @@ impl State {
             disable_buffering(response.headers_mut());
         }
         let has_body = self.allows_body(status) && !response.body().is_end_stream();
+        let Connection { activity, is_http_10, .. } = &*in_flight.connection;
+        if observers.stop.is_some()
+            && has_body
+            && response.headers().contains_key(X_STREAM_START)
+            && self.method == Method::GET
+            && !activity.is_multiplexed()
+        {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+            // hyper announces the framing by this version.
+            *response.version_mut() = if is_http_10.load(Ordering::Relaxed) {
+                Version::HTTP_10
+            } else {
+                Version::HTTP_11
+            };
+            observers.detaches = true;
+            activity.await_flush();
+        }
         let length = if has_body { length } else { Some(0) };
         observers.watch = self.arrival.watch(status, response.headers(), length);
         if !response.body().is_in_memory() {

@@ -1,6 +1,7 @@
 //! The way of one request from hyper to the service, and of its response back.
 
+pub(super) mod detached;
 pub(super) mod dispatch;
 mod event_streams;
 mod exchange;
-mod outgoing;
+pub(super) mod outgoing;

@@ -1,8 +1,10 @@
 //! The body of a response on its way to the client.
 
+use std::error::Error as _;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
+use std::{fmt, mem};
 
 use bytes::{Buf, Bytes};
 use http::Method;
@@ -77,6 +79,8 @@ pub(crate) struct Observers {
     pub(crate) stop: Option<StreamStop>,
     /// Set unless the body is in memory.
     pub(crate) request: Option<LogContext>,
+    /// Whether the body leaves hyper once the head is sent.
+    pub(crate) detaches: bool,
     pieces: Pieces,
 }
 
@@ -148,7 +152,34 @@ pub(crate) struct Outgoing {
     pub(crate) in_flight: InFlight,
 }
 
+/// The error that carries a body out of hyper; see [`detached`](super::detached).
+#[derive(thiserror::Error)]
+#[error("the response continues without hyper")]
+pub(crate) struct Detached(Mutex<Option<Outgoing>>);
+
+impl Detached {
+    /// Takes the body from the error of a connection.
+    pub(crate) fn take(error: &hyper::Error) -> Option<Outgoing> {
+        error.source()?.downcast_ref::<Self>()?.0.lock().ok()?.take()
+    }
+}
+
+impl fmt::Debug for Detached {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Detached")
+    }
+}
+
 impl Outgoing {
+    #[cold]
+    fn detach(&mut self) -> BoxError {
+        let mut in_flight = InFlight::begin(self.in_flight.connection.clone());
+        in_flight.mark_event_stream();
+        let body =
+            Self { body: mem::take(&mut self.body), observers: self.observers.take(), in_flight };
+        Box::new(Detached(Mutex::new(Some(body))))
+    }
+
     /// Polls a body with its observers and flow control.
     #[inline(never)]
     fn poll_tracked(&mut self, context: &mut Context<'_>) -> Polled<Chunk> {
@@ -156,6 +187,9 @@ impl Outgoing {
         // The flush wakes the task.
         if in_flight.connection.activity.awaits_flush() {
             return Poll::Pending;
+        }
+        if observers.as_mut().is_some_and(|observers| mem::take(&mut observers.detaches)) {
+            return Poll::Ready(Some(Err(self.detach())));
         }
         // A frame counts as waiting until hyper polls for the next one.
         in_flight.offer(false);

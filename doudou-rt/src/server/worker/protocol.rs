@@ -20,7 +20,9 @@ use crate::server::connection::activity::Activity;
 use crate::server::connection::head::HeadLimit;
 use crate::server::connection::intercept::Intercept;
 use crate::server::connection::socket::Socket;
+use crate::server::request::detached;
 use crate::server::request::dispatch::Dispatcher;
+use crate::server::request::outgoing::Detached;
 use crate::server::stack::Layers;
 use crate::service::{BoxFuture, allocate};
 
@@ -89,6 +91,10 @@ async fn serve_http(
             Err(error) if error.is_parse() => {
                 Box::pin(after_parse_error(error, http.into_parts(), version.is_none())).await
             }
+            Err(error) => match continuation(&error, http) {
+                Some(rest) => return rest.await,
+                None => Err(error),
+            },
             end => end,
         }
     };
@@ -98,6 +104,23 @@ async fn serve_http(
     if let Some(Some(upgrade)) = connection.upgrade.get() {
         upgrade.supervise().await;
     }
+}
+
+/// Returns the task that sends the rest of a response, if the error has [`detached`] its body.
+fn continuation(
+    error: &hyper::Error,
+    http: UpgradeableConnection<TokioIo<Intercept<impl Stream>>, Dispatcher>,
+) -> Option<BoxFuture<()>> {
+    let body = Detached::take(error)?;
+    let http1::Parts { io, service, .. } = http.into_parts()?;
+    Some(Box::pin(async move {
+        if let Err(error) = detached::send(body, io.into_inner()).await {
+            let peer = service.connection.peer;
+            tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a stream ended with an error");
+        }
+        // From now on, the socket would refuse writes.
+        drop(service);
+    }))
 }
 
 /// Continues with HTTP/2 after its preface, and otherwise answers the head that hyper refused.

@@ -24,6 +24,8 @@ pub(super) struct Identity {
     pub(super) trace: Option<TraceContext>,
     /// The parent request's deadline.
     pub(super) deadline: Option<Instant>,
+    /// Whether no deadline is inherited, not even that of the current handler.
+    pub(super) outlasts_parent: bool,
     pub(super) query: Vec<(String, String)>,
     pub(super) cookies: Vec<(String, String)>,
     /// Invalid credentials as header name and reason. Requests fail until they are replaced.

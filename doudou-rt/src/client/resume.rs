@@ -25,11 +25,13 @@ pub(super) fn begin(request: Request, mode: ReadMode) -> Exchange {
 }
 
 fn begin_events(request: Request, mode: ReadMode) -> Exchange {
-    let Some(original) = request.repeatable() else { return exchange::begin(request, mode) };
+    let Some(mut original) = request.repeatable() else { return exchange::begin(request, mode) };
     let first = exchange::begin(request, mode);
     Box::pin(async move {
         let answer = first.await?;
         let Some(last_id) = start_of(&answer) else { return Ok(answer) };
+        // A deadline ends with the head of the first response.
+        original.outlast_parent();
         let renews_token = original.needs_token().is_some();
         let reopen = Box::new(move |id: &str| reopen(original.copy(), mode, id));
         Ok(answer.resumed_by(Resumption { last_id, reopen, renews_token }))

@@ -392,10 +392,16 @@ impl Request {
         (!self.inner.headers.contains_key(AUTHORIZATION)).then(|| tokens.clone())
     }
 
+    /// Frees the request from the deadline of the parent request.
+    pub(super) fn outlast_parent(&mut self) {
+        Arc::make_mut(&mut self.inner.identity).outlasts_parent = true;
+    }
+
     /// Returns the time until the deadline of the parent request.
     pub(super) fn inherited_timeout(&self) -> Option<Duration> {
         let deadline = self.inner.identity.deadline.or_else(|| Current::get().deadline)?;
-        Some(deadline.saturating_duration_since(Instant::now()))
+        (!self.inner.identity.outlasts_parent)
+            .then(|| deadline.saturating_duration_since(Instant::now()))
     }
 
     /// Adds the client's credentials and trace context.

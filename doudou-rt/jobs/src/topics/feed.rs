@@ -1,6 +1,7 @@
 //! Follows a topic for all readers of a process, and queues its events for each.
 
 use std::collections::{HashMap, VecDeque};
+use std::pin::pin;
 use std::sync::{Arc, Mutex, Weak};
 use std::task::{Poll, Waker};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use doudou_db::{Error, Result};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::numbering::Numbering;
 use crate::signals::Signals;
@@ -282,6 +283,20 @@ impl Feed {
         state.all_queues().for_each(Queue::wake);
     }
 
+    /// Runs a step, and cuts the readers off if it hangs. Statements may have no time limit.
+    async fn supervise(&self, step: impl Future<Output = Shared>) -> Shared {
+        let mut step = pin!(step);
+        loop {
+            let head = lock(&self.state).head;
+            if let Ok(result) = timeout(PATIENCE, &mut step).await {
+                return result;
+            }
+            if lock(&self.state).head == head {
+                self.cut_off();
+            }
+        }
+    }
+
     /// Reads the new events, and does the periodic work that is due.
     async fn step(&self, rescue: &mut Instant, heartbeat: &mut Instant) -> Shared {
         let now = Instant::now();
@@ -326,7 +341,7 @@ async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
         if feed.log.store.db.is_closed() {
             return feed.cut_off();
         }
-        let result = feed.step(&mut rescue, &mut heartbeat).await;
+        let result = feed.supervise(feed.step(&mut rescue, &mut heartbeat)).await;
         if let Err(error) = &result {
             let since = failing_since.get_or_insert_with(|| {
                 tracing::warn!(topic, "streams wait, because the topic can't be read: {error}");

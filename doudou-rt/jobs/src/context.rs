@@ -76,6 +76,9 @@ pub(crate) struct Context {
     pub(crate) tick: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) key: Option<String>,
+    /// The unique key. A failure clears its column, and a retry by hand needs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unique: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tenant: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]

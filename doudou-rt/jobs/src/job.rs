@@ -159,6 +159,7 @@ impl Later {
         context.key = key.map(|key| within_tenant(&db, key));
         context.tenant = db.tenant_id().map(str::to_owned);
         context.priority = priority;
+        context.unique.clone_from(&unique);
         Ok(Some(New { unique, ..New::of(&kind, payload, context, due) }))
     }
 }

@@ -40,13 +40,15 @@ impl Filter<'_> {
 }
 
 impl Store {
-    /// Makes a waiting or failed job due. A failed one gets all its attempts again. Returns whether
-    /// there is such a job.
+    /// Makes a waiting or failed job due. A failed one gets all its attempts again, and its unique
+    /// key if that is free. Returns whether there is such a job.
     pub async fn retry(&self, id: &str) -> Result<bool> {
-        Ok(self.retry_rows(&[id.to_owned()]).await? > 0)
+        let retry = |store: Self| async move { store.retry_rows(&[id.to_owned()]).await };
+        Ok(self.atomically(retry).await? > 0)
     }
 
     async fn retry_rows(&self, ids: &[String]) -> Result<u64> {
+        Box::pin(self.restore_unique_keys(ids)).await?;
         let sql = format!(
             "UPDATE {} SET attempts = CASE WHEN due_at IS NULL THEN 0 ELSE attempts END, \
              due_at = CASE WHEN due_at < {now} THEN due_at ELSE {now} END \

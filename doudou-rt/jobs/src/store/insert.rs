@@ -119,7 +119,7 @@ impl Store {
         }
         let mut duplicates = HashSet::new();
         for job in unique {
-            if !Box::pin(self.reserve(job)).await?
+            if !Box::pin(self.reserve(&job.kind, job.unique.as_deref())).await?
                 || self.insert_rows(&[job], self.dialect.insert_or_ignore).await? == 0
             {
                 duplicates.insert(job.id.clone());

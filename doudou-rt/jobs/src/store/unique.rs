@@ -5,11 +5,12 @@
 //! first locks a row of `doudou_keys` that stands for the key. It then inserts and deletes a fence on
 //! each side of the key. Their index entries stay until it ends, and bound the gaps.
 
-use doudou_db::Result;
+use doudou_db::{Error, Result};
 
 use super::format::ENDED;
 use super::insert::{COLUMNS, new_id};
-use super::{JOBS, KEYS, LONGEST_NAME, New, Store, Text, digest};
+use super::{JOBS, KEYS, LONGEST_NAME, Store, Text, digest};
+use crate::context::Context;
 
 /// The least time for which the row of an unused key stays: a day.
 const KEPT: i64 = 86_400_000;
@@ -23,7 +24,7 @@ impl Store {
     }
 
     /// Prepares the insert of a job with a unique key. Returns `false` if that is known to be taken.
-    pub(super) async fn reserve(&self, New { kind, unique, .. }: &New) -> Result<bool> {
+    pub(super) async fn reserve(&self, kind: &str, unique: Option<&str>) -> Result<bool> {
         let (Some(share), Some(key)) = (self.dialect.gap_lock, unique) else { return Ok(true) };
         // Duplicates share a lock on the job, which also shows that the snapshot isn't stale.
         let sql = format!("SELECT id FROM {} WHERE unique_key = ? AND kind = ?", self.jobs());
@@ -64,6 +65,30 @@ impl Store {
         let jobs = self.by(JOBS, "key");
         let sql = format!("SELECT 1 FROM {jobs} WHERE unique_key = ? AND kind = ?{share}");
         Ok(self.db.query::<i64>(&sql, (key, kind)).await?.is_empty())
+    }
+
+    /// Gives the failed ones of some jobs their unique keys back, unless other jobs have those now.
+    pub(super) async fn restore_unique_keys(&self, ids: &[String]) -> Result<()> {
+        let sql = format!(
+            "SELECT id, kind, context, due_at FROM {} WHERE id IN (IDS){}",
+            self.by_id(JOBS),
+            self.dialect.for_update
+        );
+        let rows: Vec<(String, Text, Text, Option<i64>)> = self.query_on(&sql, ids).await?;
+        let mut failed = Vec::from_iter(rows.into_iter().filter_map(|(id, kind, context, due)| {
+            Some((Context::read(&context.0).unique.filter(|_| due.is_none())?, kind.0, id))
+        }));
+        // Inserts take their keys in the same order.
+        failed.sort_unstable();
+        for (key, kind, id) in failed {
+            if self.reserve(&kind, Some(&key)).await? {
+                match self.update_rows(JOBS, "unique_key = ?", &[key.into()], &[id]).await {
+                    Ok(_) | Err(Error::Duplicate(_)) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns those of some locked jobs whose unique keys can't be freed now, because an open

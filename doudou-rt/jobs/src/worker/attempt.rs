@@ -105,6 +105,7 @@ impl Prepared {
             hook = kind.on_failure.as_ref().map(|name| {
                 let mut context = context.clone();
                 context.key = None;
+                context.unique = None;
                 context.failure = Some(error.clone());
                 New::of(name, job.payload.to_string(), context, Due::After(0))
             });

@@ -32,7 +32,7 @@ async fn retries_back_off_and_the_job_is_kept_with_its_errors(url: &str) {
     assert_eq!(kept, ["1", "4", "5", "6", "7", "8", "9", "10", "11", "12"]);
     assert!(store.retry(&id).await.unwrap());
     assert_eq!(errors(&jobs.run_due().await), ["1"]);
-    assert!(job(2).later(&db).unique("key").await.unwrap().is_some());
+    assert!(job(2).later(&db).unique("key").await.unwrap().is_none());
 }
 
 async fn work_in_the_transaction_of_a_failed_attempt_is_undone(url: &str) {

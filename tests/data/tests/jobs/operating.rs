@@ -11,6 +11,7 @@ use crate::{HOUR, SECOND, counts, effects, errors, job, open, record, recorder, 
 on_each!(
     a_paused_kind_waits,
     all_jobs_that_match_are_retried_or_cancelled,
+    a_retried_job_gets_its_unique_key_back_if_that_is_free,
     a_done_job_is_kept_for_its_time,
     a_snooze_uses_no_attempt,
     a_hook_follows_each_last_failure,
@@ -53,6 +54,27 @@ async fn all_jobs_that_match_are_retried_or_cancelled(url: &str) {
     ] {
         assert_eq!(store.change_all(filter, Action::Cancel).await.unwrap(), expected);
     }
+}
+
+async fn a_retried_job_gets_its_unique_key_back_if_that_is_free(url: &str) {
+    let db = open(url).await;
+    let failing = Kind::new("work", async |_| Err(Failure::permanent("no")));
+    let jobs = TestWorker::new(worker(failing), &db).await;
+    let add = async || job(1).later(&db).unique("ä").await.unwrap();
+    let store = Store::of(&db);
+    let id = add().await.unwrap();
+    jobs.run_due().await;
+    assert!(store.retry(&id).await.unwrap());
+    assert_eq!(add().await, None);
+    jobs.run_due().await;
+
+    assert!(add().await.is_some());
+    assert!(store.retry(&id).await.unwrap());
+    assert_eq!(jobs.run_due().await.len(), 2);
+    let failed = Filter { kind: "work", state: State::Failed, key: None, error: None };
+    assert_eq!(store.change_all(failed, Action::Retry).await.unwrap(), 2);
+    assert_eq!(add().await, None);
+    assert_eq!(jobs.run_due().await.len(), 2);
 }
 
 async fn a_done_job_is_kept_for_its_time(url: &str) {

@@ -1,4 +1,5 @@
-//! Statements on many rows. Their sizes are powers of 4, so that few need to be prepared.
+//! Statements on many rows. Without arrays, their sizes are powers of 4, so that few need to be
+//! prepared.
 
 use doudou_db::{Bound, Read, Result};
 
@@ -20,7 +21,7 @@ pub(super) fn runs<T>(mut items: &[T], most: usize) -> Vec<&[T]> {
 
 /// Returns a statement for each chunk of ids, with placeholders in place of `(IDS)`. They are the
 /// last arguments, and the last id is repeated up to a power of 4.
-fn statements(sql: &str, first: &[Bound], ids: &[impl AsRef<str>]) -> Vec<(String, Vec<Bound>)> {
+fn chunked(sql: &str, first: &[Bound], ids: &[impl AsRef<str>]) -> Vec<(String, Vec<Bound>)> {
     let statements = ids.chunks(CHUNK).map(|ids| {
         let size = 4_usize.pow((4 * ids.len() - 1).ilog(4));
         let ids = (0..size).map(|at| ids[at.min(ids.len() - 1)].as_ref().into());
@@ -30,8 +31,28 @@ fn statements(sql: &str, first: &[Bound], ids: &[impl AsRef<str>]) -> Vec<(Strin
     statements.collect()
 }
 
+/// Returns the argument for an array of texts.
+pub(super) fn array(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Bound {
+    Vec::from_iter(texts.into_iter().map(|text| text.as_ref().to_owned())).into()
+}
+
 impl Store {
-    /// Runs a statement that contains `(IDS)`, and returns the number of its rows.
+    fn statements(
+        &self,
+        sql: &str,
+        first: &[Bound],
+        ids: &[impl AsRef<str>],
+    ) -> Vec<(String, Vec<Bound>)> {
+        if !self.dialect.has_arrays || ids.len() < 2 {
+            return chunked(sql, first, ids);
+        }
+        vec![(
+            sql.replace("IN (IDS)", "= ANY(?)"),
+            first.iter().cloned().chain([array(ids)]).collect(),
+        )]
+    }
+
+    /// Runs a statement that contains `IN (IDS)`, and returns the number of its rows.
     pub(super) async fn execute_on(
         &self,
         sql: &str,
@@ -39,20 +60,20 @@ impl Store {
         ids: &[impl AsRef<str>],
     ) -> Result<u64> {
         let mut rows = 0;
-        for (sql, arguments) in statements(sql, first, ids) {
+        for (sql, arguments) in self.statements(sql, first, ids) {
             rows += self.db.execute(&sql, arguments).await?;
         }
         Ok(rows)
     }
 
-    /// Runs a query that contains `(IDS)`.
+    /// Runs a query that contains `IN (IDS)`.
     pub(super) async fn query_on<R: Read + Send>(
         &self,
         sql: &str,
         ids: &[impl AsRef<str>],
     ) -> Result<Vec<R>> {
         let mut rows = Vec::new();
-        for (sql, arguments) in statements(sql, &[], ids) {
+        for (sql, arguments) in self.statements(sql, &[], ids) {
             rows.extend(self.db.query::<R>(&sql, arguments).await?);
         }
         Ok(rows)

@@ -144,7 +144,9 @@ impl Store {
             let (search, chosen) = state;
             let safe_until = Instant::now() + demand.lease;
             // If a crash undoes the claim, the attempt has lost its lease, as after a takeover.
-            store.tune(true).await?;
+            // A job would then run twice at once, which a key must prevent.
+            let may_be_lost = !outlook.has_lines;
+            store.tune(may_be_lost).await?;
             let mut rows = store.lock_expired(kind, search, demand, limit).await?;
             let has_skipped = search.reached != [0; 3];
             store.lock_due(kind, search, limit, &mut rows).await?;
@@ -155,8 +157,7 @@ impl Store {
             let token = doudou_context::random().cast_signed();
             let mut jobs: Vec<_> =
                 rows.into_iter().map(|row| Claimed::new(row, token, safe_until)).collect();
-            if jobs.iter().any(|job| job.context.key.is_some()) {
-                // The job would then run twice at once, which its key must prevent.
+            if may_be_lost && jobs.iter().any(|job| job.context.key.is_some()) {
                 store.tune(false).await?;
             }
             chosen.extend(jobs.iter().map(|job| Arc::clone(&job.lease.id)));

@@ -17,9 +17,8 @@ pub(super) struct Dialect {
     pub(super) gap_lock: Option<&'static str>,
     /// Whether the server numbers the rows of `doudou_turns`.
     pub(super) has_counter: bool,
-    /// The start of a `FROM` clause that repeats a subquery for each `wanted.line` in a
-    /// comma-separated argument.
-    pub(super) for_each_line: Option<&'static str>,
+    /// Whether a list can be one argument, for `ANY`, `unnest` and `array_position`.
+    pub(super) has_arrays: bool,
     /// The end of a query that locks its rows, and omits those that others have locked.
     pub(super) skip_locked: &'static str,
     /// Whether statements name their index. On a small table the server would otherwise scan all
@@ -49,7 +48,7 @@ const POSTGRES: Dialect = Dialect {
     for_update: " FOR UPDATE",
     gap_lock: None,
     has_counter: true,
-    for_each_line: Some("unnest(string_to_array(?, ',')) AS wanted (line), LATERAL"),
+    has_arrays: true,
     forces_indexes: false,
     // A queue grows faster than its statistics, and a plan for an empty table would read a million
     // rows. The time limit frees the rows of a process that is paused in mid-transaction. `NULL`
@@ -78,7 +77,7 @@ const MYSQL: Dialect = Dialect {
     for_update: " FOR UPDATE",
     gap_lock: Some(" LOCK IN SHARE MODE"),
     has_counter: true,
-    for_each_line: None,
+    has_arrays: false,
     forces_indexes: true,
     tune: None,
     notify: None,
@@ -99,7 +98,7 @@ const SQLITE: Dialect = Dialect {
     for_update: "",
     gap_lock: None,
     has_counter: false,
-    for_each_line: None,
+    has_arrays: false,
     forces_indexes: false,
     tune: None,
     notify: None,

@@ -146,6 +146,20 @@ impl Log {
         Err(Error::Config(cure.to_owned()))
     }
 
+    /// Returns SQL for the position of `id` in a list, the end of a condition that it is in the list,
+    /// and the arguments of either.
+    fn steps(&self, ids: &[i64]) -> (String, String, Vec<Bound>) {
+        if self.store.dialect.has_arrays {
+            let step = "array_position(?::bigint[], id)";
+            return (step.to_owned(), "= ANY(?)".to_owned(), vec![ids.to_vec().into()]);
+        }
+        // The last id is repeated up to a power of 4, so that few statements need to be prepared.
+        let size = 4_usize.pow((4 * ids.len() - 1).ilog(4));
+        let steps: String = (1..=size).map(|step| format!(" WHEN ? THEN {step}")).collect();
+        let listed = (0..size).map(|at| ids[at.min(ids.len() - 1)].into()).collect();
+        (format!("CASE id{steps} END"), format!("IN (?{})", ",?".repeat(size - 1)), listed)
+    }
+
     /// Numbers the oldest committed events that have no place.
     pub(crate) async fn number(&self) -> Result<Round> {
         let Self { store, topic, keep } = self;
@@ -159,24 +173,18 @@ impl Log {
             store.db.query(&sql, (*topic, *topic)).await.map_err(explained)?;
         let Some(&(_, last)) = waiting.first() else { return Ok(Round::Idle) };
 
-        // The last id is repeated up to a power of 4, so that few statements need to be prepared.
-        let size = 4_usize.pow((4 * waiting.len() - 1).ilog(4));
-        let ids = (0..size).map(|at| Bound::from(waiting[at.min(waiting.len() - 1)].0));
-        let steps: String = (1..=size).map(|step| format!(" WHEN ? THEN {step}")).collect();
-        // `id - id` gives the sum 64 bits, and `coalesce` keeps the planner to the primary key.
+        let ids = Vec::from_iter(waiting.iter().map(|(id, _)| *id));
+        let (step, list, listed) = self.steps(&ids);
+        // `id - id` gives the sum 64 bits. `coalesce` and the range keep the planner to the primary
+        // key: for the list alone it would scan a small table, and keep that plan as the table grows.
         let mut sql = format!(
-            "UPDATE {} SET place = id - id + ? + CASE id{steps} END, placed_at = {now}, \
-             expires_at = {now} + ? WHERE id IN (?{}) AND coalesce(place, 0) = 0",
+            "UPDATE {} SET place = id - id + ? + {step}, placed_at = {now}, expires_at = {now} + ? \
+             WHERE id BETWEEN ? AND ? AND id {list} AND coalesce(place, 0) = 0",
             store.by_id(EVENTS),
-            ",?".repeat(size - 1),
             now = store.now(),
         );
-        let mut arguments: Vec<Bound> = [last.into()]
-            .into_iter()
-            .chain(ids.clone())
-            .chain([(*keep).into()])
-            .chain(ids)
-            .collect();
+        let middle = [*keep, ids[0], ids[ids.len() - 1]].map(Bound::from);
+        let mut arguments = [&[last.into()], &*listed, &middle, &listed].concat();
         // Without these conditions, the loser of a race would leave an error in the server's log.
         if let Some(try_lock) = store.dialect.try_lock {
             sql += &format!(" AND {try_lock} AND {} = ?", last_place(&table));

@@ -14,6 +14,7 @@ pub(crate) mod events;
 mod expiry;
 mod format;
 mod insert;
+mod joining;
 mod outlook;
 mod recurring;
 mod results;
@@ -204,7 +205,10 @@ impl Store {
 
     /// Returns the start of a statement that deletes rows. A condition on their ids follows.
     fn delete(&self, table: &str) -> String {
-        let target = if self.dialect.forces_indexes { self.table(table) } else { String::new() };
+        let target = self.table(table);
+        if !self.dialect.forces_indexes {
+            return format!("DELETE FROM {target} WHERE");
+        }
         // If the primary key has all columns of the statement, InnoDB may scan all of it despite the
         // hint, and wait for the rows of open transactions.
         let always = match table {

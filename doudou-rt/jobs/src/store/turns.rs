@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use doudou_db::{Bound, Error, Result};
 
-use super::batch::{CHUNK, runs};
-use super::format::{self, IN_LINE, JOINING, READY};
+use super::batch::{CHUNK, array, runs};
+use super::format::{self, IN_LINE, READY};
 use super::insert::new_id;
-use super::{JOBS, Store, TURNS, Text, digest, may_be_one_row};
+use super::{JOBS, Store, TURNS, digest, may_be_one_row};
 use crate::context::Context;
 
 /// The state of a row that waits in its line.
@@ -25,8 +25,11 @@ const NEW: i64 = 1;
 /// The state of the row of an admitted job.
 const SLOT: i64 = 2;
 
+/// The place of all slots, before the waiting rows.
+const FRONT: i64 = -1;
+
 /// The most lines in one transaction, and the most rows of cancelled jobs that a line drops in it.
-const BATCH: usize = 1024;
+pub(super) const BATCH: usize = 1024;
 /// The time between two searches for the slots of ended jobs.
 const SWEEP: i64 = 5000;
 
@@ -34,8 +37,8 @@ const SWEEP: i64 = 5000;
 pub(super) struct Turn {
     id: String,
     kind: String,
-    line: String,
-    job: String,
+    pub(super) line: String,
+    pub(super) job: String,
     /// The format that the job gets with its slot.
     format: i64,
     state: i64,
@@ -136,6 +139,25 @@ impl Store {
         self.insert_turns(&turns, None).await
     }
 
+    async fn insert_slots(&self, kind: &str, slots: &[Turn]) -> Result<()> {
+        if !self.dialect.has_arrays || slots.is_empty() {
+            return self.insert_turns(slots, Some(FRONT)).await;
+        }
+        let sql = format!(
+            "INSERT INTO {} (kind, state, place, id, line, job, format) SELECT ?, {SLOT}, {FRONT}, * \
+             FROM unnest(?::text[], ?::text[], ?::text[], ?::integer[])",
+            self.table(TURNS)
+        );
+        let arguments = vec![
+            kind.into(),
+            array(slots.iter().map(|slot| &slot.id)),
+            array(slots.iter().map(|slot| &slot.line)),
+            array(slots.iter().map(|slot| &slot.job)),
+            Vec::from_iter(slots.iter().map(|slot| slot.format)).into(),
+        ];
+        self.db.execute_then(&sql, arguments, self.announcement(kind, 0)).await.map(drop)
+    }
+
     /// Inserts rows at a place, or else at the ends of their lines.
     async fn insert_turns(&self, turns: &[Turn], place: Option<i64>) -> Result<()> {
         let table = self.table(TURNS);
@@ -166,72 +188,6 @@ impl Store {
         Ok(())
     }
 
-    /// Lines up some delayed or retried jobs whose time has come. Returns whether there were any.
-    pub(crate) async fn join_lines(&self, kind: &str) -> Result<bool> {
-        let mut blocked = HashSet::new();
-        let mut after = (-1, String::new());
-        loop {
-            let (due, id) = &after;
-            let read = |store: Self| async move {
-                store.tune(true).await?;
-                let sql = format!(
-                    "SELECT due_at, id, context FROM {} AND due_at >= ? AND (due_at > ? OR id > ?) \
-                     ORDER BY due_at, id LIMIT {BATCH}",
-                    store.due_rows(JOINING)
-                );
-                store.db.query::<(i64, String, Text)>(&sql, (kind, *due, *due, id)).await
-            };
-            let rows = self.transaction(read).await?;
-            let Some((due, id, _)) = rows.last() else { return Ok(false) };
-            after = (*due, id.clone());
-            let mut jobs: Vec<_> =
-                rows.into_iter().map(|(_, id, text)| (id, Context::read(&text.0))).collect();
-            jobs.retain(|(_, context)| !blocked.contains(&context.key));
-            let mut has_joined = false;
-            match self.join(kind, &jobs).await {
-                Err(error) if may_be_one_row(&error) => {
-                    tracing::warn!(kind, "cannot add a job to the line of its key: {error}");
-                    jobs.sort_by(|(_, one), (_, other)| one.key.cmp(&other.key));
-                    for line in
-                        Vec::from_iter(jobs.chunk_by(|(_, one), (_, other)| one.key == other.key))
-                    {
-                        has_joined |= self.join(kind, line).await.unwrap_or(false);
-                    }
-                }
-                result => has_joined = result?,
-            }
-            if has_joined {
-                return Ok(true);
-            }
-            blocked.extend(jobs.into_iter().map(|(_, context)| context.key));
-        }
-    }
-
-    async fn join(&self, kind: &str, jobs: &[(String, Context)]) -> Result<bool> {
-        self.transaction(|store| async move {
-            store.tune(false).await?;
-            let ids: Vec<&str> = jobs.iter().map(|(id, _)| &**id).collect();
-            let columns = "id, CASE WHEN due_at IS NULL THEN 0 ELSE format END";
-            let locked: HashSet<(String, i64)> =
-                HashSet::from_iter(store.lock_rows(JOBS, columns, &ids).await?);
-            let mut blocked = HashSet::new();
-            let mut turns = Vec::new();
-            for (id, context) in jobs {
-                let turn = Turn::new(kind, id, context);
-                // No job may pass an earlier one that another worker is lining up.
-                if !locked.contains(&(id.clone(), JOINING)) {
-                    blocked.insert(turn.line);
-                } else if !blocked.contains(&turn.line) {
-                    turns.push(turn);
-                }
-            }
-            let ids: Vec<&str> = turns.iter().map(|turn| &*turn.job).collect();
-            let joined = store.update_rows(JOBS, &format!("format = {IN_LINE}"), &[], &ids).await?;
-            store.line_up(turns).await.map(|()| joined > 0)
-        })
-        .await
-    }
-
     /// Returns SQL that is 1 if the job of the row `turn` still needs it, and otherwise `NULL`.
     fn is_alive(&self) -> String {
         format!(
@@ -259,8 +215,9 @@ impl Store {
             )
         };
         let mut rows: Vec<Row> = Vec::new();
-        if let Some(each) = self.dialect.for_each_line.filter(|_| !lines.is_empty()) {
-            rows = self.db.query(&query(each, "wanted.line"), (lines.join(","),)).await?;
+        if self.dialect.has_arrays && !lines.is_empty() {
+            let each = "unnest(?::text[]) AS wanted (line), LATERAL";
+            rows = self.db.query(&query(each, "wanted.line"), vec![array(lines)]).await?;
         } else {
             for lines in runs(lines, 16) {
                 let sql = vec![query("", "?"); lines.len()].join(" UNION ALL ");
@@ -297,10 +254,10 @@ impl Store {
         }
         let sql = format!(
             "SELECT line, id FROM {turns} WHERE state = {NEW} AND kind = ? AND line > ? \
-             ORDER BY line LIMIT {CHUNK}"
+             ORDER BY line LIMIT {BATCH}"
         );
         let new: Vec<(String, String)> = self.db.query(&sql, (kind, &lines.after)).await?;
-        lines.after = new.get(CHUNK - 1).map(|(line, _)| line.clone()).unwrap_or_default();
+        lines.after = new.get(BATCH - 1).map(|(line, _)| line.clone()).unwrap_or_default();
         Ok(new)
     }
 
@@ -376,7 +333,7 @@ impl Store {
         let mut ids: Vec<&str> =
             plans.values().flat_map(|plan| &plan.removed).map(|(id, _)| &**id).collect();
         ids.extend(new.iter().map(|(_, id)| &**id));
-        let turns: BTreeMap<String, String> =
+        let mut turns: BTreeMap<String, String> =
             BTreeMap::from_iter(self.lock_rows(TURNS, "id, job", &ids).await?);
         let mut keep = |plans: &mut BTreeMap<_, _>, holds: &dyn Fn(&Plan) -> bool| {
             lines
@@ -392,6 +349,9 @@ impl Store {
         let ids: Vec<&str> =
             plans.values().flat_map(|plan| &plan.removed).map(|(id, _)| &**id).collect();
         self.delete_rows(TURNS, &ids).await?;
+        for id in ids {
+            turns.remove(id);
+        }
         let is_seen =
             |(line, id): &&(String, String)| plans.contains_key(line) && turns.contains_key(id);
         let ids: Vec<&str> = new.iter().filter(is_seen).map(|(_, id)| &**id).collect();
@@ -416,7 +376,7 @@ impl Store {
             )
             .await?;
         }
-        self.insert_turns(&slots, Some(-1)).await?;
+        self.insert_slots(kind, &slots).await?;
         self.line_up(reminders).await
     }
 }

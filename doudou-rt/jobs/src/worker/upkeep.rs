@@ -1,5 +1,7 @@
 //! The work on a kind besides its attempts: ticks, the lines of keys, and expired rows.
 
+use std::time::Instant;
+
 use doudou_db::Result;
 
 use super::Prepared;
@@ -14,6 +16,8 @@ pub(crate) struct Upkeep {
     pub(crate) lines: Lines,
     /// The next tick of the declared schedule, if it is known and exists.
     tick: Option<i64>,
+    /// The earliest time of the next search for delayed jobs behind a flood.
+    next_search: Option<Instant>,
 }
 
 impl Prepared {
@@ -35,7 +39,7 @@ impl Prepared {
             results.push(Box::pin(store.tick_stored(&kind.name)).await);
         }
         if outlook.is_due(outlook.joining) {
-            results.push(Box::pin(store.join_lines(&kind.name)).await);
+            results.push(Box::pin(store.join_lines(&kind.name, &mut upkeep.next_search)).await);
         }
         if outlook.is_due(outlook.ended) {
             results.push(Box::pin(store.expire_ended(&kind.name)).await);

@@ -140,6 +140,14 @@ pub async fn backlog(server: &'static TestServer) -> Result<String> {
 pub async fn keys(server: &'static TestServer) -> Result<String> {
     const KEYS: usize = 10_000;
     const JOBS: usize = 3 * (KEYS - 1);
+    /// Copies each job and its turn 99 times, which is faster than storing them.
+    const HUNDREDFOLD: &str = "\
+        INSERT INTO doudou_jobs (id, kind, format, payload, context, created_at, due_at, attempts) \
+        SELECT id || n, kind, format, payload, context, created_at, due_at, attempts \
+        FROM doudou_jobs, generate_series(1, 99) AS n; \
+        INSERT INTO doudou_turns (id, kind, line, job, format, state) \
+        SELECT id || n, kind, line, job || n, format, state \
+        FROM doudou_turns, generate_series(1, 99) AS n";
     async fn store(engine: &Engine, keys: impl Iterator<Item = usize>) -> Result<()> {
         let Engine::Doudou(db) = engine else { return Err("only doudou has keys".into()) };
         let jobs = keys.map(|key| doudou_jobs::Job::new(KIND, &Empty {}).later(db).key(key));
@@ -148,8 +156,9 @@ pub async fn keys(server: &'static TestServer) -> Result<String> {
     let mut cases = Vec::new();
     for (name, has_keys) in [(Name::River, false), (Name::Doudou, false), (Name::Doudou, true)] {
         let (database, engine) = open(server, name).await?;
-        for _ in 0..if has_keys { 100 } else { 0 } {
+        if has_keys {
             store(&engine, std::iter::repeat_n(0, 10_000)).await?;
+            database.run(HUNDREDFOLD).await?;
         }
         cases.push((has_keys, database, engine, Vec::new()));
     }

@@ -1,7 +1,7 @@
 //! The limit, the order and the turns of keys, and priorities.
 
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use doudou_jobs::{
     Attempt, Failure, Kind, Priority, Running, Store, TestWorker, cancel, store_all,
@@ -13,6 +13,7 @@ use crate::{HOUR, SECOND, counts, effects, errors, job, open, record, recorder, 
 on_each!(
     replicas_keep_the_limit_and_the_order,
     a_flood_delays_other_keys_by_one_job,
+    a_delayed_job_passes_the_delayed_floods_of_other_keys,
     a_line_waits_for_retries_but_not_for_failed_or_delayed_jobs,
     a_line_outlasts_cancelled_and_deleted_jobs,
     a_cancelled_job_keeps_its_slot_while_it_runs,
@@ -77,6 +78,21 @@ async fn a_flood_delays_other_keys_by_one_job(url: &str) {
     until(async || gate.arrived() == 4).await;
     tokio::join!(biased; running.stop(HOUR), async { gate.open() });
     assert_eq!(effects(&db).await, [-2, -1, 0, 1]);
+}
+
+async fn a_delayed_job_passes_the_delayed_floods_of_other_keys(url: &str) {
+    let db = open(url).await;
+    let due = |key| job(0).later(&db).key(key).at(UNIX_EPOCH);
+    store_all((0..7000).map(|number| due(["flood", "\"ä%"][number % 2]))).await.unwrap();
+    job(1).later(&db).key("Flood").at(UNIX_EPOCH + SECOND).await.unwrap();
+    let _running = Running::start(recorder(), db.clone()).await.unwrap();
+    until(async || {
+        let sql = "SELECT DISTINCT payload FROM doudou_jobs WHERE format = 13";
+        let outside_lines: Vec<String> = db.query(sql, ()).await.unwrap();
+        assert!(!outside_lines.is_empty());
+        outside_lines == ["0"]
+    })
+    .await;
 }
 
 async fn a_line_waits_for_retries_but_not_for_failed_or_delayed_jobs(url: &str) {

@@ -74,9 +74,11 @@ impl Supervisor {
                 self.reading = turn(result.is_err());
                 result.map(|outlooks| self.on_peek(&outlooks, now))
             }
-            Event::Claimed(at, search, result) => {
+            Event::Claimed(at, search, limit, result) => {
                 self.reading = Turn::default();
                 self.lanes[at].search = *search;
+                self.lanes[at].has_backlog =
+                    result.as_ref().is_ok_and(|(jobs, _)| jobs.len() == limit);
                 result.map(|(jobs, has_more)| self.on_claim(at, jobs, has_more, now))
             }
             Event::KeptUp(at, upkeep, result) => {
@@ -84,6 +86,8 @@ impl Supervisor {
                 self.lanes[at].upkeep = upkeep;
                 let next = result.as_ref().map_or(Some(now + PAUSE), |next| self.local((*next)?));
                 if let Some(next) = next {
+                    // An upkeep that has left work behind continues at once.
+                    self.lanes[at].collects_until.take_if(|_| next <= now);
                     hasten(&mut self.lanes[at].upkeep_due, next.max(now));
                 }
                 result.map(drop)

@@ -23,6 +23,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The most jobs in one claim, and the most results in one write.
 const BATCH: usize = 1024;
+/// The time between the starts of two upkeeps of a lane that has a backlog. The next jobs of keys go
+/// behind that anyway, and are cheaper in large batches.
+const COLLECT: Duration = Duration::from_millis(50);
 /// The time for the last write of a stop whose grace has run out.
 const LAST_WRITE: Duration = Duration::from_secs(2);
 
@@ -40,8 +43,19 @@ struct Lane {
     held: usize,
     upkeep: Upkeep,
     upkeep_due: Option<Instant>,
+    /// Whether the last claim got as many jobs as it asked for.
+    has_backlog: bool,
+    /// The time before which no upkeep begins during a backlog.
+    collects_until: Option<Instant>,
     /// The keys of the jobs that have ended since the last upkeep began.
     freed: Vec<String>,
+}
+
+impl Lane {
+    fn upkeep_time(&self) -> Option<Instant> {
+        let collects = self.has_backlog && self.freed.len() < BATCH;
+        Some(self.upkeep_due?).max(self.collects_until.filter(|_| collects))
+    }
 }
 
 struct Held {
@@ -56,8 +70,8 @@ struct Held {
 
 enum Event {
     Peeked(Result<Vec<Outlook>>),
-    /// The lane and its search; the jobs, and whether there may be more.
-    Claimed(usize, Box<Search>, Result<(Vec<Claimed>, bool)>),
+    /// The lane, its search and its limit; the jobs, and whether there may be more.
+    Claimed(usize, Box<Search>, usize, Result<(Vec<Claimed>, bool)>),
     KeptUp(usize, Upkeep, Result<Option<i64>>),
     /// The keys of the ended attempts in the write, when it began if it renewed the others, and the
     /// ids of the jobs that it had to leave out.
@@ -211,7 +225,7 @@ impl Supervisor {
     fn upkeep_time(&self) -> Option<(Instant, usize)> {
         let lanes = self.lanes.iter().enumerate();
         let lanes = lanes.filter(|(_, lane)| self.deadline.is_none() || !lane.freed.is_empty());
-        let (time, at) = lanes.filter_map(|(at, lane)| Some((lane.upkeep_due?, at))).min()?;
+        let (time, at) = lanes.filter_map(|(at, lane)| Some((lane.upkeep_time()?, at))).min()?;
         Some((self.keeping_up.begins(self.clock.and(Some(time)))?, at))
     }
 
@@ -238,6 +252,7 @@ impl Supervisor {
         let mut upkeep = std::mem::take(&mut lane.upkeep);
         lane.freed.drain(..).for_each(|key| upkeep.lines.add(&worker.kinds()[at].name, &key));
         lane.upkeep_due = None;
+        lane.collects_until = Some(Instant::now() + COLLECT);
         self.keeping_up.is_busy = true;
         self.statements.spawn(async move {
             let next = limited(worker.keep_up(at, &mut upkeep)).await;
@@ -276,7 +291,7 @@ impl Supervisor {
                 worker.own().claim(&worker.kinds()[at].name, &mut search, &demand).await
             };
             let jobs = limited(claim).await;
-            Event::Claimed(at, search, jobs)
+            Event::Claimed(at, search, demand.limit, jobs)
         });
     }
 

@@ -1,0 +1,126 @@
+//! Adds delayed and retried jobs to the lines of their keys once they are due.
+//!
+//! They join in the order of their times, and no index has their keys. So while some keys fill the
+//! batches, a search from time to time reads past all jobs of those keys.
+
+use std::collections::{BTreeMap, HashSet};
+use std::time::{Duration, Instant};
+
+use doudou_db::{Bound, Result};
+
+use super::format::{IN_LINE, JOINING};
+use super::turns::{BATCH, Turn};
+use super::{JOBS, Store, Text, may_be_one_row};
+use crate::context::{Context, ascii_json};
+
+/// The number of a key's jobs in a full batch from which they count as a flood.
+const FLOOD: usize = BATCH / 16;
+/// The number of floods at which a search ends.
+const MOST_FLOODS: usize = 32;
+/// The pause after a search that has failed or exceeded its time limit.
+const AFTER_FAILURE: Duration = Duration::from_mins(5);
+
+/// Returns the keys that flood a batch, as they are written in the column `context`.
+fn floods_in(jobs: &[(String, Context)]) -> Vec<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for (_, context) in jobs {
+        *counts.entry(&context.key).or_default() += 1;
+    }
+    counts.retain(|_, count| jobs.len() == BATCH && *count >= FLOOD);
+    counts.keys().map(|key| format!("\"key\":{}", ascii_json(key))).collect()
+}
+
+impl Store {
+    /// Lines up some due jobs. Returns whether there were any.
+    pub(crate) async fn join_lines(
+        &self,
+        kind: &str,
+        next_search: &mut Option<Instant>,
+    ) -> Result<bool> {
+        let Some(mut found) = self.join_first(kind, &[]).await? else { return Ok(false) };
+        let start = Instant::now();
+        if next_search.is_none_or(|time| time <= start) {
+            *next_search = Some(start + AFTER_FAILURE);
+            let mut floods = Vec::new();
+            while !found.is_empty() && floods.len() < MOST_FLOODS {
+                floods.append(&mut found);
+                found = self.join_first(kind, &floods).await?.unwrap_or_default();
+            }
+            // Searches take at most a third of the time.
+            *next_search = Some(start + 3 * start.elapsed());
+        }
+        Ok(true)
+    }
+
+    /// Lines up a batch without the jobs of `floods`. Returns the floods in that batch, or `None` if
+    /// no job has joined.
+    async fn join_first(&self, kind: &str, floods: &[String]) -> Result<Option<Vec<String>>> {
+        // Unlike `LIKE`, `replace` compares exactly on every database.
+        let others = &" AND replace(context, ?, '') = context".repeat(floods.len());
+        let mut blocked = HashSet::new();
+        let mut after = (-1, String::new());
+        loop {
+            let (due, id) = &after;
+            let read = |store: Self| async move {
+                store.tune(true).await?;
+                let sql = format!(
+                    "SELECT due_at, id, context FROM {} AND due_at >= ? AND (due_at > ? OR id > ?)\
+                     {others} ORDER BY due_at, id LIMIT {BATCH}",
+                    store.due_rows(JOINING)
+                );
+                let mut arguments: Vec<Bound> =
+                    vec![kind.into(), (*due).into(), (*due).into(), id.into()];
+                arguments.extend(floods.iter().map(Bound::from));
+                store.db.query::<(i64, String, Text)>(&sql, arguments).await
+            };
+            let rows = self.transaction(read).await?;
+            let Some((due, id, _)) = rows.last() else { return Ok(None) };
+            after = (*due, id.clone());
+            let mut jobs: Vec<_> =
+                rows.into_iter().map(|(_, id, text)| (id, Context::read(&text.0))).collect();
+            jobs.retain(|(_, context)| !blocked.contains(&context.key));
+            let mut has_joined = false;
+            match self.join(kind, &jobs).await {
+                Err(error) if may_be_one_row(&error) => {
+                    tracing::warn!(kind, "cannot add a job to the line of its key: {error}");
+                    jobs.sort_by(|(_, one), (_, other)| one.key.cmp(&other.key));
+                    for line in
+                        Vec::from_iter(jobs.chunk_by(|(_, one), (_, other)| one.key == other.key))
+                    {
+                        has_joined |= self.join(kind, line).await.unwrap_or(false);
+                    }
+                }
+                result => has_joined = result?,
+            }
+            if has_joined {
+                return Ok(Some(floods_in(&jobs)));
+            }
+            blocked.extend(jobs.into_iter().map(|(_, context)| context.key));
+        }
+    }
+
+    async fn join(&self, kind: &str, jobs: &[(String, Context)]) -> Result<bool> {
+        self.transaction(|store| async move {
+            store.tune(false).await?;
+            let ids: Vec<&str> = jobs.iter().map(|(id, _)| &**id).collect();
+            let columns = "id, CASE WHEN due_at IS NULL THEN 0 ELSE format END";
+            let locked: HashSet<(String, i64)> =
+                HashSet::from_iter(store.lock_rows(JOBS, columns, &ids).await?);
+            let mut blocked = HashSet::new();
+            let mut turns = Vec::new();
+            for (id, context) in jobs {
+                let turn = Turn::new(kind, id, context);
+                // No job may pass an earlier one that another worker is lining up.
+                if !locked.contains(&(id.clone(), JOINING)) {
+                    blocked.insert(turn.line);
+                } else if !blocked.contains(&turn.line) {
+                    turns.push(turn);
+                }
+            }
+            let ids: Vec<&str> = turns.iter().map(|turn| &*turn.job).collect();
+            let joined = store.update_rows(JOBS, &format!("format = {IN_LINE}"), &[], &ids).await?;
+            store.line_up(turns).await.map(|()| joined > 0)
+        })
+        .await
+    }
+}

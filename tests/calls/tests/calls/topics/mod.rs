@@ -1,6 +1,9 @@
 //! Topics and subscriptions within one process. `proof::topics` has several.
 
 mod browser;
+mod connections;
+mod outages;
+mod releases;
 mod streams;
 mod subscriptions;
 

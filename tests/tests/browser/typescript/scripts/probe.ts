@@ -8,6 +8,7 @@ export async function callProbe(baseUrl?: string) {
   const api = new ProbeClient({ baseUrl });
   for (const test of [requests, results, errors, events]) await test(api);
   await retries(baseUrl);
+  await outages(baseUrl);
 
   const call = new wrapped.WrappedClient({ baseUrl }).getByte({ value: 256 }, { timeout: 0 });
   equal((await wrapped.attempt(call)).error?.body, { code: 400 });
@@ -145,4 +146,27 @@ async function events(api: ProbeClient) {
   await api.restart();
   await rejects(notIdempotent.next(), /^TypeError/);
   equal(await collect(resumed), [2, 3]);
+}
+
+async function outages(baseUrl?: string) {
+  // Each request gets the next of these streams or statuses, and after them the service's answer.
+  let answers: (string | number)[] = [];
+  const api = new ProbeClient({
+    baseUrl,
+    fetch: async (url, init) => {
+      const answer = answers.shift();
+      if (answer === undefined) return fetch(url, init);
+      if (typeof answer === "number") return new Response("", { status: answer });
+      return new Response(answer, { headers: { "content-type": "text/event-stream" } });
+    },
+  });
+  const error = 'event: error\ndata: {"status":503,"title":"Service Unavailable","detail":"away"}\n';
+  answers = [`data: 1\nid: 1\n\n${error}\n`, 503];
+  equal(await collect(api.getStalled()), [1, 2, 3]);
+  // A topic repeats its position before the error. That is no progress.
+  answers = [`id: 1\n\n${error}\n`, `id: 1\n\n${error}\n`];
+  await rejects(collect(api.getStalled({}, { reconnects: 1 })), /away/);
+  equal(answers.length, 0);
+  answers = [`id: 1\n\n${error}id: doudou-end\n\n`];
+  await rejects(collect(api.getStalled()), /away/);
 }

@@ -51,14 +51,16 @@ impl Store {
         if kinds.is_empty() {
             return Ok(Vec::new());
         }
-        let jobs = self.jobs();
+        let jobs = self.by(JOBS, "due");
         let mut queries = Vec::new();
         let mut arguments: Vec<Bound> = Vec::new();
         for (at, &(kind, rule)) in kinds.iter().enumerate() {
             let mut sql = format!("SELECT {at}, {}, ", self.now());
             for format in READY.into_iter().chain([IN_LINE, JOINING, SCHEDULE, ENDED, PAUSE]) {
+                // `min` would read all rows of a format that the statistics take to be rare.
                 sql += &format!(
-                    "(SELECT min(due_at) FROM {jobs} WHERE kind = ? AND format = {format}), "
+                    "(SELECT due_at FROM {jobs} WHERE kind = ? AND format = {format} \
+                     AND due_at IS NOT NULL ORDER BY due_at LIMIT 1), "
                 );
                 arguments.push(kind.into());
             }

@@ -140,6 +140,17 @@ pub(crate) trait Dialect: Sync {
         value.to_owned()
     }
 
+    /// Returns an expression in a form that fails a write if it casts a text to a number that it isn't.
+    fn strict(&self, sql: &str) -> String {
+        sql.to_owned()
+    }
+
+    /// Returns a value that an expression accepts in place of a column, or `None` if the column's
+    /// type may not exist yet.
+    fn placeholder(&self, _table: &Table, _column: &Column) -> Option<String> {
+        Some(self.string(""))
+    }
+
     /// Returns an expression for the value of a key column as a literal.
     fn literal(&self, column: &Column) -> String;
 

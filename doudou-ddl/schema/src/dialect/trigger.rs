@@ -1,6 +1,5 @@
 //! The triggers that give a column its values while several versions write a table.
 
-#[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::Dialect;
 use crate::declared::TableName;
 
@@ -42,6 +41,18 @@ pub(crate) struct Filling {
     pub(crate) down: Vec<Formula>,
     /// The fills of the other columns that replace the same ones, as in a split.
     pub(crate) siblings: Vec<Formula>,
+}
+
+impl Filling {
+    /// Returns it with all expressions in their [strict](Dialect::strict) form.
+    pub(crate) fn strict(&self, dialect: &dyn Dialect) -> Self {
+        let mut strict = self.clone();
+        for formula in strict.down.iter_mut().chain(&mut strict.siblings).chain([&mut strict.value])
+        {
+            formula.sql = dialect.strict(&formula.sql);
+        }
+        strict
+    }
 }
 
 /// An expression for the value of a column.

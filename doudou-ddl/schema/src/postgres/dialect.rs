@@ -95,6 +95,11 @@ impl Dialect for Postgres {
         format!("{value}::text")
     }
 
+    fn placeholder(&self, table: &Table, column: &Column) -> Option<String> {
+        let ty = super::types::column_type(table, column);
+        ty.enumeration.is_none().then(|| format!("CAST(NULL AS {})", ty.sql))
+    }
+
     fn literal(&self, column: &Column) -> String {
         format!("quote_literal({})", names::identifier(&column.name))
     }

@@ -33,6 +33,7 @@ mod meaning;
 mod operations;
 mod pass;
 pub mod records;
+mod rehearsal;
 mod rule;
 mod store;
 mod survey;

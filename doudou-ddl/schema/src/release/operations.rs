@@ -15,6 +15,11 @@ pub(super) enum Operation {
         query: String,
         problem: String,
     },
+    /// Runs a query only for its error. `doing` names the work in that.
+    Try {
+        query: String,
+        doing: String,
+    },
     Store(Link),
     Forget,
 }
@@ -39,11 +44,13 @@ impl Task {
                 .into_iter()
                 .chain([writer.stage(Stage::Open)])
                 .collect(),
-            Action::Fill(filling) => writer.fill(filling),
+            Action::Fill(filling) => writer.fill(&filling.strict(dialect)),
             Action::RepairTwins { health, is_required } => {
                 writer.repair_twins(*health, *is_required)
             }
-            Action::RepairFill { health, filling } => writer.repair_fill(*health, filling),
+            Action::RepairFill { health, filling } => {
+                writer.repair_fill(*health, &filling.strict(dialect))
+            }
             Action::Alias => {
                 vec![Run(dialect.alias(table, &view)), writer.stage(Stage::Open)]
             }
@@ -74,7 +81,7 @@ impl Task {
     pub(super) fn statements(&self, dialect: &dyn Dialect, table: &Table) -> Vec<String> {
         let statements =
             self.operations(dialect, table).into_iter().filter_map(|operation| match operation {
-                Operation::Run(sql) => Some(sql),
+                Operation::Run(sql) | Operation::Try { query: sql, .. } => Some(sql),
                 Operation::Update(backfill) => Some(backfill.statement(dialect, table)),
                 Operation::ExpectNone { query, .. } => {
                     Some(format!("/* must find no row */ {query}"))
@@ -100,12 +107,17 @@ impl Task {
             dialect.identifier(&self.table.name),
             if formula.is_required { ">" } else { "<" }
         );
-        let attribute = if formula.column == self.link.target { "fill" } else { "down" };
+        let attribute = self.attribute(formula);
         let problem = format!(
             "the `{attribute}` of `{}` is NULL for some rows; put it in `coalesce(…, …)`, or make the field an `Option`",
             formula.column
         );
         Operation::ExpectNone { query, problem }
+    }
+
+    /// Returns the attribute that states a formula.
+    pub(super) fn attribute(&self, formula: &Formula) -> &'static str {
+        if formula.column == self.link.target { "fill" } else { "down" }
     }
 
     /// Returns the condition for the rows that a fill gives their value.

@@ -2,6 +2,7 @@
 
 use super::link::{Action, Task};
 use super::operations::Operation;
+use super::rehearsal::Rehearsal;
 use super::rule::remove_column;
 use super::{Survey, store};
 use crate::Connection;
@@ -20,8 +21,8 @@ impl Task {
         connection: &mut Connection,
         survey: &Survey,
     ) -> Result<(), Error> {
-        let planned = survey.bridge.table(&self.table);
-        let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
+        let Some(planned) = survey.bridge.table(&self.table) else { return Ok(()) };
+        let Some(actual) = survey.facts.table_of(planned) else {
             return Ok(());
         };
         let name = actual.full_name();
@@ -35,20 +36,10 @@ impl Task {
                 Err(self.conflict(format!("it can't be renamed to `{target}`, which exists")))
             }
             Action::Fill(filling) => {
-                // An input that another task fills has no values yet.
-                let is_filled = |input: &String| {
-                    let mut others =
-                        survey.bridge.tasks.iter().filter(|task| task.table == self.table);
-                    actual.column(input).is_some()
-                        && (input == target || !others.any(|task| task.link.writes(input)))
-                };
                 let dialect = connection.dialect();
-                let finds_rows = self.link.fills_new_column() || actual.column(target).is_some();
-                if finds_rows && filling.value.inputs.iter().all(is_filled) {
-                    let trial = self.trial(dialect, &name, &filling.value, &self.unfilled(dialect));
-                    self.perform(connection, actual, vec![trial], &mut ()).await?;
-                }
-                Ok(())
+                let trials =
+                    Rehearsal { task: self, survey, dialect, actual, planned }.operations(filling);
+                self.perform(connection, actual, trials, &mut ()).await.map(drop)
             }
             Action::Close => {
                 check_drop(connection, actual, self.link.twin().unwrap_or_default()).await
@@ -136,6 +127,7 @@ impl Task {
                         return Err(self.conflict(problem));
                     }
                 }
+                Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
                 Operation::Store(link) => store::update_link(connection, &link).await?,
                 Operation::Forget => store::remove_link(connection, &self.link).await?,
             }

@@ -2,7 +2,7 @@
 //!
 //! A trigger can't change the row that is being written, so these update it afterwards.
 
-use super::tokens::{identifier, string};
+use super::tokens::{code, identifier, is, list, string};
 use crate::declared::{Column, TableName};
 use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
 use crate::dialect::{Dialect, Misfit};
@@ -39,6 +39,19 @@ impl Dialect for Sqlite {
 
     fn differs(&self, one: &str, other: &str) -> String {
         format!("({one} IS NOT {other} COLLATE BINARY)")
+    }
+
+    /// SQLite casts `'abc'` to 0. A text equals its cast only if all of it is a number. `RAISE` works
+    /// only in triggers, so an invalid JSON path carries the error.
+    fn strict(&self, sql: &str) -> String {
+        let Some([before, value, ty, after]) = numeric_cast(sql) else { return sql.to_owned() };
+        let value = format!("({})", self.strict(value));
+        format!(
+            "{before} CAST(CASE WHEN CAST({value} AS NUMERIC) <> {value} AND typeof({value}) = 'text' \
+             THEN json_extract('0', 'a fill or down casts a text that is not a number') \
+             ELSE {value} END {ty}{}",
+            self.strict(after)
+        )
     }
 
     fn literal(&self, column: &Column) -> String {
@@ -98,6 +111,24 @@ impl Dialect for Sqlite {
     fn remove(&self, name: &str, _: &TableName) -> String {
         PARTS.map(|part| format!("DROP TRIGGER IF EXISTS {name}_{part}")).join("; ")
     }
+}
+
+/// Splits SQL at its first cast to a number: the text before `CAST`, the value, `AS` with the type,
+/// and the rest.
+fn numeric_cast(sql: &str) -> Option<[&str; 4]> {
+    let tokens = code(sql);
+    let start = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
+    let is_cast = |at: &usize| is(tokens.get(*at), &["CAST"]) && is(tokens.get(at + 1), &["("]);
+    (0..tokens.len()).filter(is_cast).find_map(|at| {
+        let inner = list(&tokens[at..]).pop()?;
+        let keyword = start(inner.iter().rfind(|token| is(Some(token), &["AS"]))?);
+        let end = start(tokens.get(at + 2 + inner.len())?);
+        let ty = sql.get(keyword..end)?;
+        let is_number =
+            !["char", "clob", "text", "blob"].iter().any(|word| ty.to_lowercase().contains(word));
+        is_number
+            .then(|| [&sql[..start(tokens[at])], &sql[start(inner[0])..keyword], ty, &sql[end..]])
+    })
 }
 
 fn changes(column: &str) -> String {

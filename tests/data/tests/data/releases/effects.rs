@@ -154,6 +154,50 @@ async fn a_fill_that_gives_null_fails_the_write_or_the_start() {
 }
 
 #[tokio::test]
+async fn a_faulty_fill_or_down_is_refused_before_its_column_is_added() {
+    on_all(async |shop| {
+        shop.start("1.0", &item("price: i32")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (1, 990)").await;
+        for (fields, problem) in [
+            (r#"#[dd(fill = "price", down(price = "next + typo"))] next: i64"#, "the `down` of"),
+            (
+                r#"price: i32, #[dd(fill = "1")] next: i32, #[dd(fill = "next + typo")] last: i32"#,
+                "typo",
+            ),
+            (r#"price: i32, #[dd(fill = "price * 100")] next: i16"#, "doesn't fit i16"),
+            (
+                r#"price: i32, #[dd(type = "varchar(2)", fill = "price")] next: String"#,
+                "doesn't fit",
+            ),
+            (r#"price: i32, #[dd(fill = "'Tiny'")] next: Size"#, "doesn't fit"),
+        ] {
+            let new = item(fields) + "#[derive(Value)] enum Size { Small, Large }";
+            refused(shop.start("2.0", &new).await, problem);
+            assert!(!shop.has("next").await, "{fields}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_fill_casts_only_numbers_to_numbers() {
+    on_all(async |shop| {
+        let cast = if shop.kind == Kind::MySql { "signed" } else { "integer" };
+        let fill = format!("case when code <> '' then cast(trim(code) as {cast}) else -1 end");
+        let new = item(&format!(r#"code: String, #[dd(fill = "{fill}")] number: i32"#));
+        shop.start("1.0", &item("code: String")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (1, '012'), (2, ''), (3, 'abc')").await;
+        shop.start("2.0", &new).await.unwrap_err();
+        shop.run("UPDATE item SET code = '0' WHERE id = 3").await;
+        shop.start("2.0", &new).await.unwrap();
+        shop.fails("INSERT INTO item (id, code) VALUES (4, '7 kg')").await;
+        shop.run("INSERT INTO item (id, code) VALUES (4, '7')").await;
+        shop.expect("number", &[12, -1, 0, 7]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_unique_index_holds_as_soon_as_the_rows_allow() {
     let new = item("#[dd(unique)] code: i32");
     on_all(async |shop| {

@@ -1,0 +1,107 @@
+//! Tries the expressions of a fill before its column is added.
+
+use super::link::Task;
+use super::operations::Operation;
+use super::rule::mentions;
+use super::survey::Survey;
+use crate::capacity::Capacity;
+use crate::declared::Table;
+use crate::dialect::Dialect;
+use crate::dialect::trigger::{Filling, Formula};
+
+/// A fill on a table that the pass hasn't changed yet.
+pub(super) struct Rehearsal<'a> {
+    pub(super) task: &'a Task,
+    pub(super) survey: &'a Survey,
+    pub(super) dialect: &'a dyn Dialect,
+    pub(super) actual: &'a Table,
+    pub(super) planned: &'a Table,
+}
+
+impl Rehearsal<'_> {
+    /// Returns the queries that find the faults of a fill.
+    pub(super) fn operations(&self, filling: &Filling) -> Vec<Operation> {
+        let Self { task, dialect, actual, .. } = *self;
+        let Filling { value, down, .. } = &filling.strict(dialect);
+        let mut operations = Vec::from_iter(down.iter().filter_map(|old| self.compile(old)));
+        let finds_rows = task.link.fills_new_column() || actual.column(&value.column).is_some();
+        if finds_rows && value.inputs.iter().all(|input| self.has_values(input)) {
+            operations.push(task.trial(
+                dialect,
+                &actual.full_name(),
+                value,
+                &task.unfilled(dialect),
+            ));
+            operations.extend(self.expect_fit(value));
+        } else {
+            operations.extend(self.compile(value));
+        }
+        operations
+    }
+
+    /// Whether an input exists, and doesn't wait for another task to fill it.
+    fn has_values(&self, input: &str) -> bool {
+        let Task { table, link, .. } = self.task;
+        let mut tasks = self.survey.bridge.tasks.iter().filter(|task| task.table == *table);
+        self.actual.column(input).is_some()
+            && (input == link.target || !tasks.any(|task| task.link.writes(input)))
+    }
+
+    /// Lets the database check the syntax, names and types of a formula. Returns `None` if it may
+    /// need a table or a type that the pass creates.
+    fn compile(&self, formula: &Formula) -> Option<Operation> {
+        let Self { dialect, planned, .. } = *self;
+        let mut inputs = String::new();
+        for input in &formula.inputs {
+            let value = dialect.placeholder(planned, planned.column(input)?)?;
+            inputs += &format!("{value} AS {}, ", dialect.identifier(input));
+        }
+        let query = format!(
+            "SELECT {} FROM (SELECT {inputs}0 AS doudou_row LIMIT 0) AS {}",
+            formula.enclosed(),
+            dialect.identifier(&planned.name)
+        );
+        let doing = format!(
+            "trying the `{}` of `{}`.`{}`",
+            self.task.attribute(formula),
+            self.task.table,
+            formula.column
+        );
+        (!mentions(&formula.sql, "select")).then_some(Operation::Try { query, doing })
+    }
+
+    /// Expects that no row gets a number, a length or a label that the column lacks.
+    fn expect_fit(&self, formula: &Formula) -> Option<Operation> {
+        let Self { task, dialect, planned, .. } = *self;
+        let holds = self.survey.facts.kind.capacity(planned, planned.column(&formula.column)?);
+        let value = formula.enclosed();
+        // The servers round numbers and cut final spaces.
+        let text = format!("rtrim(concat({value}))");
+        let exceeds = match &holds {
+            Capacity::Integer(min, max) => {
+                format!("{value} + 0.0 NOT BETWEEN {min} - 0.5 AND {max} + 0.5")
+            }
+            Capacity::Text(length @ ..0x7fff_ffff) => format!("substr({text}, {length} + 1) <> ''"),
+            Capacity::Labels(labels) => {
+                // MySQL also takes a label in another case, or its position.
+                let forms = labels.iter().zip(1..).map(|(label, position)| {
+                    format!("lower({}), '{position}'", dialect.string(label.trim_end()))
+                });
+                let forms = Vec::from_iter(forms).join(", ");
+                format!("{value} IS NOT NULL AND lower({text}) NOT IN ({forms})")
+            }
+            _ => return None,
+        };
+        let query = format!(
+            "SELECT 1 FROM {} AS {} WHERE CASE WHEN {} THEN {exceeds} END LIMIT 1",
+            dialect.table(&self.actual.full_name()),
+            dialect.identifier(&planned.name),
+            task.unfilled(dialect)
+        );
+        let problem = format!(
+            "the `fill` of `{}` doesn't fit {holds} for some rows; correct it or those rows, or widen the field",
+            formula.column
+        );
+        Some(Operation::ExpectNone { query, problem })
+    }
+}

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use super::facts::Facts;
 use super::history::Entry;
 use super::link::Action;
 use super::{Learned, Mode, Pass, Recording, Release, Role, store};
@@ -187,6 +188,9 @@ impl Release {
             if number == 0 {
                 self.record(connection, &pass.survey).await?;
             }
+            if !turn.is_wanted() {
+                move_links(connection, &pass.survey.facts).await?;
+            }
             if pass.is_empty() {
                 return Ok((report, pass));
             }
@@ -315,6 +319,14 @@ async fn store_links(connection: &mut Connection, pass: &Pass) -> Result<(), Err
             store::prepare(connection, false).await?;
             store::add_link(connection, &task.link).await?;
         }
+    }
+    Ok(())
+}
+
+/// Stores the links of renamed tables under the new names, because later structs may lack the old ones.
+async fn move_links(connection: &mut Connection, facts: &Facts) -> Result<(), Error> {
+    for link in facts.records.links.iter().filter(|link| facts.moved.contains(&link.number)) {
+        store::update_link(connection, link).await?;
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use super::attachment::{self, Attachment};
 use super::bridge::{self, Role, without_history};
 use super::link::{Link, Stage};
 use super::store::{self, Records};
-use super::usage::former_name;
+use super::usage::{former_name, former_names};
 use super::{Mode, Release};
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
@@ -26,6 +26,9 @@ pub(super) struct Facts {
     pub(super) wanted: Vec<Table>,
     /// The existing tables that the structs name, or that are to be dropped.
     pub(super) actual: Vec<Table>,
+    /// The numbers of the links that are stored under a former name of their table. In `records`
+    /// they have the present one.
+    pub(super) moved: BTreeSet<u32>,
     /// The links whose trigger or view doesn't work, by their numbers.
     pub(super) faults: BTreeMap<u32, Health>,
     /// Other people's objects, for the tables in which a name may go or a link may come.
@@ -41,6 +44,7 @@ impl Facts {
             records,
             wanted,
             actual: Vec::new(),
+            moved: BTreeSet::new(),
             faults: BTreeMap::new(),
             attachments: BTreeMap::new(),
             is_shallow: false,
@@ -56,6 +60,16 @@ impl Facts {
         };
         find(own.full_name()).or_else(|| find(former_name(own)?))
     }
+
+    /// Returns the links of the table `actual` of the struct `own`, also those that are stored under
+    /// a former name which no other table has taken.
+    pub(super) fn links_of(&self, own: &Table, actual: &Table) -> Vec<&Link> {
+        let name = |table: &Table| table.full_name().to_string();
+        let mut names = Vec::from_iter(former_names(own).chain([name(own)]));
+        names.retain(|former| self.actual.iter().all(|table| name(table) != *former));
+        names.push(name(actual));
+        self.records.links.iter().filter(|link| names.contains(&link.table)).collect()
+    }
 }
 
 impl Release {
@@ -66,7 +80,7 @@ impl Release {
         if self.mode == Mode::Off || self.role == Role::Command && is_plain {
             return Ok(Facts { is_shallow: true, ..facts });
         }
-        bridge::recall_renames(&mut facts.wanted, &facts.records.links);
+        bridge::recall_renames(&mut facts.wanted, &mut facts.records);
         if self.role == Role::Development {
             bridge::undo_renames(&mut facts.wanted, &facts.records.versions);
         }
@@ -75,8 +89,7 @@ impl Release {
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
-            let links =
-                Vec::from_iter(facts.records.links.iter().filter(|link| link.is_of(own, actual)));
+            let links = Vec::from_iter(facts.links_of(own, actual).into_iter().cloned());
             if may_concern_others(own, actual) {
                 let alias = links.iter().find(|link| link.is_alias());
                 let next_name = alias.map_or(&own.name, |link| &link.target);
@@ -84,9 +97,15 @@ impl Release {
                 found.retain(|object| !(self.ignores_mentions && object.is_code()));
                 facts.attachments.insert(name.clone(), found);
             }
-            for link in links.into_iter().filter(|link| link.stage == Stage::Open) {
+            for link in links.iter().filter(|link| link.stage == Stage::Open) {
                 let health = health(connection, link, &name).await?;
                 facts.faults.extend((health != Health::Sound).then_some((link.number, health)));
+            }
+            for link in facts.records.links.iter_mut().filter(|link| links.contains(link)) {
+                if !link.is_alias() && link.table != name.to_string() {
+                    link.table = name.to_string();
+                    facts.moved.insert(link.number);
+                }
             }
         }
         Ok(facts)

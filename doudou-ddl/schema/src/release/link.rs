@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::usage::former_name;
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
 use crate::dialect::trigger::Filling;
@@ -12,7 +11,7 @@ use crate::dialect::trigger::Filling;
 pub(super) struct Link {
     /// Part of the names of its objects. It is 0 while a new link is planned.
     pub(super) number: u32,
-    /// The table's name with its namespace, when the link was made.
+    /// The table's name with its namespace. After a rename, the next pass updates it.
     pub(super) table: String,
     /// The column that gets values, or the name of the view.
     pub(super) target: String,
@@ -69,12 +68,6 @@ impl Link {
         }
     }
 
-    /// Whether it belongs to the table `actual` of the struct `own`.
-    pub(super) fn is_of(&self, own: &Table, actual: &Table) -> bool {
-        let mut names = [own.full_name(), actual.full_name()].into_iter().chain(former_name(own));
-        names.any(|name| name.to_string() == self.table)
-    }
-
     pub(super) fn is_alias(&self) -> bool {
         matches!(self.purpose, Purpose::Alias { .. })
     }
@@ -104,9 +97,9 @@ impl Link {
     pub(super) fn reads(&self, column: &str) -> bool {
         match &self.purpose {
             Purpose::Rename { from } => from == column,
-            Purpose::Fill { inputs: columns, .. } | Purpose::Alias { columns } => {
-                columns.iter().any(|name| name == column)
-            }
+            Purpose::Fill { inputs, .. } => inputs.iter().any(|name| name == column),
+            // After a repair or a killed sync, the view may have more columns than its record.
+            Purpose::Alias { .. } => true,
         }
     }
 

@@ -8,6 +8,7 @@ use super::facts::Facts;
 use super::link::Task;
 use super::meaning::Aspect;
 use super::store::Records;
+use super::usage::TableUse;
 use super::version::{UNRECORDED, Version};
 use super::{Recording, Release};
 use crate::Connection;
@@ -254,6 +255,7 @@ impl Release {
         let later = records.versions.iter().filter(is_related).filter(is_later);
         let latest = later
             .reduce(|latest, version| if version.follows(latest) { version } else { latest })?;
-        (latest.table(table) != self.version.table(table)).then_some(latest)
+        let form = |version: &Version| version.table(table).map(TableUse::form);
+        (form(latest) != form(&self.version)).then_some(latest)
     }
 }

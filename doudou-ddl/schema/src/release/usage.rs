@@ -20,6 +20,9 @@ pub(super) struct TableUse {
     pub(super) name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) renamed_from: Option<String>,
+    /// The names before that one. A database may never have had the later ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) earlier_names: Vec<String>,
     pub(super) columns: Vec<ColumnUse>,
     /// The [texts](Rule::text) of its indexes and constraints.
     pub(super) rules: Vec<String>,
@@ -100,6 +103,7 @@ impl TableUse {
         Self {
             name: table.full_name().to_string(),
             renamed_from: former_name(table).map(|name| name.to_string()),
+            earlier_names: former_names(table).skip(1).collect(),
             columns: table.columns.iter().map(column).collect(),
             rules: Rule::all(table).map(Rule::text).collect(),
             details: crate::declared::names::hash(details.chain([&*table.comment])),
@@ -120,8 +124,18 @@ impl TableUse {
         Self {
             meanings: (!meanings.is_empty()).then_some(meanings),
             fills: BTreeMap::new(),
-            ..self.clone()
+            ..self.form()
         }
+    }
+
+    /// Returns it without the earlier names, which older records lack.
+    pub(super) fn form(&self) -> Self {
+        Self { earlier_names: Vec::new(), ..self.clone() }
+    }
+
+    /// Whether the table had this name before.
+    pub(super) fn was_called(&self, name: &str) -> bool {
+        self.renamed_from.iter().chain(&self.earlier_names).any(|former| former == name)
     }
 
     /// Whether it is known to have this text for a property.
@@ -144,6 +158,12 @@ impl TableUse {
 /// Returns the name that `rename_from` gives a table.
 pub(super) fn former_name(table: &Table) -> Option<TableName> {
     Some(TableName { namespace: table.namespace.clone(), name: table.renamed_from.clone()? })
+}
+
+/// Returns all names in a table's `rename_from`, with their namespace.
+pub(super) fn former_names(table: &Table) -> impl Iterator<Item = String> {
+    let names = table.renamed_from.iter().chain(&table.earlier_names);
+    names.map(|name| TableName { name: name.clone(), ..table.full_name() }.to_string())
 }
 
 /// Returns the default that stands in for a value which a version doesn't write, if the type has one.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::usage::{TableUse, former_name};
+use super::usage::{TableUse, former_names};
 use crate::Kind;
 use crate::declared::Table;
 
@@ -99,12 +99,12 @@ impl Version {
         serde_json::to_string(&Vec::from_iter(self.tables.values())).unwrap_or_default()
     }
 
-    /// Returns its use of a table, under the present, the former or a later name.
+    /// Returns its use of a table, under the present, a former or a later name.
     pub(super) fn table(&self, table: &Table) -> Option<&TableUse> {
         let name = table.full_name().to_string();
         (self.tables.get(&name))
-            .or_else(|| self.tables.get(&former_name(table)?.to_string()))
-            .or_else(|| self.tables.values().find(|used| used.renamed_from.as_ref() == Some(&name)))
+            .or_else(|| former_names(table).find_map(|former| self.tables.get(&former)))
+            .or_else(|| self.tables.values().find(|used| used.was_called(&name)))
     }
 
     /// Whether it is a later release than `other`: by their numbers if these differ, and otherwise

@@ -24,7 +24,8 @@ impl<'a> Pair<'a> {
         let cure = format!("move that to `{}`", self.own.name);
         let hold =
             Verdict::waits(&needing).or_else(|| held_by(self.broken_by_rename(old), old, &cure));
-        if hold.is_none() && link.is_none() {
+        // The links of columns would pass to the table that takes the name.
+        if hold.is_none() && link.is_none() && (self.links.is_empty() || !self.passes_name_on()) {
             self.need(change, Verdict::Now);
             return None;
         }
@@ -36,9 +37,10 @@ impl<'a> Pair<'a> {
                  name with `#[dd(name = \"…\")]`"
             );
             let verdict = match (&needing[..], self.broken_by_rename(old).pop()) {
-                ([], object) => {
-                    Verdict::refused(format!("{} {steps}", object.as_deref().unwrap_or("a view")))
-                }
+                ([], object) => Verdict::refused(format!(
+                    "{} {steps}",
+                    object.as_deref().unwrap_or("an unfinished change")
+                )),
                 (needing, _) => Verdict::unless_used(needing, &steps),
             };
             self.need(change, verdict);
@@ -62,6 +64,15 @@ impl<'a> Pair<'a> {
         Some(link)
     }
 
+    fn passes_name_on(&self) -> bool {
+        self.situation.facts.wanted.iter().any(|other| other.full_name() == self.actual.full_name())
+    }
+
+    /// Whether a view of ours shows the table's columns, now or after this pass. None of them can go then.
+    pub(super) fn has_view(&self) -> bool {
+        self.table.name != self.own.name || self.links.iter().any(|link| link.is_alias())
+    }
+
     fn table_readers(&self, name: &TableName) -> Vec<&'a Version> {
         let mut readers = self.situation.readers.clone();
         readers.retain(|version| version.tables.contains_key(&name.to_string()));
@@ -83,13 +94,7 @@ impl<'a> Pair<'a> {
         let Table { name, partition_by, partition_of, inherits, .. } = self.own;
         if !self.kind().has_writable_views() {
             Some("this database can't write through a view")
-        } else if self
-            .situation
-            .facts
-            .wanted
-            .iter()
-            .any(|other| other.full_name() == self.actual.full_name())
-        {
+        } else if self.passes_name_on() {
             Some("another struct takes that name")
         } else if partition_by.is_some() || partition_of.is_some() || !inherits.is_empty() {
             Some("the table is partitioned or inherits")

@@ -42,6 +42,7 @@ impl Pair<'_> {
         } else {
             self.check_omission(&column);
         }
+        self.check_conversion(&column);
         self.bridge.keeps_undeclared = true;
         let before = self.actual.columns[..at].iter().rev();
         let position =
@@ -93,21 +94,39 @@ impl Pair<'_> {
         self.delay(&[], Some(name)).unwrap_or(Verdict::Now)
     }
 
+    /// Whether the previous version had one of these columns. Another service may only read the table.
+    fn was_written(&self, names: &[String]) -> bool {
+        let mut previous =
+            self.situation.previous.iter().filter_map(|version| version.table(self.own));
+        previous.any(|used| uses_any(used, names, |_| true))
+    }
+
+    /// Refuses inserts without both columns of a `fill` with `down`, if its trigger rejects `NULL`.
+    fn check_conversion(&mut self, column: &Column) {
+        let names = self.with_heirs(&column.name);
+        let is_converted = names[1..].iter().filter_map(|heir| self.link(heir)).any(Link::is_fill);
+        let was_required =
+            self.applied().any(|(_, used)| uses_any(used, &names, |used| !used.is_nullable));
+        if is_converted
+            && was_required
+            && column.nullable
+            && !column.has_default()
+            && self.was_written(&names)
+        {
+            let steps = format!(
+                "the trigger of `{}` needs a value; first finish that change with `doudou ddl sync --allow-drop`",
+                names[1]
+            );
+            self.note(format!("accept inserts without `{}`", column.name), Verdict::refused(steps));
+        }
+    }
+
     /// Refuses the removal of a field whose column would get values that a version can't work with.
     fn check_omission(&mut self, column: &Column) {
         let name = &column.name;
-        let twin = self
-            .links
-            .iter()
-            .find(|link| link.twin() == Some(name))
-            .map_or(name, |link| &link.target);
-        let uses = |used: &TableUse, test: fn(&ColumnUse) -> bool| {
-            [name, twin].iter().any(|name| used.column(name).is_some_and(test))
-        };
-        // Another service may only read the table.
-        let mut previous =
-            self.situation.previous.iter().filter_map(|version| version.table(self.own));
-        if !previous.any(|used| uses(used, |_| true)) || self.link(name).is_some() {
+        let names = self.with_heirs(name);
+        let uses = |used: &TableUse, test| uses_any(used, &names, test);
+        if !self.was_written(&names) || self.link(name).is_some() {
             return;
         }
         let mut unique = self.actual.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
@@ -115,7 +134,7 @@ impl Pair<'_> {
             let steps = "can't read NULL; remove the field when that version is gone";
             Verdict::unless_used(&self.having(|used| uses(used, |used| !used.is_nullable)), steps)
         } else if column.literal_default().is_some()
-            && unique.any(|index| Rule::Index(index).uses(name))
+            && unique.any(|index| names.iter().any(|name| Rule::Index(index).uses(name)))
         {
             Verdict::refused(
                 "its default would repeat in a unique index; first release it as an `Option` without a default",
@@ -131,10 +150,11 @@ impl Pair<'_> {
     /// Lets this version insert rows without a value for a required column.
     fn accept_inserts(&mut self, column: &mut Column) {
         let name = column.name.clone();
-        let picky = self.users(&name, |used| used.is_some_and(|used| !used.reads_zero));
-        let readers = self.users(&name, |used| used.is_some_and(|used| !used.is_nullable));
-        let zero = zero(column, &self.capacity(column));
-        let zero = zero.filter(|_| picky.is_empty() && !is_constrained(self.actual, &name));
+        let names = self.with_heirs(&name);
+        let picky = self.having(|used| uses_any(used, &names, |used| !used.reads_zero));
+        let readers = self.having(|used| uses_any(used, &names, |used| !used.is_nullable));
+        let is_free = !names.iter().any(|name| is_constrained(self.actual, name));
+        let zero = zero(column, &self.capacity(column)).filter(|_| picky.is_empty() && is_free);
         let verdict = match zero {
             _ if self.situation.role == Role::Unrecorded => Verdict::refused(
                 "the column is required, and the struct lacks it; run a version that has the field, \
@@ -156,4 +176,9 @@ impl Pair<'_> {
             .filter(|_| verdict == Verdict::Now);
         self.need(format!("accept inserts without `{name}`"), verdict).caution = caution;
     }
+}
+
+/// Whether a version has one of these columns, and its use meets a test.
+fn uses_any(used: &TableUse, names: &[String], test: fn(&ColumnUse) -> bool) -> bool {
+    names.iter().any(|name| used.column(name).is_some_and(test))
 }

@@ -1,7 +1,7 @@
 //! Chooses the former names of tables and columns that apply to one database.
 
 use crate::declared::Table;
-use crate::release::link::Link;
+use crate::release::store::Records;
 use crate::release::version::Version;
 
 /// Returns a table without the attributes that say how it came from an earlier one.
@@ -48,17 +48,26 @@ pub(crate) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
     }
 }
 
-/// Adds the `rename_from` of each unfinished rename to the tables, whose structs may have lost it.
-pub(in crate::release) fn recall_renames(tables: &mut [Table], links: &[Link]) {
+/// Adds the `rename_from` of each unfinished rename to the tables and to the recorded versions,
+/// whose structs may have lost it.
+pub(in crate::release) fn recall_renames(tables: &mut [Table], records: &mut Records) {
     for table in tables {
         let namespace =
             table.namespace.as_ref().map_or(String::new(), |namespace| format!("{namespace}."));
-        let aliases = links.iter().filter(|link| link.is_alias());
+        let aliases = records.links.iter().filter(|link| link.is_alias());
         let mut former = aliases
             .filter(|link| link.target == table.name)
             .filter_map(|link| link.table.strip_prefix(&namespace));
         if let Some(former) = former.next() {
             table.renamed_from = Some(former.to_owned());
+        }
+    }
+    for link in records.links.iter().filter(|link| link.is_alias()) {
+        let namespace = link.table.trim_end_matches(|letter| letter != '.');
+        let view = format!("{namespace}{}", link.target);
+        for used in records.versions.iter_mut().filter_map(|version| version.tables.get_mut(&view))
+        {
+            used.earlier_names.push(link.table.clone());
         }
     }
 }

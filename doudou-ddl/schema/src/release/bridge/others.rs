@@ -8,7 +8,7 @@ use crate::release::attachment::{Attachment, Tie};
 use crate::release::difference::Verdict;
 use crate::release::meaning::effect;
 use crate::release::rule::{Rule, may_be, mentions};
-use crate::release::version::UNRECORDED;
+use crate::release::version::{UNRECORDED, Version};
 
 impl<'a> Pair<'a> {
     pub(super) fn attachments(&self) -> &'a [Attachment] {
@@ -80,8 +80,27 @@ impl<'a> Pair<'a> {
         let keeps_default = self.own.column(new).is_some_and(Column::has_default);
         (Verdict::waits(&self.readers(old)))
             .or_else(|| Verdict::waits(&unaware).filter(|_| !keeps_default))
+            .or_else(|| Verdict::waits(&self.disputing_constraints(old, new)))
             .or_else(|| held_by(objects, old, &format!("move that to `{new}`")))
             .or_else(|| self.needs_command())
+    }
+
+    /// Returns the running versions that disagree with this one about a kind of constraint which
+    /// `old` has and `new` lacks. Only the old column enforces it for those that declare it.
+    fn disputing_constraints(&self, old: &str, new: &str) -> Vec<&'a Version> {
+        let texts = |table| Vec::from_iter(Rule::all(table).map(Rule::text));
+        let existing = texts(self.actual);
+        let own = texts(self.own);
+        self.having(|used| {
+            ["unique", "foreign", "check", "exclusion"].iter().any(|kind| {
+                let has = |rules: &[String], column| {
+                    rules.iter().any(|text| text.starts_with(kind) && mentions(text, column))
+                };
+                has(&existing, old)
+                    && !has(&existing, new)
+                    && has(&used.rules, new) != has(&own, new)
+            })
+        })
     }
 
     /// Returns the indexes and constraints on a column that no version has declared.

@@ -146,6 +146,12 @@ impl<'a> Pair<'a> {
                 self.bridge.keeps_undeclared = true;
                 self.plan(link.clone(), Action::Detach);
             }
+            Some(old) if self.has_view() => {
+                let column = self.change(own, new);
+                self.table.columns.extend([old.clone(), Column { renamed_from: None, ..column }]);
+                self.bridge.keeps_undeclared = true;
+                self.note(format!("drop the column `{}`", old.name), Verdict::Next);
+            }
             old => {
                 if let Some(old) = old {
                     self.bridge
@@ -176,7 +182,7 @@ impl<'a> Pair<'a> {
         let hold = self.retirement_hold(&old.name, &own.name);
         let is_read =
             self.links.iter().any(|other| other.number != link.number && other.reads(&old.name));
-        let ends = hold.is_none() && !is_read && self.fault(link).is_none();
+        let ends = hold.is_none() && !is_read && !self.has_view() && self.fault(link).is_none();
         let difference = self.note(
             format!("rename `{}` to `{}`", old.name, own.name),
             hold.unwrap_or(Verdict::Next),

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::Role;
 use super::state::Pair;
-use crate::declared::{Deferral, ForeignKey, Index, IndexKind};
+use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
 use crate::release::difference::{Verdict, cost, sentence};
+use crate::release::link::Link;
 use crate::release::meaning::{effect, of_rule};
 use crate::release::rule::{Rule, may_be};
 use crate::release::usage::{TableUse, former_name};
@@ -215,7 +216,10 @@ impl<'a> Pair<'a> {
             self.own.columns.iter().filter(|field| rule.uses(&field.name)).any(|field| {
                 let is_computed =
                     field.fill.is_some() || field.generated.is_some() || !field.has_plain_default();
-                is_computed || used.column(&field.name).is_some() || self.has_twin(&field.name)
+                let twins =
+                    self.all_links().filter(|link| link.writes(&field.name)).filter_map(Link::twin);
+                let mut names = twins.map(str::to_owned).chain(self.with_heirs(&field.name));
+                is_computed || names.any(|name| used.column(&name).is_some())
             })
         };
         matches!(rule, Rule::Index(_))
@@ -234,10 +238,11 @@ impl<'a> Pair<'a> {
             && fields.any(|field| {
                 let has_value =
                     field.has_default() || field.fill.is_some() || field.generated.is_some();
-                field.nullable
-                    && !has_value
-                    && !self.has_twin(&field.name)
-                    && used.column(&field.name).is_none()
+                // An unfinished change may give it values that the field doesn't state.
+                let gets_value = self.table.column(&field.name).is_some_and(Column::has_default)
+                    || self.all_links().any(|link| link.writes(&field.name))
+                    || self.with_heirs(&field.name).len() > 1;
+                field.nullable && !has_value && !gets_value && used.column(&field.name).is_none()
             })
     }
 

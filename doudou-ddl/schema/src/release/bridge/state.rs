@@ -36,13 +36,7 @@ impl<'a> Pair<'a> {
             own,
             actual,
             users: users.collect(),
-            links: situation
-                .facts
-                .records
-                .links
-                .iter()
-                .filter(|link| link.is_of(own, actual))
-                .collect(),
+            links: situation.facts.links_of(own, actual),
             table: Table { columns: Vec::new(), ..own.clone() },
             unfilled: Vec::new(),
             is_superseded: false,
@@ -118,6 +112,18 @@ impl<'a> Pair<'a> {
         let mut twins = self.links.iter().filter_map(|link| Some([link.twin()?, &*link.target]));
         let names = twins.find(|names| names.contains(&column)).map_or(vec![column], Vec::from);
         names.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Returns a column, and the columns without a field that replace it for other versions. A
+    /// trigger passes the values on in both directions.
+    pub(super) fn with_heirs(&self, column: &str) -> Vec<String> {
+        let is_source = |link: &&&Link| {
+            (Stage::Filling..Stage::Closed).contains(&link.stage)
+                && !self.is_declared(&link.target)
+                && (link.twin() == Some(column) || link.down.iter().any(|old| old == column))
+        };
+        let heirs = self.links.iter().filter(is_source).map(|link| link.target.clone());
+        [column.to_owned()].into_iter().chain(heirs).collect()
     }
 
     pub(super) fn capacity(&self, column: &Column) -> Capacity {

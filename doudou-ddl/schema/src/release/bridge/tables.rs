@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::Pair;
 use super::superseded::superseded;
-use super::{Bridge, Situation};
-use crate::declared::{Column, IndexKind, Table, TableName, Type};
+use super::{Bridge, Role, Situation};
+use crate::declared::{Column, ForeignKey, IndexKind, Table, TableName, Type};
 use crate::matching::{self, Case, Name};
 use crate::release::difference::{Verdict, cost};
 use crate::release::facts::Facts;
@@ -56,6 +56,11 @@ pub(in crate::release) fn bridge(situation: &Situation<'_>) -> Bridge {
         }
     }
     await_unique_parents(&mut bridge);
+    if kind.retypes_under_foreign_keys()
+        && (situation.role != Role::Command || bridge.keeps_undeclared)
+    {
+        declare_retyped_keys(situation.facts, &mut bridge);
+    }
     if kind.has_named_enums() {
         share_labels(&mut bridge.tables);
     }
@@ -78,10 +83,10 @@ pub(super) fn create(situation: &Situation<'_>, own: &Table) -> Bridge {
         .iter()
         .filter(|_| own.renamed_from.is_some())
         .flat_map(|version| version.tables.keys());
-    let name = Some(own.full_name().to_string());
+    let name = own.full_name().to_string();
     let mut known =
         situation.facts.records.versions.iter().flat_map(|version| version.tables.values());
-    let renamed = known.find(|used| used.renamed_from == name && !is_declared(&&used.name));
+    let renamed = known.find(|used| used.was_called(&name) && !is_declared(&&used.name));
     // The rename may have been rolled back, or its table dropped, so only the last version counts.
     let renamed = renamed
         .filter(|used| situation.previous.iter().any(|last| last.tables.contains_key(&used.name)));
@@ -191,6 +196,35 @@ fn await_unique_parents(bridge: &mut Bridge) {
         }
     }
     bridge.tables = tables;
+}
+
+/// Declares the foreign keys that stay although no struct has them, if their parent's key changes its
+/// type. A planner rebuilds only declared keys.
+fn declare_retyped_keys(facts: &Facts, bridge: &mut Bridge) {
+    let holds = |table: &Table, name: &str| Some(facts.kind.capacity(table, table.column(name)?));
+    let is_retyped = |key: &&ForeignKey| {
+        let forms = bridge.table(&key.parent).and_then(|new| Some((facts.table_of(new)?, new)));
+        forms.is_some_and(|(old, new)| {
+            let mut types =
+                key.references.iter().filter_map(|name| holds(old, name).zip(holds(new, name)));
+            types.any(|(was, is)| was != is)
+        })
+    };
+    let mut kept = Vec::new();
+    for (at, table) in bridge.tables.iter().enumerate() {
+        let stays = |key: &&ForeignKey| {
+            key.columns.iter().all(|name| table.column(name).is_some())
+                && table
+                    .foreign_keys
+                    .iter()
+                    .all(|own| own.name != key.name && own.columns != key.columns)
+        };
+        let existing = facts.table_of(table).into_iter().flat_map(|actual| &actual.foreign_keys);
+        kept.extend(existing.filter(stays).filter(is_retyped).map(|key| (at, key.clone())));
+    }
+    for (at, key) in kept {
+        bridge.tables[at].foreign_keys.push(key);
+    }
 }
 
 /// Gives all columns of a named enum the labels that any of them needs.

@@ -137,9 +137,12 @@ impl Year {
                 allowed.extend(form.map_or(Some(Effect::Stored), |form| probe.effect(kind, form)));
             }
         }
+        let repeats_default =
+            self.rows.values().any(|row| row.get(&field.fact) == Some(&field.default));
         for form in self.forms(field.fact) {
             allowed.extend(match probe {
                 Probe::Duplicate if form.is_unique() => Some(Effect::Rejected),
+                Probe::Default if form.is_unique() && repeats_default => Some(Effect::Rejected),
                 // The other column of a conversion may not hold the value.
                 Probe::Null | Probe::Wide if form.is_converted() => Some(Effect::Rejected),
                 Probe::Null => form.filled(id).map(|value| Effect::Became(Some(value))),

@@ -39,7 +39,13 @@ impl<'a> Pair<'a> {
     /// Continues the fill of an existing column. Returns whether the column must stay blank for it.
     pub(super) fn keeps_filling(&mut self, own: &'a Column) -> bool {
         let Some(link) = self.link(&own.name).filter(|link| link.is_fill()) else { return false };
-        if link.stage <= Stage::Filling && own.fill.is_some() {
+        // A start that was to require the column has stopped. Its fill is not the work of an older
+        // version, and must not replace the `None` of an optional field.
+        let is_tightening = link.stage <= Stage::Filling && !link.fills_new_column();
+        if is_tightening && self.is_superseded {
+            return false;
+        }
+        if link.stage <= Stage::Filling && own.fill.is_some() && !(is_tightening && own.nullable) {
             self.fill(own);
             return true;
         }

@@ -130,3 +130,18 @@ async fn a_field_stays_while_the_trigger_of_its_conversion_needs_a_value() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn only_a_version_that_requires_a_column_continues_its_fill() {
+    let stock = |ty| item(&format!(r#"#[dd(unique, fill = "7")] stock: {ty}"#));
+    on_all(async |shop| {
+        shop.start("1.0", &stock("Option<i32>")).await.unwrap();
+        shop.run("INSERT INTO item (id) VALUES (1), (2)").await;
+        shop.start("2.0", &stock("i32")).await.unwrap_err();
+        shop.run("DELETE FROM item WHERE id = 2").await;
+        shop.start("1.0", &stock("Option<i32>")).await.unwrap();
+        shop.start("3.0", &stock("Option<i32>")).await.unwrap();
+        shop.expect("coalesce(stock, -1)", &[-1]).await;
+    })
+    .await;
+}

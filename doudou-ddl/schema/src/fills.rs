@@ -1,4 +1,7 @@
 //! Finds the new columns that existing rows get no declared value for.
+//!
+//! The command judges by a field's type whether it reads such a column's zero, and refuses in
+//! doubt. `Db::sync` asks the compiled field.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

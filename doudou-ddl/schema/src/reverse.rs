@@ -1,5 +1,8 @@
 //! Describes tables with field types that read their rows.
 
+// Each database returns a struct's own spelling wherever that means the same as the table, because
+// only the database knows what does. The code that edits structs then compares plain values.
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Connection;

@@ -1,4 +1,6 @@
 //! Reduces the items of a file to plain data. This needs no other file, so it runs on any thread.
+//!
+//! syn's trees can't move between threads, but that data can.
 
 use std::rc::Rc;
 

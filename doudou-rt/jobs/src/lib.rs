@@ -3,6 +3,13 @@
 //! This crate is an implementation detail of doudou-rt. Use `doudou_rt::jobs`: the other items
 //! here change without notice.
 
+// Existing engines don't fit. River 0.5 has no MySQL or MariaDB. Its schedules run on an elected
+// leader and begin anew with each term, so ticks are lost at a restart, and that leader discards
+// stuck jobs of kinds that it doesn't know. apalis 1.0 writes results in batches after the handlers
+// have returned, so a job's work can't commit with its completion. It has a crate and a schema per
+// database, and that for MySQL is a release candidate. Both take sqlx's connections, which our pool
+// doesn't hand out, and bring their own migrations.
+
 mod context;
 mod cron;
 mod job;

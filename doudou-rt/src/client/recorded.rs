@@ -1,4 +1,7 @@
 //! Records each attempt of a call as a span of the current request.
+//!
+//! The call names its span in the header `x-request-caller`. An invented `traceparent` would change
+//! the sampling of callees that use OpenTelemetry.
 
 use doudou_context::recording::{self, Kind, OpenSpan, Outcome, X_REQUEST_CALLER};
 

@@ -1,4 +1,6 @@
 //! Follows redirects.
+//!
+//! reqwest's redirect policy isn't used, because it can't see the method of the request.
 
 use doudou_cluster::syntax::redact_url;
 use doudou_text::escape::OneLine;

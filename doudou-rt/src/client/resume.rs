@@ -1,4 +1,7 @@
 //! Repeats the request of an event stream, so that the stream of a topic can be resumed.
+//!
+//! Only a stream that the server marks is resumed. Another one may have ids although its method
+//! ignores `Last-Event-ID`.
 
 use http::HeaderValue;
 

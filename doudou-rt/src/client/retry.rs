@@ -2,6 +2,11 @@
 //!
 //! A *retry* follows a failed attempt. A *hedge* or a *backup* runs beside a slow one, after the
 //! hedge delay or the attempt timeout. [`ClientBuilder`](super::ClientBuilder) documents the rules.
+//!
+//! reqwest's own retries aren't used: they go to the same node, have no budget and copy every
+//! request. Few calls need the state of this module, so it is boxed to keep their futures small.
+//!
+//! A slow attempt isn't cancelled, so a call that its node would finish is never lost.
 
 use std::future::poll_fn;
 use std::task::Poll;

@@ -2,6 +2,7 @@
 //!
 //! It belongs to a transaction, so it holds behind a pooler too. It is polled, because a session
 //! that waits for it has a snapshot, for which the holder's concurrent index build would wait.
+//! A plan of several transactions keeps that transaction idle, and works on a second connection.
 
 use std::time::{Duration, Instant};
 

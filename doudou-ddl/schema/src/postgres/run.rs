@@ -2,6 +2,8 @@
 //!
 //! A statement that waits for a lock makes all later requests wait behind it. So each transaction
 //! takes its locks first, gives up after [`ATTEMPT`], lets the requests pass, and tries again.
+//!
+//! No progress is stored: after a failure, the next run plans from the catalogue.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -4,6 +4,9 @@
 //! 2. [`Release::prepare`] plans. If there is work, it takes the lock and plans again.
 //! 3. The caller reviews that pass, and may stop. No table has changed so far.
 //! 4. [`Release::run`] checks the pass, records the version, and runs passes until one is empty.
+//!
+//! A version that still counts as running enrols without the lock, so that a long fill doesn't hold
+//! up a rollback.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;

@@ -1,4 +1,7 @@
 //! Reads all that the decisions of a sync depend on: the records, the tables and the catalogue.
+//!
+//! The catalogue outranks the records, because a restore or an administrator can remove a trigger.
+//! So each pass looks for our triggers, and for other people's objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 

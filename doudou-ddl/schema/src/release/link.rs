@@ -1,4 +1,7 @@
 //! The triggers and views that serve two versions at once, and the work on them.
+//!
+//! A link is stored before its column exists, and marked as closing before its trigger is removed.
+//! So the next sync can continue one that was killed in between.
 
 use serde::{Deserialize, Serialize};
 

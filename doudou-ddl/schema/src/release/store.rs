@@ -1,4 +1,7 @@
 //! The two tables in which a database remembers versions, links and finished steps.
+//!
+//! Each version's record has its own deadline, in the database's time. So the command needs no
+//! setting for the rollback window, and no clocks must agree.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Parses a `CREATE TABLE`, and tells the parts that this crate wrote from handwritten ones.
+//!
+//! A rebuild marks the handwritten rules that it copies, because the table's text is the only
+//! record of what came from a struct.
 
 use super::catalog::Actual;
 use super::tokens::{clauses, code, column_at, has, is, key, list, names, tokens, unquote};

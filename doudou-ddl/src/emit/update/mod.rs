@@ -1,4 +1,6 @@
 //! Edits existing structs to match their tables.
+//!
+//! The tables arrive with their pending renames applied, so all steps compare exact names.
 
 mod attributes;
 mod derives;

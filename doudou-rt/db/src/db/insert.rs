@@ -1,4 +1,7 @@
 //! Inserts.
+//!
+//! A column has one default, and two versions of a service may need two. So an insert writes the
+//! default of its own version wherever the table lacks it.
 
 use std::mem::discriminant;
 

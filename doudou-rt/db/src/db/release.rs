@@ -1,4 +1,8 @@
 //! Starts a version of a service on tables that other versions use too.
+//!
+//! Unlike `Db::sync`, a release applies its changes by default: they are safe for the running
+//! version, and a new project then needs no setting in production. Options that code may have
+//! changed keep their own `sync`.
 
 use std::fmt;
 

@@ -1,4 +1,7 @@
 //! Brings tables up to date at the start of a program.
+//!
+//! Indexes and constraints that no struct declares are kept, because this plan runs without a
+//! review.
 
 use std::time::Duration;
 

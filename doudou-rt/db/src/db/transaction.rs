@@ -1,4 +1,7 @@
 //! Transactions and savepoints.
+//!
+//! A retry runs a clone of the closure, because rustc can't prove that a future which calls an
+//! `AsyncFnMut` is `Send`.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! A batch finds its existing rows, inserts the others, updates the former and reads all back. If
 //! that meets a duplicate, the batch is undone and its rows are upserted one by one.
+//!
+//! The upsert statements of SQL aren't used: they use up ids, and MySQL's reacts to every unique
+//! index.
 
 use std::collections::HashSet;
 

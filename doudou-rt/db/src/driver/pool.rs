@@ -3,6 +3,8 @@
 //! sqlx's pool pings every connection that it gets back, which doubles the round trips of a short
 //! operation and never ends on a frozen server. It also frees a place when a socket closes, while
 //! the statement may still run on the server.
+//!
+//! SQLite's connections still come from sqlx's pool, because programs can share that.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};

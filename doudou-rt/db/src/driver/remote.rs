@@ -1,4 +1,7 @@
 //! The behaviour that all database servers share: logging in, failovers, and stopping a session.
+//!
+//! The session of a cancelled statement is killed by the connection that replaces it, so the pool
+//! reserves no place for that.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

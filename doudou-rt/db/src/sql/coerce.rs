@@ -1,4 +1,6 @@
 //! Converts a value to the type of a column, so that no database converts it by its own rules.
+//!
+//! Where a column can't compare as its field does, its `Form` has an expression that can.
 
 use chrono::{Datelike as _, NaiveDateTime, Timelike as _};
 

@@ -2,6 +2,8 @@
 //!
 //! A subquery selects the rows first. Otherwise a database would also look up the relations of the
 //! rows that the offset skips, or that the sort discards.
+//!
+//! On MySQL the subquery returns only keys, because long texts would send it to the disk.
 
 use sea_query::{Expr, ExprTrait as _, JoinType, Query, QueryStatement};
 

@@ -8,6 +8,12 @@
 //! Events expire from the start of their topic. The last expired one stays, without its content. So
 //! all later events exist as long as the row of a position does. After a restore, another row can
 //! have the same place. Each row has a random `mark`, so a reader detects that.
+//!
+//! A counter per key would make publishers wait for each other, and transaction snapshots can be
+//! read only on PostgreSQL.
+//!
+//! The statement that numbers a batch has no transaction around it, so a paused process holds no
+//! lock.
 
 use std::fmt;
 use std::sync::Arc;

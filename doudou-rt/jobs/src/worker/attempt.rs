@@ -1,4 +1,6 @@
 //! Runs one attempt of a claimed job, and decides what becomes of the job.
+//!
+//! A job's transaction is `READ COMMITTED`, because renewals of the lease change its row meanwhile.
 
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind};

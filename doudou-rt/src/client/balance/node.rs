@@ -1,4 +1,7 @@
 //! Latency, failure and ejection state of one node.
+//!
+//! A node is avoided for a while after a failure, or one that fails quickly would look fast and get
+//! all requests. Its ejection doesn't wait for gossip to detect a death.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};

@@ -1,4 +1,7 @@
 //! The endpoints of a service, arranged for lock-free selection.
+//!
+//! A client has no background task: the first call that sees a new list builds the next snapshot. A
+//! restarted node has a new id, so it doesn't inherit the old statistics.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! Stores calls in the caller's transaction, and delivers them as jobs.
+//!
+//! The user names each outbox, because a client doesn't know its caller. Two services in one
+//! database would otherwise deliver each other's calls, with the wrong credentials.
 
 mod result;
 

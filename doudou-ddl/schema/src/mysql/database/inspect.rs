@@ -1,4 +1,7 @@
 //! Reads the schema of a database.
+//!
+//! Tables are read with `SHOW CREATE TABLE`, all in one packet, at a tenth of the cost of
+//! `information_schema`. Separate queries add views, triggers, charsets and sizes.
 
 use super::{Connection, Error, error, link::Row, literals, scratch::SCRATCH, unicode};
 use crate::mysql::model::{Schema, Table};

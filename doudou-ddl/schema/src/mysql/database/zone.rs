@@ -2,6 +2,7 @@
 //!
 //! A copy of a table computes its generated columns and their indexes again, in the zone of the
 //! session. Ours is UTC, but other programs may have written the rows in the server's zone.
+//! Nothing records the zone of a stored value, so a query tries both.
 
 use super::{Connection, Error};
 use crate::mysql::diff::{differ, follows_zone, is_local, rounded, sessions_zone};

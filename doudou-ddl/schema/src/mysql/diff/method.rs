@@ -1,4 +1,7 @@
 //! Predicts how the server makes a change, by InnoDB's rules for online DDL.
+//!
+//! A plan must only read. Asking the server needs the right to create a table, so only the start of
+//! a service does that, in `database::online`.
 
 use crate::mysql::model::{Column, DefaultValue, Index, IndexKind, Server, Table};
 use crate::plan::{Change, Object, Risk, Sign};

@@ -1,4 +1,7 @@
 //! Writes table definitions as SQL.
+//!
+//! sea-query's builder isn't used. It lacks `AFTER`, column charsets, `SPATIAL`, `datetime(6)` and
+//! combined index changes, and escapes some values wrongly.
 
 use std::fmt::Write;
 

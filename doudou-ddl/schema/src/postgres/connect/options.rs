@@ -1,4 +1,7 @@
 //! Connection options, from a connection string and the `PG*` variables.
+//!
+//! sqlx's parser isn't used. It has no lists of hosts, and only logs an unknown parameter, which
+//! may be a misspelt `sslmode`.
 
 use std::fmt;
 use std::net::IpAddr;

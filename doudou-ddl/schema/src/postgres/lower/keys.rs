@@ -1,4 +1,7 @@
 //! Converts indexes and constraints.
+//!
+//! A foreign key gets no implicit index, so that structs which were written from a database
+//! reproduce it exactly.
 
 use super::Lower;
 use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls};

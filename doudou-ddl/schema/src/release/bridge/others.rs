@@ -1,4 +1,8 @@
 //! Holds a change up for the objects that other people have attached to a table.
+//!
+//! They can't be made to follow a rename. Dropping the copy and renaming the original would keep
+//! the objects on the old name, but lose those on the new one. Code that has the old name as text
+//! would still break.
 
 use std::collections::BTreeSet;
 

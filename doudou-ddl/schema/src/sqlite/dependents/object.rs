@@ -2,6 +2,7 @@
 //!
 //! SQLite has no interface for this, and its own check misses the columns that a trigger writes and
 //! quoted names, which it reads as strings. So names are matched by tokens; in doubt, a name is used.
+//! SQLite's check also stops at the first invalid view.
 
 use std::collections::BTreeSet;
 

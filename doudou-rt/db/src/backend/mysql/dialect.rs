@@ -1,4 +1,8 @@
 //! The SQL of MySQL and MariaDB.
+//!
+//! In a transaction, an upsert locks a conflicting row with an `ON DUPLICATE KEY UPDATE` that
+//! fails. That takes an exclusive lock without changing the row, so concurrent upserts wait instead
+//! of deadlocking.
 
 use doudou_schema::declared;
 use doudou_schema::mysql::model::Server;

@@ -1,4 +1,13 @@
 //! The SQL of PostgreSQL.
+//!
+//! `NULL` sorts first, as on the other databases. Pages by key are split at `NULL`, so that an
+//! ordinary index still serves them.
+//!
+//! A limit is written into the text. The generic plan for an unknown limit would scan the table in
+//! sort order instead of using the filter's index.
+//!
+//! A sequence is moved before an explicit id is written. In the other order, a cancellation between
+//! the two could leave a sequence that collides with that id.
 
 use std::fmt::Write as _;
 

@@ -7,6 +7,8 @@
 //!
 //! A pooler may give each transaction another session. There, every statement runs in a
 //! transaction and is prepared anew, or it could be confused with that of another client.
+//!
+//! With the guard, code that was tested on SQLite can continue after `Duplicate` here too.
 
 use std::any::Any;
 use std::sync::Arc;

@@ -2,6 +2,7 @@
 //!
 //! A table that doudou made is `STRICT`, notes each column's type in a comment, and checks the form
 //! of its values. The columns of any other table may hold values of any form.
+//! Those columns are therefore compared through collations.
 
 use std::collections::HashMap;
 use std::sync::OnceLock;

@@ -7,6 +7,9 @@
 //! The task, and not a caller, has the turn, because a caller's future may be dropped or left
 //! unpolled while the others depend on it. A transaction's closure can't be repeated, so it takes
 //! a turn of its own.
+//!
+//! Sharing only the flush would not do. If each write committed without one, readers would see rows
+//! that a power failure can still take back.
 
 mod write;
 

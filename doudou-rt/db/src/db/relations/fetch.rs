@@ -1,4 +1,8 @@
 //! Reads the related rows of many rows, and groups them by their owners.
+//!
+//! They get a query of their own, because a join in the owners' query would multiply its rows. Text
+//! keys are read from the owners' table, because a collation may let a child spell them
+//! differently.
 
 use crate::db::handle::Db;
 use crate::error::Result;

@@ -1,5 +1,8 @@
 //! Completes declared tables with the choices that depend on the database: the collations and the
 //! constraint names that the structs leave open.
+//!
+//! The choices that the database already shows are kept. The model can't record that a constraint
+//! was unnamed, so a name counts as generated if it has the generated form.
 
 mod collations;
 mod defaults;

@@ -3,6 +3,12 @@
 //! `fits` finds the changes that keep every value. For the others, `number`, `text` and `time`
 //! write the server's conversion as SQL, so that a query can count its effects without making it. A
 //! pair of types that none of them knows is refused for every value.
+//!
+//! A trial on a copy would need space, locks and rights. `tests/data/tests/data/conversions`
+//! compares the SQL with the servers for every pair of types.
+//!
+//! A narrower type needs `--allow-data-loss` even if no row changes, because writers aren't kept
+//! out between that count and the change.
 
 mod fields;
 mod fits;

@@ -2,6 +2,9 @@
 //!
 //! The server infers the type of each argument from its statement, and a value is encoded for that
 //! type. The driver exchanges only binary forms, so [`super::casts`] handles all other types.
+//!
+//! The types aren't sent with the statement, because sqlx caches a statement by its text alone. A
+//! cast to the declared type would cut values.
 
 mod array;
 mod decode;

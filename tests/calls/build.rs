@@ -5,4 +5,5 @@ fn main() {
     doudou_build::configure().mock(true).compile("desk.rs");
     doudou_build::compile("press.rs");
     doudou_ddl::compile("domain");
+    doudou_ddl::compile("owned");
 }

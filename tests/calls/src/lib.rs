@@ -4,9 +4,11 @@
 pub mod bank;
 pub mod desk;
 pub mod domain;
+pub mod owned;
 pub mod press;
 
 doudou_rt::include_tables!(pub mod dao, "domain");
+doudou_rt::include_tables!(pub mod owned_dao, "owned");
 
 use doudou_rt::{Authenticate, Caller, Credentials, Error};
 

@@ -17,6 +17,7 @@ on_each!(
     a_repeat_gets_the_first_answer,
     another_request_with_the_same_key_is_refused,
     each_caller_has_its_own_keys,
+    beside_tenants_a_caller_must_state_its_own,
     a_refusal_is_recorded_and_a_passing_failure_is_not,
     concurrent_repeats_run_once,
     a_repeat_of_a_running_request_waits_or_gets_a_409,
@@ -115,6 +116,14 @@ async fn another_request_with_the_same_key_is_refused(db: Db) {
         );
     }
     assert_eq!(desk.calls(), 2);
+}
+
+async fn beside_tenants_a_caller_must_state_its_own(db: Db) {
+    db.sync(doudou_calls_tests::owned_dao::TABLES).await.unwrap();
+    let desk = Desk::new(&db);
+    assert_eq!(post(&desk, &[KEY, "authorization: Bearer ann:1"]).await.status, 500);
+    assert_eq!(desk.calls(), 0);
+    assert_eq!(post(&desk, &["authorization: Bearer ann:1"]).await.status, 201);
 }
 
 async fn each_caller_has_its_own_keys(db: Db) {

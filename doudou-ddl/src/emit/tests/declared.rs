@@ -143,6 +143,7 @@ fn add_keys(random: &mut Random, table: &mut Table, columns: &[String], others: 
         table.foreign_keys.push(ForeignKey {
             name: format!("key {number}"),
             is_named: number > 0,
+            is_virtual: false,
             parent: parent.map_or_else(
                 || name(random.pick(&[(None, "t_other"), (Some("auth"), "t_other")])),
                 Table::full_name,

@@ -154,7 +154,7 @@ pub(super) fn warnings(table: &Table) -> Vec<String> {
 fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
     let mut all = tokens(sql).unwrap_or_default();
     // PostgreSQL gets backticks translated, so they show the dialect of the syntax alone.
-    let has_mysql_syntax =
+    let has_other_syntax =
         all.iter().any(|spanned| matches!(spanned.token, Token::Name(_)) || is(spanned, "&& <=>"));
     resolve_quotes(table, sql, &mut all);
     let is_unclear =
@@ -162,9 +162,9 @@ fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
     let doubt = |(at, spanned): (usize, &Spanned<'_>)| {
         let calls = |names| is(spanned, names) && all.get(at + 1).is_some_and(|next| is(next, "("));
         let is_text = matches!(spanned.token, Token::Text(_));
-        Some(if !has_mysql_syntax && is(spanned, "||") && is_unclear(sides(table, &all, at)) {
+        Some(if !has_other_syntax && is(spanned, "||") && is_unclear(sides(table, &all, at)) {
             "`||` may mean `OR` or join texts; write `OR`, or put `'' ||` between the two"
-        } else if !has_mysql_syntax && is_quoted_column(table, sql, spanned) {
+        } else if !has_other_syntax && is_quoted_column(table, sql, spanned) {
             "the double quotes enclose a text; write single quotes, or backticks for a column"
         } else if calls("length") {
             "`length` counts bytes; write `char_length` or `octet_length`"

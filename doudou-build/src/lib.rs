@@ -14,6 +14,7 @@ mod handover;
 pub mod model;
 mod parse;
 mod project;
+mod public;
 mod source;
 mod stored_jobs;
 #[doc(hidden)]

@@ -12,6 +12,7 @@ use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 use crate::project::Manifest;
+pub use crate::public::{Member, PublicApi};
 use crate::source::Sources;
 pub use crate::stored_jobs::StoredJob;
 
@@ -107,6 +108,11 @@ impl OtherPackage {
 /// Returns the path of a module, such as `["crate", "svc"]`.
 pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
     modules.path(module)
+}
+
+/// Whether a builder generates a server.
+pub fn has_server(builder: &crate::Builder) -> bool {
+    builder.settings.products.server
 }
 
 /// Removes the option `typescript` from a builder and returns its path.

@@ -60,6 +60,8 @@ pub use garde;
 pub use http;
 #[cfg(feature = "jwt")]
 pub use jwt::{IssueError, Jwt};
+#[doc(hidden)]
+pub use manage::single_page::documentation_page;
 pub use server::{ServeError, Server, exit_code};
 pub use service::auth::{Authenticate, Caller, Credentials, KeyPlace, Scheme};
 pub use service::hook::AndThen;

@@ -7,6 +7,7 @@ pub(crate) mod buffering;
 mod credentials;
 mod definitions;
 mod enums;
+mod exposure;
 mod externs;
 pub(crate) mod formats;
 pub(crate) mod graph;
@@ -25,6 +26,7 @@ use std::sync::OnceLock;
 pub use definitions::{Field, Fields, TypeDef, TypeKind};
 pub(crate) use definitions::{GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
+pub(crate) use exposure::Exposure;
 pub use externs::ExternType;
 pub(crate) use idempotency::IdempotencyKey;
 pub use names::{Case, lower_camel};
@@ -169,6 +171,7 @@ pub struct Method {
     pub tags: Vec<String>,
     /// Whether the method is omitted from the OpenAPI document.
     pub hidden: bool,
+    pub(crate) exposure: Exposure,
     /// Whether the method has `#[deprecated]`.
     pub deprecated: bool,
     /// The HTTP method.

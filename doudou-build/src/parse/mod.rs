@@ -26,6 +26,7 @@ pub use attributes::{ATTRIBUTES, AttributeSpec, Target};
 
 use crate::model::{Case, ExternType, Method, Package, Service, ident_text};
 use modules::{ModuleId, Modules};
+pub(crate) use service::unify_paths;
 use state::Types;
 
 /// The builder options that affect parsing.

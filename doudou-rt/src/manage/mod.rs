@@ -18,6 +18,7 @@ mod overview;
 mod requests;
 mod routes;
 mod settings;
+pub(crate) mod single_page;
 mod swagger;
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 mod tables;

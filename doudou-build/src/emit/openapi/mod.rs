@@ -160,6 +160,9 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
         operation.set("requestBody", body);
     }
     operation.set("responses", responses(schemas, method));
+    if method.is_exposed() {
+        operation.set("x-expose", true);
+    }
     if method.deprecated {
         operation.set("deprecated", true);
     }

@@ -2,28 +2,46 @@
 
 use std::collections::BTreeMap;
 
-use super::Emitter;
-use super::names::Properties;
+use super::names::{Properties, class};
 use super::request::Arguments;
-use super::syntax::{Docs, indent, key, lines, string, strings};
+use super::syntax::{Docs, access, indent, key, lines, string, strings};
+use super::{Emitter, Group};
 use crate::model::{BodyFormat, Method, Scheme, Type, Verb};
 
 /// Maximum length of a signature on one line.
 const SIGNATURE: usize = 96;
 
+/// Returns a class with the clients of all groups, which share their options.
+pub(super) fn whole(name: &str, groups: &[Group]) -> String {
+    let mut names = Properties::default();
+    let mut members = Vec::new();
+    let mut statements = Vec::new();
+    for group in groups {
+        let start = group.name.chars().take(1).flat_map(char::to_lowercase);
+        let member = names.add(&String::from_iter(start.chain(group.name.chars().skip(1))));
+        let class = class(group);
+        members.push(Docs::of(&group.docs).on(&format!("readonly {}: {class};", key(&member))));
+        statements.push(format!("{} = new {class}(options)", access("this", &member)));
+    }
+    let statements = lines(&statements, ";");
+    members.push(format!("\nconstructor(options: ClientOptions = {{}}) {{{statements}}}"));
+    Docs::of("All services at their one address. `baseUrl` is that address, without a root path.")
+        .on(&format!("export class {name} {{\n{}\n}}", indent(&members.join("\n"))))
+}
+
 impl Emitter<'_> {
-    pub(super) fn client(&self) -> String {
+    pub(super) fn client(&self, group: &Group) -> String {
         // A `#private` field would fail behind a proxy, such as Vue's `reactive`.
         let mut members = vec![
             "protected readonly _options: ClientOptions;".to_owned(),
             "constructor(options: ClientOptions = {}) {\n  this._options = options;\n}".to_owned(),
         ];
         let (mut names, schemes) = (Properties::default(), self.schemes().into_iter().collect());
-        for method in &self.service.methods {
+        for method in &self.service.methods[group.methods.clone()] {
             members.push(self.method(&key(&names.add(&method.name)), method, &schemes));
         }
-        let (name, body) = (&self.names.client, indent(&members.join("\n\n")));
-        Docs::of(&self.service.docs).on(&format!("export class {name} {{\n{body}\n}}"))
+        let (name, body) = (class(group), indent(&members.join("\n\n")));
+        Docs::of(&group.docs).on(&format!("export class {name} {{\n{body}\n}}"))
     }
 
     fn method(&self, name: &str, method: &Method, schemes: &BTreeMap<&Scheme, String>) -> String {

@@ -14,6 +14,7 @@ mod types;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use crate::model::Service;
 use names::Names;
@@ -37,16 +38,37 @@ impl Emitter<'_> {
     }
 }
 
-/// Returns the text of the client.
+/// The methods of one trait, which become a class.
+#[derive(Debug)]
+pub(crate) struct Group {
+    pub(crate) name: String,
+    pub(crate) docs: String,
+    pub(crate) methods: Range<usize>,
+}
+
+/// Returns the client of one service.
 pub(crate) fn emit(service: &Service) -> String {
-    let emitter = Emitter { service, names: Names::of(service), used: RefCell::default() };
-    let mut blocks = vec![format!(
-        "{MARKER} from the service {}. Changes here are lost.\n/* eslint-disable */",
-        service.name
-    )];
+    let methods = 0..service.methods.len();
+    let group = Group { name: service.name.clone(), docs: service.docs.clone(), methods };
+    file(service, &format!("the service {}", service.name), &[group], None)
+}
+
+/// Returns the client of several merged services.
+pub(crate) fn emit_public(service: &Service, groups: &[Group]) -> String {
+    file(service, "the methods with `#[expose]`", groups, Some("Client"))
+}
+
+/// `whole` names a further class, which has a member for each group.
+fn file(service: &Service, source: &str, groups: &[Group], whole: Option<&str>) -> String {
+    let names = Names::of(service, groups, whole);
+    let emitter = Emitter { service, names, used: RefCell::default() };
+    let mut blocks =
+        vec![format!("{MARKER} from {source}. Changes here are lost.\n/* eslint-disable */")];
     blocks.extend(emitter.type_declarations());
     blocks.extend(emitter.error_types());
-    blocks.extend([emitter.auth_options(), emitter.client()]);
+    blocks.push(emitter.auth_options());
+    blocks.extend(groups.iter().map(|group| emitter.client(group)));
+    blocks.extend(whole.map(|name| client::whole(name, groups)));
     if !service.methods.is_empty() {
         blocks.extend(emitter.result_decoders());
         blocks.extend(emitter.error_tables());

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Group;
 use crate::model::names::unique;
 use crate::model::types::reachable;
 use crate::model::{Direction, Field, Service, TypeDef, TypeId, TypeKind, lower_camel, pascal};
@@ -22,7 +23,6 @@ const INHERITED: &str = "constructor hasOwnProperty isPrototypeOf propertyIsEnum
     toLocaleString toString valueOf";
 
 pub(super) struct Names {
-    pub(super) client: String,
     /// The error unions, in the order of [`Service::errors`].
     pub(super) errors: Vec<String>,
     types: Vec<String>,
@@ -32,10 +32,11 @@ pub(super) struct Names {
 }
 
 impl Names {
-    pub(super) fn of(service: &Service) -> Self {
-        let prefix = capitalized(&service.name);
-        let client = format!("{prefix}Client");
-        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain([&*client]));
+    pub(super) fn of(service: &Service, groups: &[Group], whole: Option<&str>) -> Self {
+        let prefix = if whole.is_some() { "Public".to_owned() } else { capitalized(&service.name) };
+        let classes = Vec::from_iter(groups.iter().map(class));
+        let classes = classes.iter().map(String::as_str).chain(whole);
+        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain(classes));
         let wanted = service.types.iter().map(|it| &*it.name);
         let wanted = Vec::from_iter(wanted.chain(service.errors.iter().map(|it| &*it.name)));
         // A changed name must not displace a name that can stay.
@@ -60,7 +61,7 @@ impl Names {
             .filter(|id| in_requests.contains(id) && in_responses.contains(id))
             .map(|id| (id, unique(&format!("{}Input", types[id.0]), &mut taken)))
             .collect();
-        Self { client, errors, types, inputs, in_responses }
+        Self { errors, types, inputs, in_responses }
     }
 
     pub(super) fn of_type(&self, id: TypeId, direction: Direction) -> &str {
@@ -76,6 +77,10 @@ impl Names {
             (false, _) => &[Direction::Request],
         }
     }
+}
+
+pub(super) fn class(group: &Group) -> String {
+    format!("{}Client", capitalized(&group.name))
 }
 
 fn capitalized(name: &str) -> String {

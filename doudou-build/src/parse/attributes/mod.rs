@@ -2,6 +2,7 @@
 
 pub(super) mod body;
 pub(super) mod example;
+mod expose;
 pub(super) mod garde;
 mod idempotency;
 pub(super) mod operation;
@@ -135,6 +136,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         &[Target::Method],
         "#[hidden]",
         "Omits the method from the OpenAPI document. The server and client still have it.",
+    ),
+    spec(
+        "expose",
+        &[Target::Trait, Target::Method],
+        "#[expose]",
+        "Publishes methods at the workspace's one address. `#[expose(false)]` excepts a method; \
+         `#[expose(mcp)]` also publishes the MCP endpoint.",
     ),
     spec(
         "security",

@@ -7,7 +7,7 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
 
 use crate::model::names::is_token;
-use crate::model::{IdempotencyKey, Scheme, annotation, closest, ident_text};
+use crate::model::{Exposure, IdempotencyKey, Scheme, annotation, closest, ident_text};
 use crate::parse::finding::Finding;
 
 /// The parsed attributes of a trait or method.
@@ -24,6 +24,7 @@ pub(crate) struct OperationSyntax {
     /// Span of `#[scopes]`.
     pub(crate) scopes_at: Option<Span>,
     pub(crate) tags: Vec<String>,
+    pub(crate) exposure: Option<Exposure>,
     pub(crate) annotations: Vec<(String, String)>,
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     pub(crate) summary: Option<String>,
@@ -68,6 +69,7 @@ impl OperationSyntax {
                 self.tags.push(text(attribute)?);
                 Ok(())
             }
+            "expose" => once(&mut self.exposure, attribute, super::expose::read(attribute)?),
             "annotation" => {
                 for (key, value) in pairs(attribute)? {
                     let name = ident_text(&key);
@@ -107,6 +109,7 @@ impl OperationSyntax {
             scopes: self.scopes.or_else(|| inherited.scopes.clone()),
             tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
             annotations,
+            exposure: self.exposure.or(inherited.exposure),
             ..self
         }
     }

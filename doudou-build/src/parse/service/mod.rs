@@ -116,7 +116,7 @@ pub(crate) fn read_methods(
 /// Gives routes on the same path the parameter names of the first one.
 ///
 /// OpenAPI allows one spelling per path, and the names do not appear in requests.
-fn unify_paths(methods: &mut [Method]) {
+pub(crate) fn unify_paths(methods: &mut [Method]) {
     let mut spellings = BTreeMap::new();
     for method in methods {
         let unnamed = method.path.unnamed();
@@ -195,6 +195,7 @@ fn read_method(
             operation.tags.clone()
         },
         hidden: operation.hidden,
+        exposure: operation.exposure.unwrap_or_default(),
         context,
         security: operation.security.clone().unwrap_or_default(),
         anonymous: operation.has_none && operation.security != Some(Vec::new()),

@@ -1,0 +1,154 @@
+//! The public API of a workspace: the exposed methods of several services as one model.
+//!
+//! The models are merged, not their documents, so that the usual emitters write the document and the
+//! client, and both agree on the names.
+
+mod identity;
+mod visit;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::OnceLock;
+
+use crate::emit::{self, typescript::Group};
+use crate::model::names::unique;
+use crate::model::{BodyFormat, Exposure, Method, PathTemplate, Service, TypeId, pascal};
+use crate::{Error, OpenApiVersion};
+
+/// A service with its place in the workspace.
+#[derive(Debug, Clone, Copy)]
+pub struct Member<'a> {
+    /// The name of its package.
+    pub package: &'a str,
+    /// Its `GDD_ROUTE_ROOT_PATH`.
+    pub root: &'a str,
+    /// The service.
+    pub service: &'a Service,
+}
+
+impl Member<'_> {
+    /// Whether the response of one of its methods may last as long as the client reads.
+    pub fn streams(&self, method: &Method) -> bool {
+        let formats = [BodyFormat::Events, BodyFormat::Download];
+        formats.into_iter().any(|format| method.may_send(self.service, format))
+    }
+
+    /// Returns the first method with `#[expose(mcp)]`.
+    pub fn exposes_tools(&self) -> Option<&Method> {
+        self.service.methods.iter().find(|method| method.exposure == Exposure::WithTools)
+    }
+}
+
+/// The exposed methods of several services, with only the types that they use.
+#[derive(Debug)]
+pub struct PublicApi {
+    service: Service,
+    /// The methods of each trait.
+    groups: Vec<Group>,
+}
+
+impl PublicApi {
+    /// Merges services under the title `name`.
+    ///
+    /// # Errors
+    /// No method is exposed, or two services differ in the form of their errors.
+    pub fn merge(name: &str, version: &str, members: &[Member<'_>]) -> Result<Self, String> {
+        let mut members = members.to_vec();
+        members.retain(|member| member.service.methods.iter().any(Method::is_exposed));
+        let first = members.first().ok_or("no method has `#[expose]`")?.service;
+        let mut service = Service {
+            name: name.to_owned(),
+            docs: String::new(),
+            description: String::new(),
+            methods: Vec::new(),
+            types: Vec::new(),
+            errors: Vec::new(),
+            deprecated: OnceLock::new(),
+            method_names: OnceLock::new(),
+            query_keys: OnceLock::new(),
+            ..first.clone()
+        };
+        version.clone_into(&mut service.package.version);
+        let mut owners = identity::Owners::default();
+        let mut groups = Vec::new();
+        let mut envelopes = Vec::new();
+        for (member, name) in members.iter().zip(trait_names(&members)) {
+            let part = exposed_part(member, &service);
+            let methods = service.methods.len()..service.methods.len() + part.methods.len();
+            service.methods.extend(part.methods);
+            service.types.extend(part.types);
+            service.errors.extend(part.errors);
+            owners.types.resize(service.types.len(), name.clone());
+            owners.errors.resize(service.errors.len(), name.clone());
+            envelopes.push((part.envelope, part.invalid_status));
+            groups.push(Group { name, docs: part.docs, methods });
+        }
+        let classes = identity::classes(&service.types);
+        let forms = Vec::from_iter(envelopes.iter().map(|(envelope, status)| {
+            (envelope.as_ref().map(|envelope| identity::of_use(envelope, &classes)), status)
+        }));
+        if let Some(other) = forms.iter().position(|form| *form != forms[0]) {
+            return Err(format!(
+                "{} and {} differ in `#[errors]` or `#[invalid]`, but one API has one form of \
+                 error: give both traits the same attributes",
+                groups[0].name, groups[other].name
+            ));
+        }
+        identity::share(&mut service, &classes, &owners);
+        crate::parse::unify_paths(&mut service.methods);
+        Ok(Self { service, groups })
+    }
+
+    /// Returns the OpenAPI document as JSON. Methods of one name get their trait as a prefix.
+    pub fn document(&self, version: OpenApiVersion) -> String {
+        let mut service = self.service.clone();
+        let wanted = self.groups.iter().flat_map(|group| {
+            let methods = self.service.methods[group.methods.clone()].iter();
+            methods.map(|method| (format!("{}_", group.name.to_lowercase()), method.name.clone()))
+        });
+        for (method, name) in service.methods.iter_mut().zip(distinct(wanted)) {
+            method.name = name;
+        }
+        emit::document(&service, version)
+    }
+
+    /// Returns the TypeScript client.
+    ///
+    /// # Errors
+    /// The `path` that it is meant for can't take a client.
+    pub fn typescript(&self, path: Option<&Path>) -> Result<String, Error> {
+        path.map(crate::generate::typescript::previous).transpose()?;
+        Ok(emit::typescript::emit_public(&self.service, &self.groups))
+    }
+}
+
+fn trait_names(members: &[Member<'_>]) -> Vec<String> {
+    let prefix = |member: &Member<'_>| pascal(&member.package.replace('-', "_"));
+    distinct(members.iter().map(|member| (prefix(member), pascal(&member.service.name))))
+}
+
+/// Takes pairs of a prefix and a name. Returns the names, with the prefix where several are equal.
+fn distinct(wanted: impl Iterator<Item = (String, String)>) -> Vec<String> {
+    let wanted = Vec::from_iter(wanted);
+    let mut uses = BTreeMap::new();
+    wanted.iter().for_each(|(_, name)| *uses.entry(name.clone()).or_insert(0) += 1);
+    let mut taken = BTreeSet::from_iter(uses.keys().cloned());
+    let choose = |(prefix, name): (String, String)| match uses[&name] {
+        1 => name,
+        _ => unique(&(prefix + &name), &mut taken),
+    };
+    wanted.into_iter().map(choose).collect()
+}
+
+/// Returns a service's exposed methods below its root path, numbered to follow those of `merged`.
+fn exposed_part(member: &Member<'_>, merged: &Service) -> Service {
+    let mut part = member.service.clone();
+    part.methods.retain(Method::is_exposed);
+    let root = PathTemplate::literal(member.root.split('/').skip(1));
+    for method in &mut part.methods {
+        method.path.segments.splice(..0, root.segments.clone());
+        method.error = method.error.map(|index| index + merged.errors.len());
+    }
+    visit::service(&mut part, &mut |id| TypeId(id.0 + merged.types.len()));
+    part
+}

@@ -7,6 +7,7 @@ mod arguments;
 mod diff;
 mod doctor;
 mod files;
+mod gateway;
 mod generate;
 mod go_doudou;
 mod import;

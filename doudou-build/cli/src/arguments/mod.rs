@@ -1,5 +1,6 @@
 //! The command line. The doc comments are the text of `--help`.
 
+pub(crate) mod gateway;
 pub(crate) mod production;
 
 use std::ffi::OsString;
@@ -166,7 +167,8 @@ pub(crate) struct Client {
 #[command(after_help = "Examples:
   doudou run
   doudou run --port 7070 --release --features search
-  doudou run --all         all services of the workspace, as one cluster")]
+  doudou run --all         all services of the workspace, as one cluster
+  doudou run --all --web http://localhost:5173 --client web/src/api.ts --replicas orders=2")]
 pub(crate) struct Run {
     #[command(flatten)]
     pub(crate) selection: Selection,
@@ -179,6 +181,8 @@ pub(crate) struct Run {
     /// Port instead of `GDD_PORT`; 0 takes a free one. With --all, the first port
     #[arg(long)]
     pub(crate) port: Option<u16>,
+    #[command(flatten)]
+    pub(crate) front: gateway::Front,
     /// Build with optimisations
     #[arg(long)]
     pub(crate) release: bool,

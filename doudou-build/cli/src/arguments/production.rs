@@ -18,6 +18,8 @@ pub(crate) enum Command {
     Shutdown(Shutdown),
     /// Write a Compose file with all services and their databases
     Compose(Compose),
+    /// Show the public routes; print them for a proxy, or as one document or client
+    Routes(super::gateway::Routes),
 }
 
 /// The same commands below `svc`, as go-doudou has them.
@@ -141,6 +143,9 @@ pub(crate) struct Shutdown {
   doudou compose && doudou push --all && docker compose up
   doudou compose --env prod")]
 pub(crate) struct Compose {
+    /// Container of the front end, which gets the requests that match no public route
+    #[arg(long, value_name = "URL")]
+    pub(crate) web: Option<String>,
     /// Profile: the settings are in .env.PROFILE and .env.PROFILE.local [default: compose]
     #[arg(long = "env", value_name = "PROFILE")]
     pub(crate) profile: Option<String>,

@@ -3,6 +3,7 @@
 mod answers;
 mod jobs;
 mod outboxes;
+mod public;
 mod tables;
 
 use std::path::{Path, PathBuf};
@@ -33,6 +34,8 @@ enum Api<'a> {
 struct Tally {
     breaking: usize,
     compatible: usize,
+    /// The breaking changes of the public API; `None` if the old side exposes nothing.
+    public: Option<usize>,
     /// Precedes each file name. With `--all`, it is the package's folder.
     prefix: String,
 }
@@ -81,7 +84,8 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
             let is_kept = matches!(&new, Side::Revision(new) if new.find(&package.name).is_some());
             let folder = package.folder();
             if declares_service(folder) && !compared.iter().any(|it| it == folder) && !is_kept {
-                tally.report(&format!("the package `{}` was removed", package.name));
+                let was_public = crate::gateway::is_marked(&package);
+                tally.report_in(was_public, &format!("the package `{}` was removed", package.name));
             }
         }
     }
@@ -127,6 +131,13 @@ impl Side {
 }
 
 impl Api<'_> {
+    fn is_public(&self) -> bool {
+        match self {
+            Self::Document(json) => public::exists_in(json),
+            Self::Source(all) => all.iter().any(|service| public::exists_in(&service.document)),
+        }
+    }
+
     fn single(&self) -> Result<(&str, Option<&Declared>)> {
         match self {
             Self::Document(json) => Ok((json, None)),
@@ -151,13 +162,16 @@ impl Tally {
             (None, Some(_)) => {
                 output::line(format_args!("{name} is new, so it has no callers yet"));
             }
-            (Some(_), None) => self.report(&format!("the package `{name}` was removed")),
+            (Some(old), None) => {
+                self.report_in(old.is_public(), &format!("the package `{name}` was removed"))
+            }
             (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {
                 for old in old {
                     if let Some(new) = new.iter().find(|new| new.model.name == old.model.name) {
                         self.compare(&old.document, &new.document, Some(new))?;
                     } else {
-                        self.report(&format!("the service `{}` was removed", old.model.name));
+                        let change = format!("the service `{}` was removed", old.model.name);
+                        self.report_in(public::exists_in(&old.document), &change);
                     }
                 }
             }
@@ -183,22 +197,38 @@ impl Tally {
         if let Some(source) = source {
             answers::changes(old, source)?.iter().for_each(|change| self.report(change));
         }
-        match source {
-            None => {
-                tooling::summarise(&breaking)
-                    .iter()
-                    .for_each(|change| self.report(&change.message));
-            }
-            Some(source) => {
-                for change in tooling::locate_changes(&source.model, &breaking) {
-                    let location = source.diagnostics.locate(change.primary.0);
-                    // A file below the current folder has its whole path already.
-                    let location = location.strip_prefix(&self.prefix).unwrap_or(&location);
-                    self.report(&format!("{}{location}: {}", self.prefix, change.message));
-                }
-            }
+        self.public = self.public.or(public::exists_in(old).then_some(0));
+        public::withdrawn(old, new).iter().for_each(|change| self.report_in(true, change));
+        for (changes, is_public) in public::split(old, new, breaking)?.iter().zip([true, false]) {
+            self.describe(changes, source)
+                .iter()
+                .for_each(|change| self.report_in(is_public, change));
         }
         Ok(())
+    }
+
+    fn describe(&self, changes: &[Change], source: Option<&Declared>) -> Vec<String> {
+        let Some(source) = source else {
+            return tooling::summarise(changes)
+                .iter()
+                .map(|change| change.message.clone())
+                .collect();
+        };
+        let located = tooling::locate_changes(&source.model, changes).into_iter().map(|change| {
+            let location = source.diagnostics.locate(change.primary.0);
+            // A file below the current folder has its whole path already.
+            let location = location.strip_prefix(&self.prefix).unwrap_or(&location);
+            format!("{}{location}: {}", self.prefix, change.message)
+        });
+        located.collect()
+    }
+
+    fn report_in(&mut self, is_public: bool, change: &str) {
+        if !is_public {
+            return self.report(change);
+        }
+        *self.public.get_or_insert(0) += 1;
+        self.report(&format!("{change} [public API]"));
     }
 
     fn report(&mut self, change: &str) {
@@ -207,7 +237,11 @@ impl Tally {
     }
 
     fn finish(&self) -> Outcome {
-        let breaking = output::count(self.breaking, "breaking change");
+        let mut breaking = output::count(self.breaking, "breaking change");
+        if let Some(public) = self.public.filter(|_| self.breaking > 0) {
+            breaking +=
+                &format!(" ({public} of the public API, {} internal)", self.breaking - public);
+        }
         output::bold(format_args!("{breaking}, {} compatible", self.compatible));
         Outcome::found_if(self.breaking > 0)
     }

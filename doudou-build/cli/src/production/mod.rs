@@ -8,6 +8,7 @@ mod image;
 mod kubernetes;
 mod push;
 mod random;
+mod routes;
 mod service;
 mod settings;
 
@@ -22,6 +23,7 @@ pub(crate) fn execute(command: &Command) -> Result<Outcome> {
         Command::Deploy(arguments) => kubernetes::deploy(arguments),
         Command::Rollback(arguments) => kubernetes::rollback(arguments),
         Command::Shutdown(arguments) => kubernetes::shutdown(arguments),
+        Command::Routes(arguments) => routes::routes(arguments),
         Command::Compose(arguments) => compose::compose(arguments),
     }
     .map(|()| Outcome::Done)

@@ -19,11 +19,12 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
     };
     let now = || chrono::Utc::now().format("v%Y%m%d%H%M%S").to_string();
     let tag = arguments.ver.clone().unwrap_or_else(now);
+    let table = super::routes::table(&system)?;
     let mut images = Vec::new();
     for service in system.chosen() {
         let image = reference(repo, arguments.pre.as_deref(), &service.name, &tag)?;
         // A manifest that can't be edited is reported before the long build.
-        manifest::plan(&system, service, &image)?;
+        manifest::plan(&system, &table, service, &image)?;
         images.push((service, image));
     }
 
@@ -39,7 +40,9 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
         }
     }
     for (service, image) in &images {
-        manifest::plan(&system, service, image)?.into_iter().try_for_each(manifest::Edit::save)?;
+        manifest::plan(&system, &table, service, image)?
+            .into_iter()
+            .try_for_each(manifest::Edit::save)?;
         let url = service.settings.value("DATABASE_URL");
         if database::preferred(service.package).is_some()
             && url.is_none_or(|url| url.starts_with("sqlite:"))

@@ -46,7 +46,8 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 ];
 
 /// The variables that configure this command and don't reach a service.
-const OWN: [&str; 3] = ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM"];
+const OWN: [&str; 5] =
+    ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
 /// The variables of the data layer.
 const DATABASE: [&str; 19] = [
@@ -82,6 +83,10 @@ pub(super) struct Settings {
     /// The entries of `.env.PROFILE.local`, and the passwords of `.env.PROFILE`.
     pub(super) secret: Entries,
     pub(super) destination: Destination,
+    /// The Kubernetes Gateway of the public routes.
+    pub(super) gateway: Option<String>,
+    /// The host name of the public routes, in lower case.
+    pub(super) host: Option<String>,
     /// The parsed form of `public` and `inherited`.
     pub(super) config: Config,
     /// The service's own `.env.PROFILE.local`, which need not exist.
@@ -159,7 +164,7 @@ impl Settings {
 
         let mistake = mistake.or(parse(&[&secret]).err());
         let config = parse(&[&public, &inherited])?;
-        let [context, namespace, platform] =
+        let [context, namespace, platform, gateway, host] =
             OWN.map(|name| own.remove(name).map(|it| it.value).filter(|it| !it.is_empty()));
         if let Some((name, entry)) = own.first_key_value() {
             return Err(failure!("{}: {name} is not a known variable", location(entry))
@@ -170,6 +175,8 @@ impl Settings {
             inherited,
             secret,
             destination: Destination { context, namespace, platform },
+            gateway,
+            host: host.map(|host| host.to_lowercase()),
             config,
             secret_file: package.folder().join(format!(".env.{profile}.local")),
             exists,

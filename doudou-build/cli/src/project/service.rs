@@ -23,6 +23,8 @@ pub(crate) struct Declared {
     pub(crate) document: String,
     /// The path of the TypeScript client in build.rs.
     pub(crate) typescript: Option<PathBuf>,
+    /// Whether build.rs generates its server.
+    pub(crate) has_server: bool,
     builder: Builder,
     file: String,
 }
@@ -30,6 +32,15 @@ pub(crate) struct Declared {
 impl Declared {
     /// Reads all services of the package in a folder, or the one whose trait is `name`.
     pub(crate) fn read(folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
+        Self::read_with(folder, name, &[])
+    }
+
+    /// Like [`read`](Self::read), with some `cfg` options set.
+    pub(crate) fn read_with(
+        folder: &Path,
+        name: Option<&str>,
+        cfg: &[String],
+    ) -> Result<Vec<Self>> {
         let package = OtherPackage::read(folder)
             .ok_or_else(|| failure!("there is no package in {}", files::shown(folder)))?;
         if !package.declares_service() {
@@ -43,12 +54,22 @@ impl Declared {
                 .map_err(|(problem, help)| failure!("{problem}").help(help))?;
         let mut services = Vec::new();
         for (builder, file) in invocations {
+            let has_server = doudou_build::tooling::has_server(&builder);
+            let builder = cfg.iter().fold(builder, |builder, option| builder.cfg(option, true));
             let mut builder = package.adopt(builder).server(false).client(false);
             let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
             let (output, document) = compile(builder.clone(), &file, "json")?;
             let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
             let diagnostics = output.diagnostics;
-            services.push(Self { model, diagnostics, document, typescript, builder, file });
+            services.push(Self {
+                model,
+                diagnostics,
+                document,
+                typescript,
+                has_server,
+                builder,
+                file,
+            });
         }
         if let Some(name) = name {
             let help = Self::choice(&services);

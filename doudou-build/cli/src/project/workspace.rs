@@ -150,7 +150,16 @@ impl Package {
 
     /// Returns the features that a plain `cargo build` enables.
     pub(super) fn default_features(&self) -> BTreeSet<&str> {
-        let (mut enabled, mut pending) = (BTreeSet::new(), vec!["default"]);
+        self.features_with([])
+    }
+
+    /// Returns the default features, the named ones, and those that they imply.
+    pub(crate) fn features_with<'a>(
+        &'a self,
+        named: impl IntoIterator<Item = &'a str>,
+    ) -> BTreeSet<&'a str> {
+        let mut enabled = BTreeSet::new();
+        let mut pending = Vec::from_iter(named.into_iter().chain(["default"]));
         while let Some(name) = pending.pop() {
             if let Some(implied) = self.features.get(name)
                 && enabled.insert(name)

@@ -4,6 +4,7 @@
 
 mod build;
 mod cluster;
+mod front;
 mod inputs;
 #[cfg_attr(unix, path = "unix.rs")]
 #[cfg_attr(not(unix), path = "windows.rs")]
@@ -23,6 +24,7 @@ use crate::outcome::{Failure, Outcome, Result, failure};
 use crate::project::{Package, Workspace};
 use crate::{files, output};
 use cluster::Cluster;
+use front::Front;
 use service::Service;
 use signals::POLL_INTERVAL;
 use watch::Watcher;
@@ -36,6 +38,7 @@ struct Session<'a> {
     services: Vec<Service<'a>>,
     /// The cluster that the services join. `None` without `--all`.
     cluster: Option<Cluster>,
+    front: Front<'a>,
     watcher: Watcher,
 }
 
@@ -66,11 +69,13 @@ fn select<'a>(workspace: &'a Workspace, arguments: &Run) -> Result<Vec<&'a Packa
 fn run_session(arguments: &Run) -> Result<End> {
     let workspace = &Workspace::load()?;
     let packages = select(workspace, arguments)?;
+    let services = Service::bind_all(&packages, arguments)?;
     let mut session = Session {
         arguments,
         workspace,
         watcher: Watcher::new(workspace, &packages),
-        services: Service::bind_all(&packages, arguments)?,
+        front: Front::new(workspace, arguments, &services)?,
+        services,
         cluster: arguments.all.then(Cluster::new),
     };
     let result =
@@ -81,9 +86,10 @@ fn run_session(arguments: &Run) -> Result<End> {
     if signals::stopping() { Ok(End::Stopped) } else { result }
 }
 
-impl<'a> Session<'a> {
+impl Session<'_> {
     fn once(&mut self) -> Result<()> {
         self.build()?;
+        self.front.read()?;
         self.start_outdated(|failure, _| Err(failure))?;
         self.announce_pages();
         while !signals::stopping() {
@@ -105,9 +111,10 @@ impl<'a> Session<'a> {
             output::status("watching for changes; Ctrl-C stops");
         }
         while !signals::stopping() {
-            for service in &mut self.services {
-                if let Some(status) = service.exited() {
-                    let name = service.name();
+            for index in 0..self.services.len() {
+                if let Some(status) = self.services[index].exited() {
+                    self.front.publish(&self.services);
+                    let name = self.services[index].name();
                     output::alert(format!(
                         "{name} ended ({status}); it starts again at the next change"
                     ));
@@ -135,7 +142,8 @@ impl<'a> Session<'a> {
         let target = |it: &&'_ Package| {
             Ok((it.id.clone(), it.binary(self.arguments.bin.as_deref())?.to_owned()))
         };
-        let running = self.services.iter().map(|it| (it.package.id.clone(), it.binary.to_owned()));
+        let first = self.services.iter().filter(|service| service.replica == 1);
+        let running = first.map(|it| (it.package.id.clone(), it.binary.to_owned()));
         let wanted: Result<Vec<_>> = packages.iter().map(target).collect();
         wanted.is_ok_and(|wanted| !running.eq(wanted))
     }
@@ -170,6 +178,9 @@ impl<'a> Session<'a> {
         if (needs_build || !self.services.iter().all(Service::is_built))
             && let Err(failure) = self.build()
         {
+            return report(failure, was_running);
+        }
+        if let Err(failure) = self.front.read() {
             return report(failure, was_running);
         }
         if !self.services.iter().any(|service| service.outdated) {
@@ -209,7 +220,7 @@ impl<'a> Session<'a> {
     fn start_outdated(
         &mut self,
         failed: impl Fn(Failure, bool) -> Result<()>,
-    ) -> Result<Vec<&'a str>> {
+    ) -> Result<Vec<String>> {
         let outdated: Vec<_> = self.services.iter_mut().filter(|it| it.outdated).collect();
         if let Some(cluster) = &mut self.cluster {
             outdated.iter().try_for_each(|it| cluster.reserve(it.name(), it.host()))?;
@@ -222,7 +233,7 @@ impl<'a> Session<'a> {
         while !starting.is_empty() {
             sleep(POLL_INTERVAL);
             for (start, service) in std::mem::take(&mut starting) {
-                let name = service.name();
+                let name = &service.name().to_owned();
                 let state = start.and_then(|mut it| Ok((it.process.is_ready(name, &edited)?, it)));
                 match state {
                     Ok((false, start)) => {
@@ -231,13 +242,14 @@ impl<'a> Session<'a> {
                     }
                     Ok((true, start)) => {
                         service.finish(start);
-                        ready.push(name);
+                        ready.push(name.clone());
                     }
                     Err(failure) => failed(failure, service.is_running())?,
                 }
-                self.cluster.iter_mut().for_each(|it| it.finish(name, ready.contains(&name)));
+                self.cluster.iter_mut().for_each(|it| it.finish(name, ready.contains(name)));
             }
         }
+        self.front.publish(&self.services);
         ready.sort_unstable();
         Ok(ready)
     }

@@ -3,7 +3,7 @@
 //! The command owns the listening socket, and passes it to each process as systemd does. The old
 //! process stops once the new one is ready, so no connection is refused.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
@@ -29,6 +29,10 @@ const EXTRA_GRACE: Duration = Duration::from_secs(5);
 pub(super) struct Service<'a> {
     pub(super) package: &'a Package,
     pub(super) binary: &'a str,
+    /// The number of this replica, from 1.
+    pub(super) replica: u8,
+    /// The package's name, with the number of a further replica.
+    name: String,
     /// Whether the service needs a new process.
     pub(super) outdated: bool,
     arguments: &'a Run,
@@ -73,6 +77,21 @@ impl Listener {
     }
 }
 
+/// Lists each process with the index of its package, its number and its name. The further replicas
+/// come last, so that they don't change the ports of the others.
+fn replicas(packages: &[&Package], arguments: &Run) -> Result<Vec<(usize, u8, String)>> {
+    let names = Vec::from_iter(packages.iter().map(|package| package.name.clone()));
+    let mut all = Vec::from_iter((0..).zip(&names).map(|(index, name)| (index, 1, name.clone())));
+    for (name, count) in BTreeMap::from_iter(arguments.front.replicas.clone()) {
+        let index = names.iter().position(|known| *known == name).ok_or_else(|| {
+            failure!("--replicas: there is no service `{name}`")
+                .help(format!("choose one of: {}", names.join(", ")))
+        })?;
+        all.extend((2..=count.get()).map(|number| (index, number, format!("{name}#{number}"))));
+    }
+    Ok(all)
+}
+
 impl<'a> Service<'a> {
     /// Binds the ports before the first build, so that early requests wait instead of failing.
     /// A service whose port is taken by an earlier one gets the next port that none has asked for.
@@ -80,11 +99,16 @@ impl<'a> Service<'a> {
         let configs = packages.iter().map(|it| it.settings()).collect::<Result<Vec<_>>>()?;
         let wanted = |config: &Config| arguments.port.unwrap_or(config.port);
         let mut reserved: BTreeSet<u16> = configs.iter().map(wanted).collect();
-        let width = packages.iter().map(|package| package.name.len()).max().unwrap_or(0);
+        let replicas = replicas(packages, arguments)?;
+        let width = replicas.iter().map(|(.., name)| name.len()).max().unwrap_or(0);
         let mut services: Vec<Self> = Vec::new();
-        for (package, config) in packages.iter().zip(configs) {
+        for (index, replica, name) in replicas {
+            let package = packages[index];
+            let config = configs[index].clone();
             let binary = package.binary(arguments.bin.as_deref())?;
-            if let Some(other) = services.iter().find(|other| other.binary == binary) {
+            if let Some(other) =
+                services.iter().find(|other| other.binary == binary && replica == 1)
+            {
                 return Err(failure!(
                     "{} and {} both build `{binary}`",
                     other.name(),
@@ -101,7 +125,9 @@ impl<'a> Service<'a> {
                 binary,
                 outdated: true,
                 arguments,
-                log_prefix: arguments.all.then(|| format!("{:width$}", package.name)),
+                log_prefix: arguments.all.then(|| format!("{name:width$}")),
+                replica,
+                name,
                 listener: Listener::bind(&config.host, port)?,
                 config,
                 program: None,
@@ -112,8 +138,14 @@ impl<'a> Service<'a> {
         Ok(services)
     }
 
-    pub(super) fn name(&self) -> &'a str {
-        &self.package.name
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns `host:port`, for connections from this machine.
+    pub(super) fn address(&self) -> String {
+        let host = port::specific_host(&self.config.host);
+        format!("{}:{}", host.as_deref().unwrap_or("127.0.0.1"), self.listener.port)
     }
 
     pub(super) fn host(&self) -> &str {
@@ -159,10 +191,15 @@ impl<'a> Service<'a> {
 
     /// Starts a new process. The old one keeps answering until [`finish`](Self::finish).
     pub(super) fn start(&mut self, cluster: Option<&Cluster>) -> Result<Start> {
-        let name = self.name();
+        let name = &self.name.clone();
         let program = self.program.clone().ok_or_else(|| failure!("{name} is not built"))?;
         let mut config = self.package.settings()?;
         config.manage_enable |= cluster.is_some();
+        // A port of the settings belongs to the first replica.
+        if self.replica > 1 {
+            config.port = self.listener.port;
+            config.manage_port = config.manage_port.and(Some(0));
+        }
         let announced = self.is_running().then(|| self.url(self.listener.port));
         let moved = self.rebind(&config)?;
 
@@ -226,13 +263,16 @@ impl<'a> Service<'a> {
         command.args(&self.arguments.arguments).current_dir(self.package.folder());
         // With a delay, the old code would keep answering some requests.
         command.env("GDD_SHUTDOWN_DELAY", "0s").env("GDD_PORT", port.to_string());
+        command.envs(
+            config.manage_port.filter(|_| self.replica > 1).map(|_| ("GDD_MANAGE_PORT", "0")),
+        );
         if self.starts > 1 || self.arguments.all {
             command.env("GDD_BANNER", "off");
         }
         // A node can't join while the old process holds its name.
         let is_node = config.mode == Mode::Micro;
         if self.arguments.all || is_node && config.mem_name.is_empty() {
-            let name = format!("{:.45}-{port}-{}", self.name(), self.starts);
+            let name = format!("{:.45}-{port}-{}", self.package.name, self.starts);
             // Another machine may run the same service on the same port.
             command.env("GDD_MEM_NAME", name).env("GDD_MEM_ON_CONFLICT", "suffix");
         } else if is_node && self.starts > 1 {

@@ -7,7 +7,7 @@ use super::kubectl::{Kubectl, Lookup};
 use super::release::{Manifest, Release};
 use super::rollout::{self, Rollout};
 use super::workload::{self, Live};
-use super::{documents, gossip, order};
+use super::{documents, gossip, order, routes};
 use crate::arguments::production::Deploy;
 use crate::outcome::Result;
 use crate::output;
@@ -30,8 +30,16 @@ fn apply_services<'a>(
     wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
 ) -> Result<()> {
     let (mut releases, mut others) = (Vec::new(), Vec::new());
+    let table = crate::production::routes::table(system)?;
     for &(service, kind) in services {
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
+            if table.of(&service.package.name).next().is_some() {
+                output::warning(format_args!(
+                    "{} has a workload of its own, so apply its public routes yourself: doudou \
+                     routes --format kubernetes",
+                    service.name
+                ));
+            }
             others.push((kind.path(service.package), Kubectl::new(&service.settings.destination)));
             continue;
         };
@@ -43,7 +51,8 @@ fn apply_services<'a>(
             let [new, old] = [workload, other].map(documents::id);
             output::line(format_args!("  {new} replaces {old} once it is ready"));
         }
-        releases.push((service, Release::prepare(system, service, kind, manifest)?));
+        let routes = routes::prepare(system, &table, service, &manifest)?;
+        releases.push((service, Release::prepare(system, service, kind, manifest, routes)?));
     }
     gossip::warn(system, services)?;
     gossip::warn_of_lost_key(system, services)?;

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::documents::{id, name, set, text};
 use super::kubectl::{Kubectl, Lookup};
+use super::routes;
 use super::workload::{self, Live};
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -28,6 +29,9 @@ pub(super) struct Record {
     pub(super) workload: Value,
     /// The `ConfigMap` with its settings.
     pub(super) settings: Option<Value>,
+    /// Its `HTTPRoute`s.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) routes: Vec<Value>,
 }
 
 pub(super) struct History {
@@ -72,7 +76,8 @@ impl History {
         let is_running = workload::images(&workload) == workload::images(live);
         if last.is_none_or(|last| !is_same(&last.workload, &workload)) {
             let at = last.map_or(0, |last| last.at);
-            self.add(Record { at, ready: false, workload, settings: None });
+            let routes = last.map(|last| last.routes.clone()).unwrap_or_default();
+            self.add(Record { at, ready: false, workload, settings: None, routes });
         }
         if is_running && workload::is_rolled_out(live) {
             self.records.last_mut().into_iter().for_each(|last| last.ready = true);
@@ -96,6 +101,23 @@ impl History {
     /// Returns the position of the last good release before the latest one.
     pub(super) fn previous(&self) -> Option<usize> {
         self.records.split_last()?.1.iter().rposition(|record| record.ready)
+    }
+
+    /// Removes the public routes that the next release lacks. A service that never had any needs no
+    /// Gateway API.
+    pub(super) fn withdraw_routes(&self, next: &[Value]) -> Result<()> {
+        let is_unused =
+            next.is_empty() && self.records.iter().all(|record| record.routes.is_empty());
+        if is_unused && !routes::exist(&self.kubectl, &self.service) {
+            return Ok(());
+        }
+        routes::withdraw(&self.kubectl, &self.service, next)
+    }
+
+    /// Applies the public routes of the latest release.
+    pub(super) fn publish_routes(&self) -> Result<()> {
+        let latest = self.records.last().map(|record| &*record.routes);
+        routes::publish(&self.kubectl, &self.service, latest.unwrap_or_default())
     }
 
     /// Stores the releases. A failure is only reported, because the deployment is already under way.

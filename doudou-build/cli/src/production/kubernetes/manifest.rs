@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::image_edit::replace_image;
 use crate::files::{self, TextFile};
+use crate::gateway::Table;
 use crate::outcome::Result;
 use crate::output;
 use crate::production::service::{GENERATED, Kind, Service, System, Variables};
@@ -47,11 +48,13 @@ impl Edit {
 /// Plans the changes that point both manifests of a service to an image.
 pub(in crate::production) fn plan<'a>(
     system: &System<'a>,
+    table: &Table,
     service: &Service<'a>,
     image: &str,
 ) -> Result<Vec<Edit>> {
     let plan = |kind: Kind| {
-        let (path, settings) = (kind.path(service.package), config_map(system, service, kind));
+        let (path, settings) =
+            (kind.path(service.package), config_map(system, table, service, kind));
         if !path.exists() {
             return Ok(Edit::Create(path, render(service, kind, image, &settings)));
         }
@@ -91,11 +94,12 @@ pub(super) fn fixed(service: &Service<'_>, kind: Kind) -> Vec<(&'static str, Str
     variables
 }
 
-fn config_map<'a>(system: &System<'a>, service: &Service<'a>, kind: Kind) -> String {
+fn config_map<'a>(system: &System<'a>, table: &Table, service: &Service<'a>, kind: Kind) -> String {
     let data = Node::from(json!({"data": settings(system, service, kind)})).to_yaml();
+    let routes = super::routes::comments(table, service);
     format!(
         "{GENERATED} Change them in .env.{}.\n\
-         apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: {} }}\n{data}{END}\n",
+         apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: {} }}\n{data}{routes}{END}\n",
         system.profile,
         service.settings_name()
     )

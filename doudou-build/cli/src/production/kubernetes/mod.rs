@@ -17,6 +17,7 @@ mod pods;
 mod release;
 mod rollback;
 mod rollout;
+pub(super) mod routes;
 mod secret;
 mod shutdown;
 mod variables;

@@ -41,6 +41,7 @@ pub(super) struct Release {
     secret: Option<Secret>,
     uses_gossip_key: bool,
     settings: Option<Value>,
+    routes: Vec<Value>,
     history: History,
 }
 
@@ -75,6 +76,7 @@ impl Release {
         service: &Service<'a>,
         kind: Kind,
         mut manifest: Manifest,
+        routes: Vec<Value>,
     ) -> Result<Self> {
         let kubectl = manifest.own_kubectl();
         let Manifest { file, documents, position, live, .. } = &mut manifest;
@@ -142,7 +144,7 @@ impl Release {
             documents.insert(0, settings.clone());
             *position += 1;
         }
-        Ok(Self { manifest, secret, uses_gossip_key, settings, history })
+        Ok(Self { manifest, secret, uses_gossip_key, settings, routes, history })
     }
 
     /// Saves the secrets and applies the documents. `at` identifies the deployment.
@@ -156,8 +158,14 @@ impl Release {
         if !versions.is_empty() {
             set(workload, &["spec", "template", "metadata", "annotations", SECRETS], versions);
         }
-        let record =
-            Record { at, ready: false, workload: workload.clone(), settings: self.settings };
+        let record = Record {
+            at,
+            ready: false,
+            workload: workload.clone(),
+            settings: self.settings,
+            routes: self.routes,
+        };
+        self.history.withdraw_routes(&record.routes)?;
         kubectl.apply(file.rsplit(['/', '\\']).next().unwrap_or(&file), &documents)?;
         self.history.add(record);
         self.history.save();

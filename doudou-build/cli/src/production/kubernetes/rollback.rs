@@ -79,6 +79,7 @@ fn apply_previous(
         output::note(format_args!("{name} has no earlier release, and stays as it is"));
         return Ok(Vec::new());
     };
+    history.withdraw_routes(&history.records[position].routes)?;
     history.records.truncate(position + 1);
     let mut record = history.records[position].clone();
     output::bold(format_args!("Rolling {name} back in {}", kubectl.describe()));

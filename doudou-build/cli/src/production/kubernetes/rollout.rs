@@ -75,7 +75,8 @@ impl Rollout {
         }
         let Some((live, history)) = &mut self.service else { return Ok(()) };
         history.complete();
-        live.remove_other(&self.kubectl)
+        live.remove_other(&self.kubectl)?;
+        history.publish_routes()
     }
 
     /// Adds the way back to a failure.

@@ -8,6 +8,7 @@ use super::documents::{self, id};
 use super::history::SERVICE;
 use super::kubectl::Kubectl;
 use super::release::Manifest;
+use super::routes;
 use crate::arguments::production::Shutdown;
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
@@ -88,6 +89,9 @@ impl Deletion {
         let Some((name, manifest)) = &self.service else { return Ok(()) };
         let kubectl = manifest.own_kubectl();
         manifest.live.remove_other(&kubectl)?;
+        if routes::exist(&kubectl, name) {
+            routes::withdraw(&kubectl, name, &[])?;
+        }
         let selector = format!("{SERVICE}={name}");
         if let Err(failure) = kubectl.capture(&["delete", "configmaps,services", "-l", &selector]) {
             output::warning(format_args!("the settings of {name} stay: {}", failure.message));

@@ -1,0 +1,261 @@
+//! The public routes of a workspace, read from its source, and their forms for proxies.
+//!
+//! No path is rewritten: a service's root path is its prefix. So a proxy and the service judge the
+//! same text, and a request that matches a public route can't reach a private one.
+
+mod conflicts;
+pub(crate) mod kubernetes;
+mod pattern;
+pub(crate) mod proxies;
+
+use std::fs;
+
+use doudou_build::OpenApiVersion;
+use doudou_build::model::Method;
+use doudou_build::tooling::{Member, OtherPackage, PublicApi};
+use doudou_rt::Config;
+use regex::Regex;
+
+use crate::outcome::{Failure, Result, failure};
+use crate::project::{Declared, Package, Workspace};
+use crate::{files, output};
+pub(crate) use pattern::{Escapes, Pattern};
+
+/// The default port of the public address.
+pub(crate) const PORT: u16 = 8080;
+const TOOL_METADATA: &str = "/.well-known/oauth-protected-resource";
+
+/// The services that expose methods, and their routes.
+#[derive(Default)]
+pub(crate) struct Table {
+    servers: Vec<Server>,
+    /// The public routes. The first match wins.
+    pub(crate) routes: Vec<Route>,
+}
+
+/// The services of one package.
+struct Server {
+    package: String,
+    version: String,
+    root: String,
+    services: Vec<Declared>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Route {
+    pub(crate) package: String,
+    pub(crate) verb: &'static str,
+    /// The path, with the root path.
+    pub(crate) path: Pattern,
+    /// `Trait::method`, or a description of a route that the runtime adds.
+    pub(crate) name: String,
+    /// Whether a caller needs credentials.
+    pub(crate) is_secured: bool,
+    is_public: bool,
+    streams: bool,
+    /// The name of the trait; empty for a route that the runtime adds.
+    service: String,
+    /// The line that declares it, as `file:line:column`.
+    location: String,
+}
+
+impl Route {
+    /// Returns the methods that a proxy passes. `OPTIONS` is for CORS.
+    pub(crate) fn methods(&self) -> Vec<&'static str> {
+        [self.verb]
+            .into_iter()
+            .chain((self.verb == "GET").then_some("HEAD"))
+            .chain(["OPTIONS"])
+            .collect()
+    }
+}
+
+/// Whether a package may expose a method. The others aren't read, so their build scripts may do
+/// what this command can't interpret.
+pub(crate) fn is_marked(package: &Package) -> bool {
+    let mark = Regex::new(r"\[\s*(cfg_attr[^\]]*,\s*)?expose\s*[\](),]");
+    let has_mark = |text: String| mark.as_ref().is_ok_and(|mark| mark.is_match(&text));
+    let sources = files::rust_files(package.folder());
+    OtherPackage::read(package.folder()).is_some_and(|package| package.declares_service())
+        && sources.iter().flat_map(fs::read_to_string).any(has_mark)
+}
+
+impl Table {
+    /// Reads and checks the routes. `build` returns the settings of a service, and the `cfg`
+    /// options that it is compiled with.
+    pub(crate) fn read(
+        workspace: &Workspace,
+        build: impl Fn(&Package) -> Result<(Config, Vec<String>)>,
+    ) -> Result<Self> {
+        let mut table = Self::default();
+        for package in workspace.packages.iter().filter(|package| is_marked(package)) {
+            let name = &package.name;
+            if workspace.services().all(|service| service.id != package.id) {
+                output::warning(format_args!(
+                    "{name} has no program, so its `#[expose]` has no effect: declare the trait in \
+                     the package that serves it"
+                ));
+                continue;
+            }
+            let (config, options) = build(package)?;
+            let mut services = Declared::read_with(package.folder(), None, &options)?;
+            services.retain(|service| service.has_server);
+            let root = config.route_root_path.to_string();
+            let server =
+                Server { package: name.clone(), version: package.version.clone(), root, services };
+            let routes = server.routes(package)?;
+            if !routes.iter().any(|route| route.is_public) {
+                continue;
+            }
+            if !config.tls_cert.as_os_str().is_empty() {
+                return Err(failure!(
+                    "{name} has GDD_TLS_CERT, but the public address calls it over HTTP"
+                )
+                .help("remove the setting, and give the certificate to the proxy"));
+            }
+            table.routes.extend(routes);
+            table.servers.push(server);
+        }
+        conflicts::check(&table.routes)?;
+        table.routes.retain(|route| route.is_public);
+        table.routes.sort_by_key(|route| !route.path.is_literal());
+        Ok(table)
+    }
+
+    /// Returns the public routes of a package.
+    pub(crate) fn of<'a>(&'a self, package: &'a str) -> impl Iterator<Item = &'a Route> {
+        self.routes.iter().filter(move |route| route.package == package)
+    }
+
+    /// Merges the services. The title doesn't use the folder's name, which differs between checkouts.
+    pub(crate) fn api(&self) -> Result<PublicApi> {
+        let members = Vec::from_iter(self.servers.iter().flat_map(Server::members));
+        let title = output::list(self.servers.iter().map(|server| &server.package));
+        let mut versions = Vec::from_iter(self.servers.iter().map(|server| &server.version));
+        versions.dedup();
+        PublicApi::merge(&title, &output::list(versions), &members)
+            .map_err(|error| failure!("{error}"))
+    }
+
+    /// Returns the document of the public API: OpenAPI 3.1 if all services use that, else 3.0.
+    pub(crate) fn document(&self) -> Result<String> {
+        let mut services = self.servers.iter().flat_map(|server| &server.services);
+        let is_new = services.all(|service| service.document.contains("\"openapi\": \"3.1"));
+        Ok(self.api()?.document(if is_new { OpenApiVersion::V3_1 } else { OpenApiVersion::V3_0 }))
+    }
+}
+
+impl Server {
+    fn members(&self) -> impl Iterator<Item = Member<'_>> {
+        let Self { package, root, services, .. } = self;
+        services.iter().map(move |declared| Member { package, root, service: &declared.model })
+    }
+
+    /// Returns the public and the private routes.
+    fn routes(&self, package: &Package) -> Result<Vec<Route>> {
+        let root = &self.root;
+        let folder = files::shown(package.folder());
+        let mut routes = Vec::new();
+        let mut tools = Vec::new();
+        let mut request = None;
+        for (member, declared) in self.members().zip(&self.services) {
+            let locate = |method: &Method| match declared.diagnostics.locate(method.route_span) {
+                whole if folder == "." || whole.starts_with(&format!("{folder}/")) => whole,
+                relative => format!("{folder}/{relative}"),
+            };
+            request = request.or(member.exposes_tools().map(locate));
+            for method in &member.service.methods {
+                let route = Route {
+                    package: self.package.clone(),
+                    verb: method.verb.as_str(),
+                    path: Pattern::new(format!("{root}{}", method.path)),
+                    name: format!("{}::{}", member.service.name, method.name),
+                    is_secured: !method.security.is_empty() && !method.anonymous,
+                    is_public: method.is_exposed(),
+                    streams: member.streams(method),
+                    service: member.service.name.clone(),
+                    location: locate(method),
+                };
+                // The server takes its root path alone for `/`.
+                if method.path.segments.is_empty() && !root.is_empty() {
+                    routes.push(Route { path: Pattern::new(root.clone()), ..route.clone() });
+                }
+                tools.extend(is_tool(declared, method).then(|| route.clone()));
+                routes.push(route);
+            }
+        }
+        let pages = ["", "/", "/{*page}"].map(|rest| format!("{root}/go-doudou{rest}"));
+        routes
+            .extend(pages.map(|path| self.built_in(conflicts::ANY, path, "the management pages")));
+        routes.extend(self.tool_routes(&tools, request)?);
+        Ok(routes)
+    }
+
+    /// Returns the routes of the MCP endpoint. `request` is the location of `#[expose(mcp)]`.
+    fn tool_routes(&self, tools: &[Route], request: Option<String>) -> Result<Vec<Route>> {
+        let path = format!("{}/mcp", self.root);
+        let endpoint = |verb| Route {
+            is_secured: tools.iter().all(|tool| tool.is_secured),
+            ..self.built_in(verb, path.clone(), "the MCP endpoint")
+        };
+        let Some(location) = request else {
+            return Ok(Vec::from_iter(tools.first().map(|_| endpoint(conflicts::ANY))));
+        };
+        if tools.is_empty() {
+            return Err(failure!(
+                "{location}: `#[expose(mcp)]`, but {} has no tools",
+                self.package
+            )
+            .help("add `#[tool]` to a method, or write `#[expose]`"));
+        }
+        if let Some(private) = tools.iter().find(|tool| !tool.is_public) {
+            let Route { location, name, .. } = private;
+            return Err(failure!(
+                "{location}: `#[expose(mcp)]` would publish the private tool {name}"
+            )
+            .help("one path reaches all tools: expose this method too, or remove its `#[tool]`"));
+        }
+        let suffixes = [&*path].into_iter().chain(self.root.is_empty().then_some(""));
+        let metadata = suffixes.map(|suffix| {
+            self.built_in("GET", format!("{TOOL_METADATA}{suffix}"), "the MCP sign-in")
+        });
+        let all = ["POST", "GET", "DELETE"].map(endpoint).into_iter().chain(metadata);
+        Ok(all
+            .map(|route| Route { is_public: true, location: location.clone(), ..route })
+            .collect())
+    }
+
+    /// Returns a private route of the runtime.
+    fn built_in(&self, verb: &'static str, path: String, name: &str) -> Route {
+        Route {
+            package: self.package.clone(),
+            verb,
+            path: Pattern::new(path),
+            name: name.to_owned(),
+            is_secured: false,
+            is_public: false,
+            streams: false,
+            service: String::new(),
+            location: self.package.clone(),
+        }
+    }
+}
+
+fn is_tool(declared: &Declared, method: &Method) -> bool {
+    declared.document.contains("\"x-tool\"") && {
+        let document: serde_json::Value = declared.document.parse().unwrap_or_default();
+        let item = &document["paths"][method.path.to_string().replace("{*", "{")];
+        item[method.verb.as_str().to_lowercase()].get("x-tool").is_some()
+    }
+}
+
+/// Returns the `cfg` options of an operating system.
+pub(crate) fn target(family: &str, os: &str) -> Vec<String> {
+    vec![family.to_owned(), format!("target_family = {family:?}"), format!("target_os = {os:?}")]
+}
+
+/// The failure of an option or a command that needs public routes.
+pub(crate) fn nothing_exposed() -> Failure {
+    failure!("no method is public")
+        .help("put `#[expose]` on a method, or below `#[doudou_rt::service]`")
+}

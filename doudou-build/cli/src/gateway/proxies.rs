@@ -1,0 +1,116 @@
+//! The routes as the configuration of nginx or Traefik.
+
+use doudou_text::yaml::Node;
+use serde_json::json;
+use url::Url;
+
+use super::{Escapes, Table};
+use crate::outcome::{Result, failure};
+use crate::template::{fill, template};
+
+/// The name of the front end's upstream. That of a service begins with `doudou-`.
+const WEB: &str = "doudou_web";
+
+/// A proxy with the servers behind it.
+pub(crate) struct Proxy<'a> {
+    pub(crate) table: &'a Table,
+    pub(crate) upstreams: Vec<Upstream<'a>>,
+    /// The public host name. `None` accepts any.
+    pub(crate) host: Option<&'a str>,
+    /// The `host:port` that gets all other requests.
+    pub(crate) web: Option<String>,
+}
+
+/// The replicas of a service.
+pub(crate) struct Upstream<'a> {
+    pub(crate) package: &'a str,
+    /// Each replica as `host:port`.
+    pub(crate) addresses: Vec<String>,
+    /// The path of the readiness check, and its port if that is another. `None` if it is off.
+    pub(crate) health: Option<(String, Option<u16>)>,
+}
+
+/// Converts `host:port` or `http://host[:port]` to `host:port`, which needs no quoting.
+pub(crate) fn address(text: &str) -> Result<String, String> {
+    let bare = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
+    let is_plain = |symbol: char| symbol.is_ascii_alphanumeric() || "._-:[]".contains(symbol);
+    let url = Url::parse(&format!("http://{bare}")).ok();
+    url.filter(|_| text.contains(':') && bare.chars().all(is_plain))
+        .and_then(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)))
+        .ok_or_else(|| "write HOST:PORT or http://HOST:PORT, without a path".to_owned())
+}
+
+/// Refuses a front end that is one of the services.
+pub(crate) fn refuse_as_web<T>(package: &str) -> Result<T> {
+    Err(failure!("--web is the address of {package}, and would publish its private methods")
+        .help("serve the front end from a server of its own"))
+}
+
+impl Proxy<'_> {
+    /// Returns a file for nginx's `http` block.
+    pub(crate) fn nginx(&self, listen: &str) -> String {
+        let block = |name: &str, addresses: &[String]| {
+            let line = |address| format!("    server {address} fail_timeout=1s;\n");
+            format!("upstream {name} {{\n{}}}\n", String::from_iter(addresses.iter().map(line)))
+        };
+        let services = self.upstreams.iter();
+        let blocks = services
+            .map(|service| block(&format!("doudou-{}", service.package), &service.addresses));
+        let blocks = blocks.chain(self.web.is_some().then(|| block(WEB, self.web.as_slice())));
+        let routes = self.table.routes.iter().map(|route| {
+            let methods = route.methods().join("|");
+            let path = route.path.regex(Escapes::Kept);
+            format!("    \"~^(?:{methods}) {path}(?:\\?|$)\" doudou-{};\n", route.package)
+        });
+        fill(
+            template!("nginx.conf"),
+            &[
+                ("upstreams", &String::from_iter(blocks)),
+                ("default", self.web.as_ref().map_or("\"\"", |_| WEB)),
+                ("listen", listen),
+                ("host", self.host.unwrap_or("_")),
+                ("routes", &String::from_iter(routes)),
+            ],
+        )
+    }
+
+    /// Returns a file for Traefik's file provider.
+    pub(crate) fn traefik(&self) -> String {
+        let mut http = json!({"middlewares": {
+            // Traefik repeats only a request that it couldn't send.
+            "doudou-retry": {"retry": {"attempts": 4}},
+            // The service would believe the client's own header.
+            "doudou-headers": {"headers": {"customRequestHeaders": {"Forwarded": ""}}},
+        }});
+        let host = self.host.map(|host| format!("Host(`{host}`) && ")).unwrap_or_default();
+        for (number, route) in (1..).zip(&self.table.routes) {
+            let methods = route.methods().join("`) || Method(`");
+            let path = route.path.regex(Escapes::Either);
+            http["routers"][format!("doudou-{number:03}")] = json!({
+                "rule": format!("{host}(Method(`{methods}`)) && PathRegexp(`^{path}$`)"),
+                // A router without a priority has the length of its rule.
+                "priority": 1000 + u16::from(route.path.is_literal()),
+                "middlewares": ["doudou-headers", "doudou-retry"],
+                "service": format!("doudou-{}", route.package),
+            });
+        }
+        let server = |address: &str| json!({"url": format!("http://{address}")});
+        for Upstream { package, addresses, health } in &self.upstreams {
+            let balancer = &mut http["services"][format!("doudou-{package}")]["loadBalancer"];
+            balancer["servers"] = addresses.iter().map(|address| server(address)).collect();
+            if let Some((path, port)) = health {
+                balancer["healthCheck"] = json!({"path": path, "interval": "1s"});
+                port.iter().for_each(|port| balancer["healthCheck"]["port"] = json!(port));
+            }
+        }
+        if let Some(web) = &self.web {
+            let rule = format!("{host}PathPrefix(`/`)");
+            http["routers"][WEB] = json!({"rule": rule, "priority": 1, "service": WEB});
+            http["services"][WEB]["loadBalancer"]["servers"] = json!([server(web)]);
+        }
+        let yaml = Node::from(json!({"http": http})).to_yaml();
+        format!(
+            "# @generated by `doudou routes`, for the file provider of Traefik 3.7 or newer.\n{yaml}"
+        )
+    }
+}

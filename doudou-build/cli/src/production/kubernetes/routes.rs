@@ -1,0 +1,159 @@
+//! The `HTTPRoute`s of a release.
+//!
+//! Two versions answer during a rollout, and a path may be public in only one of them. So a route
+//! is withdrawn before the first new pod starts, and added after the last one is ready.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::documents::{id, items, name};
+use super::history::SERVICE;
+use super::kubectl::Kubectl;
+use super::release::Manifest;
+use crate::gateway::{self, Table};
+use crate::outcome::{Context, Result, failure};
+use crate::output;
+use crate::production::routes::{host, is_dns_name, warn_of_untrusted_proxy};
+use crate::production::service::{GENERATED, Service, System};
+
+const KIND: &str = "httproutes.gateway.networking.k8s.io";
+const SETTINGS: &str =
+    "set DOUDOU_GATEWAY=NAMESPACE/NAME and DOUDOU_HOST=shop.example.com in the profile";
+
+/// Returns the objects that send a service's public routes to a port of its Kubernetes service.
+pub(in crate::production) fn objects(
+    table: &Table,
+    service: &Service<'_>,
+    port: u16,
+    namespace: Option<&str>,
+) -> Result<Vec<Value>> {
+    let (gateway, host) =
+        service.settings.gateway.as_ref().zip(host(service)?).ok_or_else(|| {
+            failure!("the routes of {} need a Gateway and a host name", service.name).help(SETTINGS)
+        })?;
+    let is_valid = gateway.split('/').all(is_dns_name);
+    let parent = match Vec::from_iter(gateway.split('/'))[..] {
+        [name] if is_valid => json!({"name": name}),
+        [namespace, name] if is_valid => json!({"namespace": namespace, "name": name}),
+        [namespace, name, listener] if is_valid => {
+            json!({"namespace": namespace, "name": name, "sectionName": listener})
+        }
+        _ => {
+            return Err(failure!("DOUDOU_GATEWAY: `{gateway}` is not the name of a Gateway")
+                .help("write NAME, NAMESPACE/NAME or NAMESPACE/NAME/LISTENER"));
+        }
+    };
+    let routes = Vec::from_iter(table.of(&service.package.name));
+    let rules = gateway::kubernetes::rules(&routes, &service.name, port);
+    let objects = (1..).zip(rules).map(|(number, rules)| {
+        let name = format!("{}-public-{number}", service.name);
+        let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
+        namespace.into_iter().for_each(|namespace| metadata["namespace"] = namespace.into());
+        json!({
+            "apiVersion": "gateway.networking.k8s.io/v1",
+            "kind": "HTTPRoute",
+            "metadata": metadata,
+            "spec": {"parentRefs": [parent], "hostnames": [host], "rules": rules},
+        })
+    });
+    Ok(objects.collect())
+}
+
+/// Returns the comments with which `push` notes the public routes of an image in its manifest.
+pub(super) fn comments(table: &Table, service: &Service<'_>) -> String {
+    let line = |route: &gateway::Route| format!("# Public: {} {}\n", route.verb, route.path.text);
+    table.of(&service.package.name).map(line).collect()
+}
+
+/// Returns the checked routes of a new release.
+pub(super) fn prepare(
+    system: &System<'_>,
+    table: &Table,
+    service: &Service<'_>,
+    manifest: &Manifest,
+) -> Result<Vec<Value>> {
+    let wanted = comments(table, service);
+    if wanted.is_empty() {
+        return Ok(Vec::new());
+    }
+    if service.settings.gateway.is_none() {
+        output::note(format_args!(
+            "to publish the exposed methods of {}, {SETTINGS}",
+            service.name
+        ));
+        return Ok(Vec::new());
+    }
+    // The image may still have the method without the checks that were added with `#[expose]`.
+    let text = fs::read_to_string(&manifest.file).context(&manifest.file)?;
+    let is_new = |route: &&str| text.contains(GENERATED) && text.lines().all(|line| line != *route);
+    if let Some((_, route)) = wanted.lines().find(is_new).and_then(|line| line.split_once(": ")) {
+        return Err(failure!("{route} isn't public in the image of {}", manifest.file)
+            .help("run `doudou push` first"));
+    }
+    let own = format!("service/{}", service.name);
+    let backend = manifest.documents.iter().find(|document| id(document) == own);
+    let ports = backend.into_iter().flat_map(|backend| items(&backend["spec"]["ports"]));
+    let port = ports.min_by_key(|port| port["name"] != "http");
+    let port = port.and_then(|port| port["port"].as_u64()?.try_into().ok()).ok_or_else(|| {
+        failure!("{} has no {own}", manifest.file).help("add one: the public routes lead to it")
+    })?;
+    let kubectl = manifest.own_kubectl();
+    let objects = objects(table, service, port, kubectl.namespace())?;
+    live(&kubectl, &service.name)?;
+    warn_of_untrusted_proxy(system, service);
+    Ok(objects)
+}
+
+fn live(kubectl: &Kubectl, service: &str) -> Result<Vec<Value>> {
+    let json = kubectl.capture(&["get", KIND, "-l", &format!("{SERVICE}={service}"), "-o", "json"]);
+    let json = json.map_err(|failure| {
+        failure.help(
+            "public routes need the Gateway API in the cluster, and the right to change HTTPRoutes",
+        )
+    })?;
+    Ok(items(&json.parse::<Value>().unwrap_or_default()["items"]).cloned().collect())
+}
+
+/// Whether a service has routes, as far as the cluster tells.
+pub(super) fn exist(kubectl: &Kubectl, service: &str) -> bool {
+    live(kubectl, service).is_ok_and(|objects| !objects.is_empty())
+}
+
+/// Removes each live route that `next` doesn't have.
+pub(super) fn withdraw(kubectl: &Kubectl, service: &str, next: &[Value]) -> Result<()> {
+    let rules = next.iter().flat_map(|object| items(&object["spec"]["rules"]));
+    let kept = Vec::from_iter(rules.flat_map(|rule| items(&rule["matches"])));
+    for object in live(kubectl, service)? {
+        let mut rules = Vec::from_iter(items(&object["spec"]["rules"]).cloned());
+        // A rule without conditions would match every request.
+        rules.retain_mut(|rule| {
+            rule["matches"] = items(&rule["matches"])
+                .filter(|condition| kept.contains(condition))
+                .cloned()
+                .collect();
+            rule["matches"] != json!([])
+        });
+        if rules.is_empty() {
+            kubectl.run(&["delete", KIND, name(&object)])?;
+        } else if object["spec"]["rules"] != json!(rules) {
+            let patch = json!({"spec": {"rules": rules}}).to_string();
+            kubectl.capture(&["patch", KIND, name(&object), "--type=merge", "-p", &patch])?;
+        }
+    }
+    Ok(())
+}
+
+/// Applies the routes of a release whose pods are ready.
+pub(super) fn publish(kubectl: &Kubectl, service: &str, routes: &[Value]) -> Result<()> {
+    let Some(first) = routes.first() else { return Ok(()) };
+    kubectl.apply("routes.yaml", routes)?;
+    for object in live(kubectl, service)? {
+        if routes.iter().all(|route| name(route) != name(&object)) {
+            kubectl.run(&["delete", KIND, name(&object)])?;
+        }
+    }
+    let describe = kubectl.advice(&format!("describe httproute {}", name(first)));
+    output::line(format_args!("To see whether the Gateway accepts the routes: {describe}"));
+    Ok(())
+}

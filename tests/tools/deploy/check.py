@@ -196,6 +196,45 @@ class Scenario:
         assert self.kubelet.of("stock") == before
 
     @step
+    def public_routes_follow_their_release(self):
+        if not (module := os.environ.get("DOUDOU_GATEWAY_API")):
+            return append(os.environ["DOUDOU_SKIPS"], "deploy::routes\tthe definitions of the Gateway API need Go")
+
+        def paths():
+            objects = json.loads(self.kubectl("get httproutes -o json"))["items"]
+            return {match["path"]["value"] for route in objects for rule in route["spec"]["rules"] for match in rule["matches"]}
+
+        def push(release, exposed):
+            # No Gateway calls the pods, so the image needs no compiler.
+            methods = [f'#[expose] #[get("{path}")] async fn m{index}(&self, id: u8) -> doudou_rt::Result<{result}>;' for index, (path, result) in enumerate(exposed.items())]
+            source.write_text(original.replace("pub trait Stock {", "pub trait Stock {" + "\n".join(methods)))
+            shell("doudou deploy -p stock", "run `doudou push` first", code=2)
+            Path("stock/Dockerfile").write_text(f"FROM stock\nENV RELEASE={release}\n")
+            shell("doudou push -p stock -r registry.example.com/team")
+
+        source = Path("stock/src/svc.rs")
+        original = source.read_text()
+        append(".env.prod", blocks("one-address.md", "In production")[0][1])
+        # More than one object can hold.
+        push("many", {f"/a{number}": "u8" for number in range(50)} | {"/größe/{id}.json": "u8", "/events": "doudou_rt::EventStream<u8>"})
+        shell("doudou deploy -p stock", "need the Gateway API", code=2)
+        run("kubectl", "create", "-f", f"{module}/config/crd/standard/gateway.networking.k8s.io_httproutes.yaml")
+        wait_until("the server knows routes", lambda: not subprocess.run(["kubectl", "get", "httproutes"], capture_output=True).returncode)
+        shell("doudou routes --format kubernetes | kubectl apply --dry-run=server -f -", "stock-public-2 created")
+        shell("doudou deploy -p stock", "stock-public-2 created")
+        assert len(many := paths()) == 52
+
+        push("few", {"/a49": "u8", "/new": "u8"})
+        Path("stock/.env.prod").write_text("GDD_MANAGE_USER=ada\n")
+        shell("timeout 100 doudou deploy -p stock", "GDD_MANAGE_PASS is empty", code=2)
+        assert paths() == {"/a49"}
+        Path("stock/.env.prod").unlink()
+        shell("doudou rollback -p stock")
+        assert paths() == many
+        shell("doudou deploy -p stock")
+        assert paths() == {"/a49", "/new"} and len(self.kubectl("get httproutes -o name").split()) == 1
+
+    @step
     def a_profile_has_its_own_place(self):
         Path(".env.staging").write_text("DOUDOU_NAMESPACE=shop\n")
         for command in ["deploy", "rollback", "shutdown"]:
@@ -221,6 +260,7 @@ class Scenario:
         for _ in range(2):
             shell("doudou shutdown --all -y")
             assert not self.kubectl("get deployments,statefulsets,services,configmaps -o name")
+        assert "stock-public" not in self.kubectl("get httproutes -o name || true")
         assert self.kubectl("get secrets -o name").split() == ["secret/doudou-gossip", "secret/orders", "secret/stock"]
         wait_until("all pods have ended", lambda: not self.kubelet.pods)
 
@@ -253,6 +293,7 @@ class Scenario:
         (command, shown), *_ = steps(blocks("deploying.md", "Docker Compose"))
         shell(command, *shown)
         services = json.loads(run("docker-compose", "config", "--format", "json"))["services"]
+        assert services.pop("doudou-proxy", None) or "#[expose]" not in Path("stock/src/svc.rs").read_text()
         # Compose prints its values escaped, so that it could read them again.
         variables = {name: {key: value.replace("$$", "$") for key, value in it["environment"].items()} for name, it in services.items()}
         assert (variables["orders"]["NOTE"], variables["orders"]["GDD_BANNER_TEXT"]) == (AWKWARD, "$5 ${X}")

@@ -163,7 +163,7 @@ impl Tally {
                 output::line(format_args!("{name} is new, so it has no callers yet"));
             }
             (Some(old), None) => {
-                self.report_in(old.is_public(), &format!("the package `{name}` was removed"))
+                self.report_in(old.is_public(), &format!("the package `{name}` was removed"));
             }
             (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {
                 for old in old {

@@ -112,7 +112,7 @@ pub(super) fn proxy<'a>(
     }
     let upstreams = exposing(system, table).map(|service| {
         let switch = service.settings.value("GDD_HEALTH_ENABLE").unwrap_or_default().to_lowercase();
-        let has_check = !["off", "false", "no", "0"].contains(&switch.trim());
+        let has_check = !["off", "false", "f", "no", "0"].contains(&switch.trim());
         let path = format!("{}/go-doudou/health/ready", service.settings.config.route_root_path);
         let health = has_check.then_some((path, service.manage_port()));
         Upstream { package: &service.package.name, addresses: addresses(service), health }

@@ -7,6 +7,7 @@ mod built;
 mod compose;
 mod database;
 mod dockerfile;
+mod gateway;
 mod generate;
 mod import;
 mod jobs;

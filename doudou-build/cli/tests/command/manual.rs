@@ -20,11 +20,17 @@ struct Reader {
 }
 
 impl Reader {
+    fn public_port(&self) -> u16 {
+        self.port - 4_000
+    }
+
     fn blocks(&self, page: &str) -> Vec<String> {
         let page = fs::read_to_string(repository().join("docs").join(page)).unwrap();
         let capitalised = self.name[..1].to_uppercase() + &self.name[1..];
         let page = page.replace("bookshop", self.name).replace("Bookshop", &capitalised);
         let page = page.replace("6060", "{port}").replace("6061", &(self.port + 1).to_string());
+        let page = page.replace("localhost:8080", "localhost:{public}");
+        let page = page.replace("{public}", &self.public_port().to_string());
         let page = page.replace("{port}", &self.port.to_string());
         let page = page.replace("cp target/", "cp \"$CARGO_TARGET_DIR\"/");
         let page =
@@ -86,7 +92,10 @@ impl Reader {
             let running = self.start();
             parts.iter().for_each(|part| _ = running.wait_for(part));
         } else if command == "doudou run --all" {
-            let line = format!("{command} --port {}", self.port);
+            let mut line = format!("{command} --port {}", self.port);
+            if shown.contains("public address") {
+                line += &format!(" --public-port {}", self.public_port());
+            }
             let running = self.running.insert(self.folder.start(&line));
             parts.iter().for_each(|part| _ = running.wait_for(part));
             // The reader takes a moment to open a second terminal.
@@ -194,6 +203,7 @@ fn the_guide_on_several_services_works() {
     let (running, testing) =
         blocks.split_at(blocks.iter().position(|it| it.starts_with("rust,ignore")).unwrap());
     running.iter().for_each(|block| reader.follow_block(block));
+    reader.follow("guides/one-address.md");
 
     let (folder, running) = (&reader.folder, reader.running.as_mut().unwrap());
     assert!(!running.log.contains("warning: `"), "{}", running.log);

@@ -1,0 +1,257 @@
+//! The same requests through `doudou run`, nginx and Traefik.
+
+use std::collections::BTreeSet;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use rustix::process::Signal;
+
+use super::workspace;
+use crate::support::{Folder, Running, assert_has, free_ports, get, repository, wait_until};
+
+/// Sends `METHOD PATH` as it is written.
+fn send(port: u16, line: &str, header: &str, body: &str) -> io::Result<TcpStream> {
+    let mut stream = TcpStream::connect(("127.0.0.1", port))?;
+    stream.set_read_timeout(Some(Duration::from_secs(120)))?;
+    let kind = if body.starts_with('{') { "application/json" } else { "text/plain" };
+    let head = format!("host: localhost\r\ncontent-type: {kind}\r\ncontent-length: {}", body.len());
+    stream.write_all(format!("{line} HTTP/1.1\r\n{head}\r\n{header}\r\n\r\n{body}").as_bytes())?;
+    Ok(stream)
+}
+
+/// Returns the response, or the error as text.
+fn call(port: u16, line: &str, body: &str) -> String {
+    let response = send(port, line, "connection: close", body).and_then(io::read_to_string);
+    response.unwrap_or_else(|error| error.to_string())
+}
+
+/// Returns the id of the process that answers a POST, or else the failure.
+fn process(port: u16) -> Result<u32, String> {
+    let response = call(port, "POST /process", "text");
+    response.lines().last().and_then(|body| body.parse().ok()).ok_or(response)
+}
+
+fn only_public_routes_answer(port: u16) {
+    for (line, expected) in [
+        ("GET /people/me?a=/b", "\"me\""),
+        ("HEAD /people/me", "200 OK"),
+        ("OPTIONS /find", "POST"),
+        ("GET /people/7/card", "card 7"),
+        ("GET /people/a%2Fb%20%3F%25/card", "card a/b ?%"),
+        ("GET /files/a/b.c/", "file a/b.c/"),
+        ("GET /gr%C3%B6%C3%9Fe/a.b.json", "size a.b"),
+        ("GET /gr%c3%b6%c3%9fe/%25.json", "size %"),
+        ("GET /codes/x1", "code x"),
+        ("GET /shop", "home"),
+        ("GET /shop/", "home"),
+    ] {
+        let response = call(port, line, "");
+        assert!(response.contains(expected), "{line}: {response}");
+    }
+    assert_has(&call(port, "POST /find", r#"{"children":[]}"#), &["nobody"]);
+    assert_has(&call(port, "POST /shop/find", r#"{"children":[]}"#), &["sold out"]);
+    assert_has(&call(port, "POST /process", &"x".repeat(1_500_000)), &["200 OK"]);
+
+    let reaches_a_service =
+        |line: &str| call(port, line, "").to_lowercase().contains("x-request-id");
+    assert!(reaches_a_service("GET /people/me") && !reaches_a_service("DELETE /people/me"));
+    let private = [
+        "/people/7",
+        "/codes/A",
+        "/codes/%41",
+        "/shop/costs",
+        "/go-doudou/health/live",
+        "/%67o-doudou/config",
+        "/shop/go-doudou/health/live",
+    ];
+    for path in private {
+        assert!(!reaches_a_service(&format!("GET {path}")), "{path}");
+        let before =
+            ["/", "/.", "/files/..", "/files/%2e%2e", "/files/a%2F..%2F..", "/people/me/../.."];
+        let after = ["%2Fcard", "?/card", "#/card", "/card/..", "%2F..%2Fme", ";"];
+        let forms = before.map(|start| format!("{start}{path}")).into_iter();
+        for form in forms.chain(after.map(|end| format!("{path}{end}"))) {
+            let response = call(port, &format!("GET {form}"), "");
+            // Traefik encodes a `#`, which makes it a part of a public parameter.
+            let is_refused = ["HTTP/1.1 404", "HTTP/1.1 400", "card 7#"];
+            assert!(is_refused.iter().any(|text| response.contains(text)), "{form}: {response}");
+        }
+    }
+
+    // The stream never ends, so a proxy that buffers would pass nothing.
+    let events = BufReader::new(send(port, "GET /events", "accept: */*", "").unwrap());
+    assert!(events.lines().any(|line| line.unwrap().contains("first")));
+}
+
+fn run(folder: &Folder, options: &str) -> (Running, u16) {
+    let mut running = folder.start(&format!("doudou run --all --port 0 {options}"));
+    let port = running.wait_for("public address: http://localhost:").parse().unwrap();
+    running.wait_for("watching");
+    (running, port)
+}
+
+#[test]
+fn run_serves_replicas_and_a_front_end_on_one_port() {
+    let folder = workspace("run-");
+    for file in ["web/index.html", "web/main.js", "web/.env"] {
+        folder.write(file, file);
+    }
+    let (mut running, port) = run(&folder, "--replicas run-people=2 --web web --client web/api.ts");
+    only_public_routes_answer(port);
+    assert_ne!(process(port).unwrap(), process(port).unwrap());
+    assert_has(&get(port, "/main.js").unwrap(), &["text/javascript", "web/main.js"]);
+    let link = send(port, "GET /a/link", "accept: text/html\r\nconnection: close", "").unwrap();
+    assert_has(&io::read_to_string(link).unwrap(), &["web/index.html"]);
+    for path in ["/.env", "/../Cargo.toml", "/%2e%2e/Cargo.toml"] {
+        assert_has(&get(port, path).unwrap(), &["404 Not Found"]);
+    }
+
+    folder.run(0, &format!("kill -KILL {}", process(port).unwrap()));
+    running.wait_for("ended");
+    assert_eq!(process(port).unwrap(), process(port).unwrap());
+    folder.replace("run-wares/src/svc.rs", "pub trait", "#[expose] pub trait");
+    running.wait_for("reloaded");
+    assert_has(&get(port, "/shop/costs").unwrap(), &["200 OK"]);
+    assert_has(&folder.read("web/api.ts"), &["costs("]);
+    folder.write("run-wares/.env", "GDD_PORT=6061");
+    running.wait_for("two services expose one route");
+    assert_has(&get(port, "/shop").unwrap(), &["home"]);
+    drop(running);
+
+    // A development server gets the other paths, with their upgrades.
+    folder.write("run-wares/.env", "GDD_ROUTE_ROOT_PATH=/shop");
+    let web = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (_running, port) = run(&folder, &format!("--web http://{}/", web.local_addr().unwrap()));
+    let upgrade = "connection: upgrade\r\nupgrade: websocket";
+    let mut browser = send(port, "GET /reload", upgrade, "").unwrap();
+    let skip_head =
+        |stream: &TcpStream| BufReader::new(stream).lines().any(|line| line.unwrap().is_empty());
+    let (mut server, _) = web.accept().unwrap();
+    assert!(skip_head(&server));
+    write!(server, "HTTP/1.1 101 Switching Protocols\r\n{upgrade}\r\n\r\n").unwrap();
+    assert!(skip_head(&browser));
+    server.write_all(b"reload").unwrap();
+    let mut message = [0; 6];
+    browser.read_exact(&mut message).unwrap();
+    assert_eq!(&message, b"reload");
+}
+
+#[test]
+#[ignore = "needs `tests/run typescript`"]
+fn one_client_and_one_page_have_both_services() {
+    let folder = workspace("typed-");
+    folder.replace("typed-wares/src/svc.rs", "#[expose]", "/// </script><!--\n#[expose]");
+    let (_running, port) = run(&folder, "--client api.mts");
+    let origin = format!("http://127.0.0.1:{port}");
+    folder
+        .write("main.mts", &include_str!("../../data/gateway/main.mts").replace("ORIGIN", &origin));
+    let tools = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("tools/validate");
+    let path = format!("export PATH={tools:?}/venv/bin:{tools:?}/node_modules/.bin:$PATH");
+    let tsc = "tsc --strict --noUnusedLocals --target es2022 --module nodenext main.mts";
+    assert_eq!(
+        folder.run(0, &format!("{path}; {tsc} && node main.mjs")),
+        "card a/b home\n404,409\n"
+    );
+
+    let open = repository().join("tests/tools/browser/open");
+    let open = format!("{open:?} --timeout 300 --read .opblock-summary-path {origin}/_doc");
+    folder.expect(0, &open, &["/card", "/shop", "\"console_errors\": []"]);
+}
+
+#[test]
+fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
+    let folder = workspace("proxied-");
+    folder.run(0, "cargo build");
+    let [first, wares, nginx] = [10_000, 18_000, 19_000].map(free_ports);
+    let traefik = nginx + 1;
+    let settings = "GDD_SHUTDOWN_DELAY=3s GDD_TRUSTED_PROXIES=127.0.0.1 DOUDOU_HOST=localhost";
+    folder.write(".env.prod", &settings.replace(' ', "\n"));
+    let start = |name: &str, port: u16, root: &str| {
+        let own = format!("GDD_HOST=127.0.0.1 GDD_PORT={port} GDD_ROUTE_ROOT_PATH={root}");
+        let program = format!("GDD_MANAGE_ENABLE=on \"$CARGO_TARGET_DIR\"/debug/proxied-{name}");
+        let mut running = folder.start(&format!("{settings} {own} {program}"));
+        running.wait_for("listening on");
+        running
+    };
+    let mut replicas = [first, first + 1].map(|port| (port, start("people", port, "/")));
+    let _wares = start("wares", wares, "/shop");
+    let routes = format!(
+        "doudou routes --upstream proxied-people=127.0.0.1:{first},127.0.0.1:{} \
+         --upstream proxied-wares=127.0.0.1:{wares} --format",
+        first + 1
+    );
+    assert_eq!(
+        folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{nginx} > routes.conf")),
+        ""
+    );
+    folder.run(0, &format!("{routes} traefik > routes.yaml"));
+    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|kind| format!("{kind}_temp_path tmp;"))
+        .concat();
+    let http = format!("http {{ access_log off; {temporary} include routes.conf; }}");
+    folder.write(
+        "nginx.conf",
+        &format!("daemon off; master_process off; pid pid; events {{}} {http}"),
+    );
+    let line = "PATH=\"$PATH:/usr/sbin\" nginx -e stderr -p \"$PWD\" -c nginx.conf";
+    folder.run(0, &format!("{line} -t"));
+    let mut proxies = vec![(nginx, folder.start(line))];
+    if folder.run(0, "command -v traefik || true").is_empty() {
+        let skips = env::var_os("DOUDOU_SKIPS").unwrap_or("/dev/stderr".into());
+        let mut skips = fs::File::options().append(true).open(skips).unwrap();
+        skips.write_all(b"gateway::running::traefik\tTraefik is not installed\n").unwrap();
+    } else {
+        let line = format!(
+            "traefik --global.checknewversion=false --global.sendanonymoususage=false \
+             --entrypoints.public.address=127.0.0.1:{traefik} --providers.file.filename=routes.yaml"
+        );
+        proxies.push((traefik, folder.start(&line)));
+    }
+    let ports = Vec::from_iter(proxies.iter().map(|(port, _)| *port));
+    for &port in &ports {
+        wait_until(|| process(port).is_ok());
+        only_public_routes_answer(port);
+    }
+
+    let is_done = &AtomicBool::new(false);
+    let answers = &Mutex::new(Vec::new());
+    let await_processes = |count: usize| {
+        wait_until(|| {
+            let answers = answers.lock().unwrap();
+            let good = answers.iter().filter(|answer| matches!(answer, (_, Ok(_))));
+            BTreeSet::from_iter(good).len() == count * ports.len()
+        });
+    };
+    thread::scope(|scope| {
+        for port in ports.repeat(4) {
+            scope.spawn(move || {
+                while !is_done.load(Relaxed) {
+                    let answer = (port, process(port));
+                    answers.lock().unwrap().push(answer);
+                    thread::sleep(Duration::from_millis(2));
+                }
+            });
+        }
+        let restarts = scope.spawn(|| {
+            await_processes(2);
+            for round in 0..2 * env::var("DOUDOU_ROUNDS").map_or(1, |text| text.parse().unwrap()) {
+                let (port, running) = &mut replicas[round % 2];
+                assert_eq!(running.stop(Signal::TERM), Some(0));
+                *running = start("people", *port, "/");
+                await_processes(round + 3);
+            }
+        });
+        let result = restarts.join();
+        is_done.store(true, Relaxed);
+        result.unwrap();
+    });
+    replicas.iter_mut().for_each(|(_, running)| running.signal(Signal::KILL));
+    let answers = answers.lock().unwrap();
+    let lost = Vec::from_iter(answers.iter().filter(|(_, answer)| answer.is_err()));
+    assert!(lost.is_empty(), "of {} requests, with nginx at {nginx}: {lost:#?}", answers.len());
+}

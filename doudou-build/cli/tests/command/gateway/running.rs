@@ -159,7 +159,7 @@ fn one_client_and_one_page_have_both_services() {
     );
 
     let open = repository().join("tests/tools/browser/open");
-    let open = format!("{open:?} --timeout 300 --read .opblock-summary-path {origin}/_doc");
+    let open = format!("{open:?} --timeout 300 --read '#doc:has(.opblock)' {origin}/_doc");
     folder.expect(0, &open, &["/card", "/shop", "\"console_errors\": []"]);
 }
 

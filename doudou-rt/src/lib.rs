@@ -23,6 +23,9 @@ pub mod layer;
 #[cfg(feature = "logins")]
 pub mod logins;
 mod manage;
+#[cfg(feature = "mcp")]
+#[doc(hidden)]
+pub mod mcp;
 mod metrics;
 pub mod mock;
 mod path;
@@ -93,6 +96,26 @@ macro_rules! include_service {
 
 #[doc(hidden)]
 pub use doudou_macros::include_generated as __include_generated;
+
+/// Keeps the generated table of tools.
+#[cfg(feature = "mcp")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_mcp {
+    ($($code:tt)*) => { $($code)* };
+}
+
+/// Reports that the generated table of tools lacks its feature.
+#[cfg(not(feature = "mcp"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_mcp {
+    ($($code:tt)*) => {
+        ::core::compile_error!(
+            "`#[tool]` needs a feature; run `cargo add doudou-rt --features mcp`"
+        );
+    };
+}
 
 /// Runs generated checks if the type of any of the variables implements `Validate`. Without
 /// variables, it keeps the code as it is.

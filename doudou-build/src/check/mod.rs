@@ -5,6 +5,7 @@ mod idempotency;
 mod request;
 mod responses;
 mod routes;
+mod tools;
 mod types;
 mod usage;
 
@@ -64,6 +65,7 @@ pub(crate) fn check(
     }
     callers(service, &mut diagnostics);
     responses::check(service, &mut diagnostics, &mut client_only);
+    tools::check(service, &mut diagnostics);
     types::check(service, &mut diagnostics);
     usage::check(service, sides, &mut diagnostics, &mut client_only);
     if sides.client && !client_only.is_empty() {

@@ -112,6 +112,8 @@ pub enum ChangeKind {
     Keyword,
     /// The default value of a parameter changed.
     ParameterDefault,
+    /// An MCP tool was added, removed or renamed, or its arguments or result changed.
+    Tool,
 }
 
 impl fmt::Display for ChangeKind {

@@ -55,6 +55,7 @@ mod schema;
 mod security;
 mod style;
 mod summary;
+mod tools;
 mod variant;
 mod variants;
 mod words;

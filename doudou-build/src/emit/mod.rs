@@ -18,6 +18,7 @@ mod rules;
 mod server;
 mod shapes;
 mod survey;
+mod tools;
 pub(crate) mod typescript;
 mod wire_names;
 mod wrap;

@@ -85,7 +85,7 @@ fn push_routes(service: &Service, code: &mut Code) {
     );
 }
 
-fn scheme(scheme: &Scheme) -> String {
+pub(super) fn scheme(scheme: &Scheme) -> String {
     match scheme {
         Scheme::Basic => "::doudou_rt::Scheme::Basic".to_owned(),
         Scheme::Bearer => "::doudou_rt::Scheme::Bearer".to_owned(),
@@ -270,7 +270,7 @@ impl<'a> Server<'a> {
 
                 fn route(method: &::doudou_rt::http::Method, path: &str) -> ::core::option::Option<usize> {{
                     LOOKUP.route(method, path)
-                }}{envelope}
+                }}{envelope}{tools}
 
                 fn call(
                     self,
@@ -314,6 +314,7 @@ impl<'a> Server<'a> {
             name = service.name,
             only_json = if sends_only_json(service) { "\nconst SENDS_ONLY_JSON: bool = true;" } else { "" },
             envelope = envelope::service_function(service),
+            tools = super::tools::service_function(service),
             dispatch = self.dispatch(),
             openapi = if products.openapi { "Some(OPENAPI)" } else { "None" },
             peer = self.contexts || self.secured,

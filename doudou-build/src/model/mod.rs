@@ -18,6 +18,7 @@ mod path;
 mod replies;
 mod request;
 mod rules;
+pub(crate) mod tools;
 pub(crate) mod types;
 
 use std::collections::BTreeSet;
@@ -202,6 +203,8 @@ pub struct Method {
     pub annotations: Vec<(String, String)>,
     /// The settings of `#[idempotency_key]`.
     pub(crate) idempotency_key: Option<IdempotencyKey>,
+    /// The name of the MCP tool, if the method has `#[tool]`.
+    pub tool: Option<String>,
 }
 
 impl Method {

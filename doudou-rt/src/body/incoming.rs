@@ -73,6 +73,11 @@ enum Source {
     },
 }
 
+/// Answers a bridged request after the layers, in place of the router.
+#[cfg(feature = "mcp")]
+pub(crate) type Receiver =
+    Box<dyn FnOnce(Parts, crate::Body) -> crate::service::BoxFuture<crate::Response> + Send + Sync>;
+
 /// Rarely used state, boxed to keep the body small.
 #[derive(Default)]
 struct Extra {
@@ -85,6 +90,8 @@ struct Extra {
     found: Option<(Match, Method, PathAndQuery)>,
     /// Whether the request goes to the fallback because its path is outside the root path.
     is_outside_root: bool,
+    #[cfg(feature = "mcp")]
+    receiver: Option<Receiver>,
 }
 
 impl Incoming {
@@ -111,6 +118,31 @@ impl Incoming {
         let extra = client.is_some().then(|| Box::new(Extra { client, ..Extra::default() }));
         let source = Source::Layer { body: Box::pin(body), limit: u64::MAX };
         Self { source, remaining: u64::MAX, pace: None, ended: false, connection: None, extra }
+    }
+
+    /// Creates the body of a request that the server sends to itself.
+    #[cfg(feature = "mcp")]
+    pub(crate) fn bridged(
+        bytes: Bytes,
+        receiver: Receiver,
+        connection: Arc<dyn ServerConnection>,
+        client: Option<SocketAddr>,
+        tee: Option<Tee>,
+    ) -> Self {
+        use http_body_util::{BodyExt as _, Full};
+        let limit = connection.config().body_limit;
+        let source = Source::Layer { body: Box::pin(Full::new(bytes).map_err(Into::into)), limit };
+        let extra =
+            Some(Box::new(Extra { client, tee, receiver: Some(receiver), ..Extra::default() }));
+        let connection = Some(connection);
+        Self { source, remaining: limit, pace: None, ended: false, connection, extra }
+    }
+
+    /// Takes the receiver of a bridged request.
+    #[cfg(feature = "mcp")]
+    #[inline]
+    pub(crate) fn take_receiver(&mut self) -> Option<Receiver> {
+        self.extra.as_mut()?.receiver.take()
     }
 
     /// Marks the request as refused. The body then can't be read.
@@ -169,6 +201,9 @@ impl Incoming {
             refusal: self.refusal().cloned().map(Box::new),
             found: self.extra.as_ref().and_then(|extra| extra.found.clone()),
             is_outside_root: self.is_outside_root(),
+            // A bridged request has no content encoding.
+            #[cfg(feature = "mcp")]
+            receiver: None,
         }));
         let source = Source::Layer { body: Box::pin(remake(self)), limit };
         Self { source, remaining: limit, pace: None, ended: false, connection, extra }

@@ -18,6 +18,8 @@ pub(crate) mod upload;
 
 pub use error::BodyError;
 pub use incoming::Incoming;
+#[cfg(feature = "mcp")]
+pub(crate) use incoming::Receiver;
 pub(crate) use incoming::ServerConnection;
 
 use crate::BoxError;

@@ -37,6 +37,18 @@ impl Overrides {
         parse(&value).map(Some).ok_or_else(wrong)
     }
 
+    /// Reads `GDD_MCP_URL`.
+    #[cfg(feature = "mcp")]
+    pub(crate) fn mcp_url(&self) -> Result<Option<http::Uri>, ConfigError> {
+        self.parsed("GDD_MCP_URL", parse::public_url)
+    }
+
+    /// Reads `GDD_MCP_LIMIT`, in bytes.
+    #[cfg(feature = "mcp")]
+    pub(crate) fn mcp_limit(&self) -> Result<u64, ConfigError> {
+        Ok(self.parsed("GDD_MCP_LIMIT", parse::message_size)?.unwrap_or(1 << 20))
+    }
+
     /// Reads `GDD_JOB_LEASE`.
     #[cfg(feature = "jobs")]
     pub(crate) fn job_lease(&self) -> Result<Option<std::time::Duration>, ConfigError> {

@@ -48,6 +48,17 @@ pub(super) fn log_format(text: &str) -> Option<LogFormat> {
     }
 }
 
+pub(super) fn message_size(text: &str) -> Option<u64> {
+    size(text).filter(|&bytes| bytes >= 1024)
+}
+
+/// Parses an HTTP URL without credentials, a query or a fragment, which can be quoted in a header.
+pub(super) fn public_url(text: &str) -> Option<http::Uri> {
+    let url: http::Uri = text.parse().ok()?;
+    let is_plain = text.is_ascii() && !text.contains(['@', '?', '#', '"', '\\']);
+    (is_plain && matches!(url.scheme_str(), Some("http" | "https"))).then_some(url)
+}
+
 pub(super) fn is_go_doudou(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "doudou" => Some(false),

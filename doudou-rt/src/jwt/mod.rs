@@ -9,6 +9,8 @@ mod kind;
 mod own;
 mod provider;
 mod refusal;
+#[cfg(feature = "mcp")]
+pub(crate) mod resource;
 mod rules;
 mod settings;
 pub(crate) mod sign_in;

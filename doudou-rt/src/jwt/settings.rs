@@ -130,6 +130,8 @@ impl JwtSettings {
         }
         let start = |(discovery, options)| Provider::new(discovery, options);
         let providers: Vec<_> = providers.into_iter().map(start).collect();
+        #[cfg(feature = "mcp")]
+        super::resource::register(&providers);
         if let Some(client) = &self.jwt_doc_client_id {
             let query = self.jwt_doc_query.as_deref().unwrap_or_default();
             sign_in::offer(&providers[0], client, query);

@@ -66,6 +66,14 @@ function finishSignIn({ data }) {
   pending.errCb({ authId: auth.name, source: "auth", level: "error", message });
 }
 
+// Names the MCP tool of each operation that has one, in the line that is always visible.
+function markTools(spec) {
+  for (const operation of Object.values(spec.paths ?? {}).flatMap(Object.values)) {
+    const name = operation?.["x-tool"]?.name;
+    if (name) operation.summary = [operation.summary, `MCP tool ${name}`].filter(Boolean).join(" · ");
+  }
+}
+
 // Adds the samples to a document, and makes its server URLs absolute.
 function prepare(text, url, samples) {
   const spec = JSON.parse(text, withoutRoundedLimits);
@@ -79,6 +87,7 @@ function prepare(text, url, samples) {
   if (/^\.\.(\/\.\.)?$/.test(spec.servers?.[0]?.url)) {
     spec.servers = [{ url: new URL(spec.servers[0].url, url).href.replace(/\/$/, "") }];
   }
+  markTools(spec);
   if (signIn) offerSignIn(spec);
   return JSON.stringify(spec);
 }

@@ -127,6 +127,8 @@ impl Listening {
         let Options { end_guard, defaults, layered, mut hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
         let overrides = options.overrides;
+        #[cfg(feature = "mcp")]
+        let tools = crate::mcp::Endpoint::new(&services.router.tools, &overrides)?;
         let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
@@ -136,6 +138,7 @@ impl Listening {
             defaults,
             has_registry: options.metadata.registry.is_some(),
             has_checks: !checks.is_empty(),
+            has_tools: services.tool_route().is_some(),
             serves_health: overrides.health_enabled()? && (config.manage_enable || !has_own_health),
         };
         config.publish_output();
@@ -224,7 +227,10 @@ impl Listening {
             None => (manage, None),
         };
         let (pipeline, peer) = (pipeline(), services.need_peer());
-        let shared = Arc::new(Shared::new(config, pipeline, here, health, peer, options, tls));
+        let shared = Shared::new(config, pipeline, here, health, peer, options, tls);
+        #[cfg(feature = "mcp")]
+        let shared = shared.with_tools(tools);
+        let shared = Arc::new(shared);
         let manage = elsewhere;
         Ok(Self {
             end_guard,

@@ -24,6 +24,10 @@ pub enum ServeError {
     /// Routes are shadowed by a service that comes earlier in the tuple.
     #[error("{}", Conflict::list(.0))]
     Conflicts(Vec<Conflict>),
+    /// Two services have a tool of the same name, or a route has the path of the tools.
+    #[cfg(feature = "mcp")]
+    #[error("{0}")]
+    Tools(String),
     /// A route's `timeout` annotation is not a valid duration.
     #[error("{0}")]
     Timeout(WrongAnnotation),

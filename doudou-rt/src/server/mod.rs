@@ -294,6 +294,27 @@ impl<S> Server<S> {
         self
     }
 
+    /// Sets the public URL of `/mcp`, instead of `GDD_MCP_URL`. MCP clients then sign in at the
+    /// provider of the service's `Jwt`.
+    ///
+    /// A URL that isn't among its audiences fails the start with [`ServeError::Config`].
+    #[cfg(feature = "mcp")]
+    #[must_use]
+    pub fn mcp_url(mut self, url: impl Into<String>) -> Self {
+        self.options.overrides.set("GDD_MCP_URL", url.into());
+        self
+    }
+
+    /// Sets the maximum size of an MCP message and of a tool's result, instead of `GDD_MCP_LIMIT`.
+    ///
+    /// Less than 1 KiB fails the start with [`ServeError::Config`].
+    #[cfg(feature = "mcp")]
+    #[must_use]
+    pub fn mcp_limit(mut self, bytes: usize) -> Self {
+        self.options.overrides.set("GDD_MCP_LIMIT", bytes.to_string());
+        self
+    }
+
     /// Sets whether the server answers under `/go-doudou/health/`, instead of `GDD_HEALTH_ENABLE`.
     #[must_use]
     pub fn health_checks(mut self, serve: bool) -> Self {

@@ -48,6 +48,16 @@ impl Services {
         names.join(", ")
     }
 
+    /// The route of the MCP endpoint, if any method is a tool.
+    #[cfg_attr(not(feature = "mcp"), allow(clippy::unused_self))]
+    pub(super) fn tool_route(&self) -> Option<&'static Route> {
+        #[cfg(feature = "mcp")]
+        if let Some(tools) = self.router.tools.first() {
+            return Some(tools.route);
+        }
+        None
+    }
+
     /// Whether any method needs the peer address.
     pub(super) fn need_peer(&self) -> bool {
         self.descriptions.iter().any(|description| description.peer)
@@ -67,11 +77,16 @@ impl Services {
                 row
             }));
         }
+        rows.extend(self.tool_route().map(|route| row(route, root)));
         rows
     }
 
-    /// Fails if a service shadows a route of a later one.
+    /// Fails if a service shadows a route of a later one, or if tools collide.
     pub(super) fn check(&self) -> Result<(), ServeError> {
+        #[cfg(feature = "mcp")]
+        if let Some(conflict) = crate::mcp::conflict(&self.router.tools, self.routes()) {
+            return Err(ServeError::Tools(conflict));
+        }
         let routes: Vec<(usize, &Description, &Route)> = (0..)
             .zip(&self.descriptions)
             .flat_map(|(number, it)| it.routes.iter().map(move |route| (number, it, route)))

@@ -5,6 +5,8 @@ pub(crate) mod auth;
 pub(crate) mod hook;
 mod route_error;
 mod router;
+#[cfg(feature = "mcp")]
+pub(crate) mod tools;
 mod tuple;
 pub(crate) mod version;
 
@@ -216,6 +218,13 @@ pub trait Service: Clone + Send + Sync + 'static {
     /// Returns the `#[errors(…)]` of the service that is responsible for a request.
     #[doc(hidden)]
     fn envelope(_method: &http::Method, _path: &str) -> Option<crate::error::Envelope> {
+        None
+    }
+
+    /// Returns the methods with `#[tool]`.
+    #[cfg(feature = "mcp")]
+    #[doc(hidden)]
+    fn tools(&self) -> Option<tools::Tools> {
         None
     }
 

@@ -11,6 +11,7 @@ mod responses;
 mod rules;
 mod schema;
 mod security;
+pub(super) mod tools;
 mod yaml;
 
 use bodies::request_body;
@@ -163,6 +164,7 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     if method.is_exposed() {
         operation.set("x-expose", true);
     }
+    tools::mark(schemas.service, method, &mut operation);
     if method.deprecated {
         operation.set("deprecated", true);
     }

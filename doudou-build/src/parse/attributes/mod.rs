@@ -178,6 +178,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
          answer. By default the key is optional, and is kept for 7 days.",
     ),
     spec(
+        "tool",
+        &[Target::Method],
+        "#[tool(\"find_user\")]",
+        "Also serves the method as an MCP tool for assistants. Default name: that of the method.",
+    ),
+    spec(
         "path",
         &[Target::Parameter],
         "#[path(\"user-id\")]",

@@ -27,6 +27,8 @@ pub(crate) struct OperationSyntax {
     pub(crate) exposure: Option<Exposure>,
     pub(crate) annotations: Vec<(String, String)>,
     pub(crate) idempotency_key: Option<IdempotencyKey>,
+    /// The argument of `#[tool]`; empty if it has none.
+    pub(crate) tool: Option<String>,
     pub(crate) summary: Option<String>,
     pub(crate) hidden: bool,
 }
@@ -65,6 +67,10 @@ impl OperationSyntax {
             "idempotency_key" => {
                 once(&mut self.idempotency_key, attribute, super::idempotency::read(attribute)?)
             }
+            "tool" => match attribute.meta {
+                Meta::Path(_) => once(&mut self.tool, attribute, String::new()),
+                _ => once(&mut self.tool, attribute, text(attribute)?),
+            },
             "tag" => {
                 self.tags.push(text(attribute)?);
                 Ok(())

@@ -204,6 +204,7 @@ fn read_method(
         scopes: operation.scopes.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         annotations: operation.annotations.clone(),
         idempotency_key: operation.idempotency_key,
+        tool: operation.tool.clone().map(|tool| if tool.is_empty() { name.clone() } else { tool }),
         deprecated: inspect::is_deprecated(&syntax.function.attrs),
         verb,
         path,

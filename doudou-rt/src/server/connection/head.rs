@@ -78,7 +78,7 @@ impl HeadLimit {
     }
 
     /// Returns a 414 if the length of the `target` alone is too large, otherwise a 431.
-    fn too_large(self, target: usize) -> Problem {
+    pub(crate) fn too_large(self, target: usize) -> Problem {
         let limit = format!("the limit of {} bytes (GDD_HEADER_LIMIT)", self.0);
         let (status, detail) = match target {
             _ if target >= self.0 => (414, format!("the URL is longer than {limit}")),

@@ -36,6 +36,8 @@ pub(crate) struct Shared {
     pub(crate) is_direct: bool,
     pub(crate) cors: Option<Cors>,
     pub(crate) fallback: Option<Fallback>,
+    #[cfg(feature = "mcp")]
+    pub(crate) tools: Option<Arc<crate::mcp::Endpoint>>,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(crate) draining: AtomicBool,
     /// Becomes true when the server stops listening, which ends the event streams.
@@ -91,11 +93,21 @@ impl Shared {
             is_direct,
             cors,
             fallback,
+            #[cfg(feature = "mcp")]
+            tools: None,
             draining,
             stop_streams: watch::Sender::new(false),
             connection_limit,
             tls,
         }
+    }
+
+    /// Adds the endpoint of the tools. Its paths precede routes with parameters.
+    #[cfg(feature = "mcp")]
+    pub(crate) fn with_tools(mut self, tools: Option<crate::mcp::Endpoint>) -> Self {
+        self.is_direct &=
+            !tools.as_ref().is_some_and(|tools| tools.overlaps(&self.pipeline.router));
+        Self { tools: tools.map(Arc::new), ..self }
     }
 
     /// Returns `http` or `https`.

@@ -376,6 +376,12 @@ impl Pipeline {
 }
 
 impl Arrival {
+    /// Returns the state of a request that is neither counted nor logged.
+    #[cfg(feature = "mcp")]
+    pub(super) fn unobserved() -> Self {
+        Self { start: None, route: None, current: Current::NOTHING, notes: None }
+    }
+
     /// Returns the client address derived from forwarding headers, if there were any.
     #[inline]
     pub(super) fn peer(&self) -> Option<SocketAddr> {

@@ -17,6 +17,7 @@ pub(crate) struct Usage {
     pub(crate) defaults: Defaults,
     pub(crate) has_registry: bool,
     pub(crate) has_checks: bool,
+    pub(crate) has_tools: bool,
     pub(crate) serves_health: bool,
 }
 
@@ -52,6 +53,7 @@ fn of_server(name: &str, config: &Config, usage: Usage) -> Option<&'static str> 
         {
             " without GDD_MANAGE_ENABLE=on"
         }
+        "MCP_URL" | "MCP_LIMIT" if !usage.has_tools => ": no method has `#[tool]`",
         "READY_TIMEOUT" if !usage.has_checks => ": the program adds no `Server::ready_check`",
         "READY_TIMEOUT" | "MEM_JOIN_WAIT" if !usage.serves_health && !config.manage_enable => {
             " with GDD_HEALTH_ENABLE=off"

@@ -13,6 +13,7 @@ use http_body::Body as _;
 use super::exchange::{Exchange, Special, State};
 use super::outgoing::{InFlight, Outgoing};
 use crate::body::Incoming;
+use crate::body::tee::Tee;
 use crate::context::input::Input;
 use crate::manage::Manage;
 use crate::server::connection::Connection;
@@ -26,10 +27,65 @@ use crate::server::stack::{DynStack, Layers};
 use crate::service::{BoxFuture, Match, RouteError};
 use crate::{Body, Peer, Problem, Response};
 
-type Request = http::Request<hyper::body::Incoming>;
+pub(super) type Request<B = hyper::body::Incoming> = http::Request<B>;
+
+/// The body of a request that enters the steps: hyper's, or that of the bridge.
+pub(super) trait Payload: Sized {
+    /// Whether the body names the code that answers it, which only [`Handler`] calls.
+    const HAS_RECEIVER: bool = false;
+
+    fn is_empty(&self) -> bool;
+
+    /// Returns the problem of a head that must be refused.
+    fn check_head(
+        request: &Request<Self>,
+        connection: &Connection,
+        present: Present,
+    ) -> Option<Box<Problem>>;
+
+    /// Adds the server's limits.
+    fn into_incoming(
+        self,
+        connection: Arc<Connection>,
+        arrival: &Arrival,
+        tee: Option<Tee>,
+    ) -> Incoming;
+}
+
+impl Payload for hyper::body::Incoming {
+    #[inline(always)]
+    fn is_empty(&self) -> bool {
+        self.is_end_stream()
+    }
+
+    #[inline(always)]
+    fn check_head(
+        request: &Request,
+        connection: &Connection,
+        present: Present,
+    ) -> Option<Box<Problem>> {
+        connection.check_head(request, present)
+    }
+
+    #[inline(always)]
+    fn into_incoming(
+        self,
+        connection: Arc<Connection>,
+        arrival: &Arrival,
+        tee: Option<Tee>,
+    ) -> Incoming {
+        Incoming::new(self, connection, arrival.peer(), tee)
+    }
+}
 
 /// The hyper service of a connection.
 pub(crate) struct Dispatcher {
+    pub(crate) steps: Steps,
+}
+
+/// Runs the steps of the server and its layers for the requests of a connection.
+#[derive(Clone)]
+pub(crate) struct Steps {
     pub(crate) connection: Arc<Connection>,
     pub(crate) layers: Layers,
 }
@@ -38,7 +94,7 @@ impl Drop for Dispatcher {
     /// hyper next hands the socket to any handler that awaits an upgrade, even after a 403.
     fn drop(&mut self) {
         // Fails if a response has switched protocols.
-        let _ = self.connection.upgrade.set(None);
+        let _ = self.steps.connection.upgrade.set(None);
     }
 }
 
@@ -49,11 +105,15 @@ impl hyper::service::Service<Request> for Dispatcher {
 
     #[inline]
     fn call(&self, mut request: Request) -> Exchange {
-        let connection = &*self.connection;
+        let connection = &*self.steps.connection;
         let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
         let (input, present) = pipeline.input(&request);
-        let Some(found) = self.direct_route(&request, present) else {
-            return self.call_in_steps(request, input, present);
+        let Some(found) = self.steps.direct_route(&request, present) else {
+            #[cfg(feature = "mcp")]
+            if let Some((endpoint, target)) = self.steps.tools_for(&request, present) {
+                return self.steps.call_tools(request, endpoint, target);
+            }
+            return self.steps.call_in_steps(request, input, present);
         };
         if *needs_peer {
             request.extensions_mut().insert(Peer(connection.peer));
@@ -67,15 +127,15 @@ impl hyper::service::Service<Request> for Dispatcher {
             pipeline.router.call(Some(found), parts, Body::empty())
         } else {
             let (parts, body) = request.into_parts();
-            let body = Incoming::new(body, self.connection.clone(), None, None);
+            let body = Incoming::new(body, self.steps.connection.clone(), None, None);
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
         let state = State { method, input, arrival, recording, special: None };
-        Exchange::new(work, InFlight::begin(self.connection.clone()), state)
+        Exchange::new(work, InFlight::begin(self.steps.connection.clone()), state)
     }
 }
 
-impl Dispatcher {
+impl Steps {
     /// Returns the route of a request that needs none of the optional steps.
     #[inline(always)]
     fn direct_route(&self, request: &Request, present: Present) -> Option<Match> {
@@ -89,7 +149,12 @@ impl Dispatcher {
 
     /// Runs all steps of the server, then calls the management, the layers or the service.
     #[inline(never)]
-    fn call_in_steps(&self, mut request: Request, mut input: Input, present: Present) -> Exchange {
+    pub(super) fn call_in_steps<B: Payload>(
+        &self,
+        mut request: Request<B>,
+        mut input: Input,
+        present: Present,
+    ) -> Exchange {
         let connection = &*self.connection;
         let shared = &*connection.shared;
         let in_flight = InFlight::begin(self.connection.clone());
@@ -97,7 +162,7 @@ impl Dispatcher {
         arrival.notes = shared.pipeline.note_origin(&mut request, connection.peer);
 
         let root = &shared.config.route_root_path;
-        let mut refusal = connection.check_head(&request, present);
+        let mut refusal = B::check_head(&request, connection, present);
         let is_bad_head = refusal.is_some();
         if let Some(problem) = &refusal {
             connection.activity.leave_unread();
@@ -144,9 +209,13 @@ impl Dispatcher {
             && let Some(response) = cors.preflight(&method, request.headers())
         {
             Box::pin(ready(response))
-        } else if self.layers.is_empty() && refusal.is_none() && fallback.is_none() {
+        } else if self.layers.is_empty()
+            && refusal.is_none()
+            && fallback.is_none()
+            && !B::HAS_RECEIVER
+        {
             let router = &shared.pipeline.router;
-            if request.body().is_end_stream() && arrival.notes.is_none() && router.is_generated() {
+            if request.body().is_empty() && arrival.notes.is_none() && router.is_generated() {
                 let (parts, _empty) = request.into_parts();
                 router.call(found, parts, Body::empty())
             } else {
@@ -163,15 +232,20 @@ impl Dispatcher {
 
     /// Returns the head of a request, and its body with the server's limits.
     #[inline]
-    fn split(&self, request: Request, arrival: &Arrival) -> (Parts, Incoming) {
+    fn split(&self, request: Request<impl Payload>, arrival: &Arrival) -> (Parts, Incoming) {
         let tee = arrival.tee(request.headers());
         let (parts, body) = request.into_parts();
-        (parts, Incoming::new(body, self.connection.clone(), arrival.peer(), tee))
+        (parts, body.into_incoming(self.connection.clone(), arrival, tee))
     }
 
     /// Answers a request for a management path, or else with 404.
     #[cold]
-    fn manage(&self, request: Request, has_path: bool, arrival: &Arrival) -> BoxFuture<Response> {
+    fn manage(
+        &self,
+        request: Request<impl Payload>,
+        has_path: bool,
+        arrival: &Arrival,
+    ) -> BoxFuture<Response> {
         let Some(manage) = self.connection.shared.manage.clone().filter(|_| has_path) else {
             return Box::pin(ready(RouteError::NotFound.into_response()));
         };
@@ -183,7 +257,7 @@ impl Dispatcher {
     #[inline(never)]
     fn call_layers(
         &self,
-        request: Request,
+        request: Request<impl Payload>,
         found: Option<Match>,
         refusal: Option<&Problem>,
         arrival: &Arrival,

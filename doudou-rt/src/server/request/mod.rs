@@ -1,7 +1,11 @@
 //! The way of one request from hyper to the service, and of its response back.
 
+#[cfg(feature = "mcp")]
+mod bridge;
 pub(super) mod detached;
 pub(super) mod dispatch;
 mod event_streams;
 mod exchange;
 pub(super) mod outgoing;
+#[cfg(feature = "mcp")]
+mod tools;

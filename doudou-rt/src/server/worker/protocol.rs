@@ -21,7 +21,7 @@ use crate::server::connection::head::HeadLimit;
 use crate::server::connection::intercept::Intercept;
 use crate::server::connection::socket::Socket;
 use crate::server::request::detached;
-use crate::server::request::dispatch::Dispatcher;
+use crate::server::request::dispatch::{Dispatcher, Steps};
 use crate::server::request::outgoing::Detached;
 use crate::server::stack::Layers;
 use crate::service::{BoxFuture, allocate};
@@ -80,7 +80,7 @@ async fn serve_http(
 ) {
     let Connection { shared, peer, activity, .. } = &*connection;
     activity.watch(waker().await);
-    let service = Dispatcher { connection: connection.clone(), layers };
+    let service = Dispatcher { steps: Steps { connection: connection.clone(), layers } };
     let stream = Intercept::new(stream, connection.clone());
     // The rare cases are boxed to keep the task of an HTTP/1 connection small.
     let end = if version == Some(Version::HTTP_2) {
@@ -115,7 +115,7 @@ fn continuation(
     let http1::Parts { io, service, .. } = http.into_parts()?;
     Some(Box::pin(async move {
         if let Err(error) = detached::send(body, io.into_inner()).await {
-            let peer = service.connection.peer;
+            let peer = service.steps.connection.peer;
             tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a stream ended with an error");
         }
         // From now on, the socket would refuse writes.
@@ -130,7 +130,7 @@ async fn after_parse_error(
     may_switch: bool,
 ) -> hyper::Result<()> {
     let Some(http1::Parts { mut io, read_buf, service, .. }) = parts else { return Err(error) };
-    let connection = service.connection.clone();
+    let connection = service.steps.connection.clone();
     let Connection { shared, activity, bad_head, .. } = &*connection;
     if may_switch && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
         return serve_http2(io.into_inner(), read_buf, service).await;
@@ -150,7 +150,7 @@ async fn serve_http2(
     received: Bytes,
     service: Dispatcher,
 ) -> hyper::Result<()> {
-    let connection = service.connection.clone();
+    let connection = service.steps.connection.clone();
     connection.activity.multiplex();
     stream.replay(received);
     let http = connection.shared.http2.serve_connection(TokioIo::new(stream), service);

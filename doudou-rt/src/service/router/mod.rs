@@ -73,6 +73,9 @@ pub struct Router {
     handwritten: Vec<usize>,
     /// Whether [`Service::SENDS_ONLY_JSON`] holds for all members.
     pub(crate) sends_only_json: bool,
+    /// The tools of the members that have any.
+    #[cfg(feature = "mcp")]
+    pub(crate) tools: Vec<super::tools::Tools>,
 }
 
 impl Router {
@@ -92,12 +95,16 @@ impl Router {
             paths: Paths::default(),
             handwritten: Vec::new(),
             sends_only_json: true,
+            #[cfg(feature = "mcp")]
+            tools: Vec::new(),
         }
     }
 
     /// Adds a service that is not a tuple.
     pub(super) fn add<T: Service>(&mut self, service: T) {
         self.sends_only_json &= T::SENDS_ONLY_JSON;
+        #[cfg(feature = "mcp")]
+        self.tools.extend(service.tools());
         let offset = self.routes.len();
         for description in T::descriptions() {
             self.routes.extend(description.routes);

@@ -12,7 +12,7 @@ mod names;
 mod operations;
 mod recursion;
 mod references;
-mod tree;
+pub(super) mod tree;
 mod unions;
 mod written;
 

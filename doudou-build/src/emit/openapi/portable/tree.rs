@@ -18,12 +18,12 @@ const ANNOTATIONS: [&str; 8] = [
 
 impl Node {
     /// Returns the node and leaves an empty object in its place.
-    pub(super) fn take(&mut self) -> Self {
+    pub(in crate::emit::openapi) fn take(&mut self) -> Self {
         std::mem::replace(self, object())
     }
 
     /// Removes a member of an object and returns it.
-    pub(super) fn extract(&mut self, name: &str) -> Option<Self> {
+    pub(in crate::emit::openapi) fn extract(&mut self, name: &str) -> Option<Self> {
         let Self::Object(members) = self else { return None };
         Some(members.remove(members.iter().position(|(known, _)| known == name)?).1)
     }
@@ -34,14 +34,14 @@ impl Node {
         Self::Object(found.into_iter().flatten().collect())
     }
 
-    pub(super) fn string(&self) -> Option<&str> {
+    pub(in crate::emit::openapi) fn string(&self) -> Option<&str> {
         match self {
             Self::Value(Value::String(text)) => Some(text),
             _ => None,
         }
     }
 
-    pub(super) fn string_of(&self, name: &str) -> Option<&str> {
+    pub(in crate::emit::openapi) fn string_of(&self, name: &str) -> Option<&str> {
         self.get(name)?.string()
     }
 
@@ -76,12 +76,12 @@ impl Node {
     }
 
     /// Returns the name of the component that a `$ref` points to.
-    pub(super) fn target(&self) -> Option<&str> {
+    pub(in crate::emit::openapi) fn target(&self) -> Option<&str> {
         self.string_of("$ref")?.strip_prefix("#/components/schemas/")
     }
 
     /// Returns the `type` of a schema. In a list of types, `null` comes last.
-    pub(super) fn json_type(&self) -> Option<&str> {
+    pub(in crate::emit::openapi) fn json_type(&self) -> Option<&str> {
         self.string_of("type").or_else(|| self.items_of("type").first()?.string())
     }
 
@@ -132,7 +132,10 @@ pub(super) fn each_inline_schema(node: &mut Node, visit: &mut dyn FnMut(&mut Nod
 }
 
 /// Visits a schema after its subschemas. The originals of simplified schemas are skipped.
-pub(super) fn each_subschema(schema: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
+pub(in crate::emit::openapi) fn each_subschema(
+    schema: &mut Node,
+    visit: &mut dyn FnMut(&mut Node),
+) {
     let Node::Object(members) = schema else { return };
     for (keyword, member) in members {
         match (&**keyword, member) {

@@ -1,0 +1,111 @@
+//! Checks that MCP clients can list and call each method with `#[tool]`.
+
+use std::collections::BTreeMap;
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::tools::{Argument, MAX_INLINED, NotInlined};
+use crate::model::{BodyFormat, Method, Place, Service, Verb};
+
+const SECOND_METHOD: &str = "remove `#[tool]`, and add a method for assistants that uses JSON";
+
+pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
+    let mut tools = BTreeMap::new();
+    for (_, name, method) in service.tools() {
+        let help = "name the tool with `#[tool(\"other_name\")]`";
+        diagnostics.extend(check_name("tool", name, method.span, &mut tools, help));
+        diagnostics.extend(check_method(service, method));
+        let mut names = BTreeMap::new();
+        for argument in method.arguments(service) {
+            let help = "rename the parameter";
+            diagnostics.extend(check_name(
+                "argument",
+                argument.name,
+                argument.span,
+                &mut names,
+                help,
+            ));
+            diagnostics.extend(check_argument(service, &argument));
+        }
+    }
+}
+
+/// The protocol allows more names, but the APIs of common models then refuse all tools.
+fn check_name<'a>(
+    kind: &str,
+    name: &'a str,
+    span: Span,
+    taken: &mut BTreeMap<&'a str, Span>,
+    help: &str,
+) -> Option<Diagnostic> {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"_-".contains(&byte);
+    if name.len() > 64 || !name.bytes().all(is_legal) {
+        let message = format!("MCP clients may refuse the {kind} name `{name}`");
+        let label = "needs at most 64 ASCII letters, digits, `_` and `-`";
+        return Some(Diagnostic::error(message, span, label).with_help(help));
+    }
+    let first = taken.insert(name, span)?;
+    let error = Diagnostic::error(format!("two {kind}s are called `{name}`"), span, "the second");
+    Some(error.with_secondary(first, "the first").with_help(help))
+}
+
+fn check_method(service: &Service, method: &Method) -> impl Iterator<Item = Diagnostic> {
+    let reply = method.reply(service);
+    let has_variants = reply.is_some_and(|reply| !reply.variants.is_empty());
+    let raw = [BodyFormat::Bytes, BodyFormat::Download, BodyFormat::Events];
+    let rules = [
+        (
+            method.docs.trim().is_empty(),
+            "needs a doc comment: a model chooses tools by their descriptions",
+            "write `/// …` above the method, and say what it does",
+        ),
+        (
+            method.hidden,
+            "can't be `#[hidden]`: clients list it, and `doudou diff` needs it in the document",
+            "remove one of the two attributes",
+        ),
+        (
+            method.idempotency_key.is_some_and(|key| key.required),
+            "can't require an idempotency key: MCP clients send none",
+            "remove `required`, or `#[tool]`",
+        ),
+        (
+            raw.iter().any(|&format| method.may_send(service, format)),
+            "can't return bytes, a download or an event stream: its result is one JSON value",
+            SECOND_METHOD,
+        ),
+        (
+            has_variants || method.status >= 300,
+            "can't return a result enum or a redirect: a model sees no HTTP status",
+            SECOND_METHOD,
+        ),
+        (
+            method.verb == Verb::Head
+                || !has_variants && reply.is_some_and(|reply| reply.body.is_none()),
+            "can't answer with headers alone: a model sees only the body",
+            SECOND_METHOD,
+        ),
+    ];
+    rules.into_iter().filter(|(is_broken, ..)| *is_broken).map(|(_, problem, help)| {
+        Diagnostic::error(format!("a tool {problem}"), method.span, "").with_help(help)
+    })
+}
+
+fn check_argument(service: &Service, argument: &Argument<'_>) -> Option<Diagnostic> {
+    let refuse = |problem: &str, help: &str| {
+        let message = format!("a tool can't take {problem}");
+        Some(Diagnostic::error(message, argument.span, "").with_help(help))
+    };
+    if matches!(argument.param.place, Place::Part | Place::Bytes) {
+        return refuse("bytes or a multipart form: its arguments are JSON", SECOND_METHOD);
+    }
+    if argument.param.is_form_only() {
+        let help = "add \"application/json\" to its `media_type`";
+        return refuse("a body that is only a form: its arguments are JSON", help);
+    }
+    let problem = match service.check_inlining(argument.ty).err()? {
+        NotInlined::Recursive(id) => format!("the recursive type `{}`", service.type_def(id).name),
+        NotInlined::TooLarge => format!("a type that contains more than {MAX_INLINED} others"),
+    };
+    let help = "take a flat type, such as a list whose items name their parent";
+    refuse(&format!("{problem}: its schema needs references, which many clients refuse"), help)
+}

@@ -1,0 +1,79 @@
+//! The arguments and the result of a method with `#[tool]`.
+
+use super::{Field, Method, Param, Place, Service, Type, TypeId, flat_fields};
+use crate::diagnostics::Span;
+
+/// Maximum number of declared types in the schema of one argument or result, counting each use.
+pub(crate) const MAX_INLINED: usize = 200;
+
+/// A value that the model supplies: a parameter, or a field of a struct in the query.
+pub(crate) struct Argument<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) span: Span,
+    pub(crate) ty: &'a Type,
+    pub(crate) param: &'a Param,
+    pub(crate) field: Option<&'a Field>,
+}
+
+/// The reason why a type has no schema without references.
+pub(crate) enum NotInlined {
+    Recursive(TypeId),
+    TooLarge,
+}
+
+impl Method {
+    /// Returns the arguments of the tool. Headers and cookies come from the client instead.
+    pub(crate) fn arguments<'a>(&'a self, service: &'a Service) -> Vec<Argument<'a>> {
+        let mut all = Vec::new();
+        for param in &self.params {
+            let Param { wire: name, span, ty, .. } = param;
+            match param.place {
+                Place::Header | Place::Cookie => {}
+                Place::QueryFields => {
+                    let fields = flat_fields(&ty.ty, &service.types).into_iter();
+                    all.extend(fields.filter(|field| !field.read_only).map(|field| {
+                        let Field { wire: name, span, ty, .. } = field;
+                        Argument { name, span: *span, ty: &ty.ty, param, field: Some(field) }
+                    }));
+                }
+                _ => all.push(Argument { name, span: *span, ty: &ty.ty, param, field: None }),
+            }
+        }
+        all
+    }
+
+    /// Returns the type of the response body.
+    pub(crate) fn result_body<'a>(&'a self, service: &'a Service) -> Option<&'a Type> {
+        match self.reply(service) {
+            Some(reply) => Some(&reply.body.as_ref()?.ty.ty),
+            None => Some(&self.output.as_ref()?.ty),
+        }
+    }
+}
+
+impl Service {
+    /// Returns the methods with `#[tool]`, each with its index and the tool's name.
+    pub(crate) fn tools(&self) -> impl Iterator<Item = (usize, &str, &Method)> {
+        let methods = self.methods.iter().enumerate();
+        methods.filter_map(|(index, method)| Some((index, method.tool.as_deref()?, method)))
+    }
+
+    /// Checks that the schema of a type can be written without references.
+    pub(crate) fn check_inlining(&self, ty: &Type) -> Result<(), NotInlined> {
+        let mut pending = Vec::new();
+        ty.each_named(&mut |id| pending.push((id, 0)));
+        let mut enclosing = Vec::new();
+        for _ in 0..=MAX_INLINED {
+            let Some((id, depth)) = pending.pop() else { return Ok(()) };
+            enclosing.truncate(depth);
+            if enclosing.contains(&id) {
+                return Err(NotInlined::Recursive(id));
+            }
+            enclosing.push(id);
+            for part in self.type_def(id).kind.parts() {
+                part.ty.each_named(&mut |inner| pending.push((inner, depth + 1)));
+            }
+        }
+        Err(NotInlined::TooLarge)
+    }
+}

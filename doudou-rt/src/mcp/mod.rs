@@ -1,0 +1,116 @@
+//! The Model Context Protocol, for methods with `#[tool]`.
+//!
+//! This is not built on rmcp. A stateless server that has only tools needs five messages, and its
+//! calls must enter the server as HTTP requests. rmcp would add about twenty crates for sessions,
+//! streams and schema macros that would stay unused, and its releases would set the pace of ours.
+
+mod access;
+mod message;
+mod result;
+mod sign_in;
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+pub use crate::service::tools::{Arity, Guard, Location, Output, Tool, Tools};
+pub use access::guard;
+pub(crate) use message::{Call, Message};
+
+use crate::config::Overrides;
+use crate::config::origin::{self, Origins};
+use crate::path::RootPath;
+use crate::service::Router;
+use crate::{ConfigError, Route};
+use sign_in::{METADATA, SignIn};
+
+/// The path of the endpoint, below the root path.
+pub(crate) const PATH: &str = "/mcp";
+
+/// The tools of all services of a server, and the settings of their endpoint.
+pub(crate) struct Endpoint {
+    services: Vec<Tools>,
+    /// Each tool by its name, with the index of its service.
+    tools: BTreeMap<&'static str, (usize, &'static Tool)>,
+    origins: Option<Origins>,
+    sign_in: Option<SignIn>,
+    /// Maximum size of a message and of a result, in bytes.
+    pub(crate) limit: u64,
+}
+
+/// The resource that a request's path names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Target {
+    Messages,
+    Metadata,
+}
+
+/// Describes the first name or path that is taken twice.
+pub(crate) fn conflict(
+    services: &[Tools],
+    mut routes: impl Iterator<Item = &'static Route>,
+) -> Option<String> {
+    let mut owners = BTreeMap::new();
+    for Tools { service, tools, .. } in services {
+        for Tool { name, .. } in *tools {
+            if let Some(first) = owners.insert(name, service) {
+                return Some(format!(
+                    "{first} and {service} both have the tool `{name}`; rename one with \
+                     `#[tool(\"other_name\")]`"
+                ));
+            }
+        }
+    }
+    let route = routes.find(|route| route.path == PATH && !services.is_empty())?;
+    Some(format!("`{}` has the path {PATH}, which serves the tools; give it another", route.name))
+}
+
+impl Endpoint {
+    /// Returns `None` if there are no tools.
+    pub(crate) fn new(
+        services: &[Tools],
+        overrides: &Overrides,
+    ) -> Result<Option<Self>, ConfigError> {
+        if services.is_empty() {
+            return Ok(None);
+        }
+        let mut tools = BTreeMap::new();
+        for (index, service) in services.iter().enumerate() {
+            tools.extend(service.tools.iter().map(|tool| (tool.name, (index, tool))));
+        }
+        Ok(Some(Self {
+            services: services.to_vec(),
+            tools,
+            origins: origin::settings(overrides)?.map(|(origins, _)| origins),
+            sign_in: SignIn::new(overrides.mcp_url()?)?,
+            limit: overrides.mcp_limit()?,
+        }))
+    }
+
+    /// Returns the resource at a path, which includes the root path. Clients look for the metadata
+    /// outside the root path.
+    pub(crate) fn target(&self, root: &RootPath, path: &str) -> Option<Target> {
+        if path.strip_suffix(PATH) == Some(root.as_str()) {
+            return Some(Target::Messages);
+        }
+        let own = &self.sign_in.as_ref()?.path;
+        let path = path.strip_prefix(root.as_str()).unwrap_or(path);
+        (path == own || path == METADATA).then_some(Target::Metadata)
+    }
+
+    /// Whether a route with parameters also matches one of the endpoint's paths.
+    pub(crate) fn overlaps(&self, router: &Router) -> bool {
+        let metadata = self.sign_in.iter().flat_map(|sign_in| [&*sign_in.path, METADATA]);
+        metadata.chain([PATH]).any(|path| router.has_path(&http::Method::POST, path))
+    }
+
+    fn all_tools(&self) -> impl Iterator<Item = &'static Tool> {
+        self.services.iter().flat_map(|service| service.tools)
+    }
+
+    /// Returns the server's name and version.
+    fn identity(&self) -> Value {
+        let names = Vec::from_iter(self.services.iter().map(|tools| tools.service));
+        json!({ "name": names.join(", "), "version": self.services[0].version })
+    }
+}

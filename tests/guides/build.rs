@@ -5,5 +5,13 @@ fn main() {
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }
+    for name in ["svc", "vault"] {
+        doudou_build::configure()
+            .root("tests/tokens/tools")
+            .module(format!("crate::tools::{name}"))
+            .name(format!("tools_{name}"))
+            .client(false)
+            .compile(format!("{name}.rs"));
+    }
     doudou_ddl::compile("domain");
 }

@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
-use http_body_util::LengthLimitError;
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::{Call, Endpoint, Output};
+use crate::body::BodyError;
 use crate::{BoxError, Problem, Response};
 
 impl Endpoint {
@@ -28,12 +28,14 @@ impl Endpoint {
             Ok(body) if status.is_success() => structured(call.tool.output, &body),
             Ok(body) if body.is_empty() => Err(json!(Problem::new(status.as_u16())).to_string()),
             Ok(body) => Err(String::from_utf8_lossy(&body).into_owned()),
-            Err(error) if error.is::<LengthLimitError>() => Err(format!(
-                "The call ended with {status}, but its result is larger than {} bytes \
+            Err(error) if matches!(error.downcast_ref(), Some(BodyError::TooLarge { .. })) => {
+                Err(format!(
+                    "The call ended with {status}, but its result is larger than {} bytes \
                  (GDD_MCP_LIMIT). Ask for a smaller page, or use a filter. Don't repeat a call \
                  that changes data.",
-                self.limit
-            )),
+                    self.limit
+                ))
+            }
             Err(_) => Err(format!("The call ended with {status}, but its result was cut off.")),
         };
         let (text, object) = match &outcome {

@@ -7,9 +7,13 @@ use crate::domain::Book;
 
 #[doudou_rt::service]
 pub trait Bookshop {
+    /// Finds a book.
+    #[tool]
     #[get("/books/{id}")]
     async fn get_book(&self, id: u64) -> Result<Book, BookError>;
 
+    /// Adds a book.
+    #[tool]
     #[post("/books")]
     async fn add_book(&self, book: NewBook) -> Result<Book, BookError>;
 }

@@ -71,7 +71,7 @@ function rebuild() {
     const accountId = params.login_hint;
     const grant = new provider.Grant({ accountId, clientId: params.client_id });
     grant.addOIDCScope(params.scope);
-    grant.addResourceScope(audience, params.scope);
+    grant.addResourceScope(params.resource ?? audience, params.scope);
     const result = { login: { accountId }, consent: { grantId: await grant.save() } };
     context.redirect(await provider.interactionResult(context.req, context.res, result));
   });

@@ -23,7 +23,10 @@ pub(crate) struct Usage {
 
 /// Returns a warning for each setting that differs from its default and has no effect.
 pub(crate) fn warnings(config: &Config, usage: Usage) -> impl Iterator<Item = String> {
-    config::changed_variables(config).filter_map(move |name| {
+    let fieldless = ["GDD_MCP_URL", "GDD_MCP_LIMIT"].into_iter();
+    let fieldless =
+        fieldless.filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
+    config::changed_variables(config).chain(fieldless).filter_map(move |name| {
         let short = name.strip_prefix("GDD_")?;
         let reason = of_server(short, config, usage)
             .or_else(|| of_cluster(short, config, usage))

@@ -171,6 +171,28 @@ impl fmt::Debug for Detached {
 }
 
 impl Outgoing {
+    /// Reads a body that stays in the process, and so waits for no socket. The logs count it as sent.
+    #[cfg(feature = "mcp")]
+    pub(super) async fn read(mut self, limit: u64) -> Result<Bytes, BoxError> {
+        let mut observers = self.observers.take().unwrap_or_default();
+        let record = observers.watch.as_ref().and_then(Watch::record);
+        let pipeline = &self.in_flight.connection.shared.pipeline;
+        let mut bytes = Vec::new();
+        while let Some(frame) =
+            std::future::poll_fn(|context| observers.poll(&mut self.body, pipeline, context)).await
+        {
+            let data = frame?.into_data().unwrap_or_default();
+            if (bytes.len() + data.len()) as u64 > limit {
+                return Err(crate::body::BodyError::TooLarge { limit }.into());
+            }
+            bytes.extend_from_slice(&data);
+        }
+        if let Some(record) = record {
+            record.add_sent(bytes.len());
+        }
+        Ok(bytes.into())
+    }
+
     #[cold]
     fn detach(&mut self) -> BoxError {
         let mut in_flight = InFlight::begin(self.in_flight.connection.clone());

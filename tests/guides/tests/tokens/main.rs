@@ -23,6 +23,7 @@ mod schemes;
 #[path = "../../../tests/ddl/server.rs"]
 mod server;
 mod shapes;
+mod tools;
 
 use std::time::{Duration, Instant};
 

@@ -17,7 +17,6 @@ use http::header::{
 use http::request::Parts;
 use http::uri::PathAndQuery;
 use http::{HeaderValue, Method, Uri};
-use http_body_util::{BodyExt as _, Limited};
 
 use super::dispatch::{Payload, Request, Steps};
 use super::exchange::{Exchange, State};
@@ -175,8 +174,7 @@ impl Bridge {
         let exchange = steps.call_in_steps(request, input, present);
         let Ok(response) = exchange.await;
         let (head, body) = response.into_parts();
-        let body = Limited::new(body, limit.try_into().unwrap_or(usize::MAX)).collect().await;
-        Buffered::from_parts(head, body.map(http_body_util::Collected::to_bytes))
+        Buffered::from_parts(head, body.read(limit).await)
     }
 }
 

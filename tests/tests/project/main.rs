@@ -1,6 +1,7 @@
 //! Checks of the repository itself: its documentation and its module structure.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod assistants;
 mod databases;
 mod dependencies;
 mod docs;

@@ -184,6 +184,30 @@ fn the_second_part_of_the_tutorial_works() {
     }
 }
 
+/// `tests/run tokens` runs the guide's script without building a project.
+#[test]
+#[ignore = "builds the runtime with another feature; `tests/run --soak` runs it"]
+fn the_guide_on_tools_works() {
+    let name = "toolshop";
+    let port = free_ports(19_500);
+    let mut reader =
+        Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
+    let blocks = reader.blocks("guides/tools.md");
+    blocks[..2].iter().for_each(|block| reader.follow_block(block));
+    reader.folder.write("assistant.py", blocks[2].strip_prefix("python\n").unwrap());
+    reader.start().wait_for("watching for changes");
+    let python = "no_proxy='*' \"$CARGO_TARGET_DIR\"/tools/mcp/venv/bin/python";
+    reader.follow_block(&blocks[3].replace("python3", python));
+    reader.running = None;
+
+    let folder = &reader.folder;
+    folder.run(0, "doudou generate --doc before.json");
+    folder.replace("src/svc.rs", "book: NewBook", "draft: NewBook");
+    folder.expect(1, "doudou diff before.json", &["`add_book` no longer has the argument `book`"]);
+    folder.replace("Cargo.toml", ", \"mcp\"", "");
+    folder.expect(101, "cargo build", &["run `cargo add doudou-rt --features mcp`"]);
+}
+
 #[test]
 fn the_guides_that_edit_a_project_work() {
     let (name, port) = ("guideshop", free_ports(11_500));

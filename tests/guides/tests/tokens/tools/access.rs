@@ -33,7 +33,7 @@ impl Authenticate for Tokens {
 
 #[tokio::test]
 async fn credentials_roles_and_scopes_are_those_of_the_route() {
-    let site = Site::start(Server::new(VaultServer::new(vault::App, Tokens)), &[]).await;
+    let site = Site::start(Server::new(VaultServer::new(vault::app().await, Tokens)), &[]).await;
     let route = |token| send(site.http("POST /refunds/7").bearer_auth(token));
     // A caller who is refused learns nothing about the arguments.
     for arguments in [r#"{"id":7}"#, r#"{"other":7}"#] {
@@ -56,8 +56,22 @@ async fn credentials_roles_and_scopes_are_those_of_the_route() {
 }
 
 #[tokio::test]
+async fn a_caller_sees_only_the_own_tenant() {
+    let app = vault::app().await;
+    let ticket = bookshop::dao::ticket::New { subject: "Help".into() };
+    app.0.tenant(3_u64).insert(ticket).await.unwrap();
+    let site = Site::start(Server::new(VaultServer::new(app, Tokens)), &[]).await;
+    for (token, count) in [("ada", 1), ("adam", 0)] {
+        let found = result(site.call("get_tickets", "{}").bearer_auth(token)).await;
+        assert_eq!(found["structuredContent"]["result"], count);
+    }
+}
+
+#[tokio::test]
 async fn one_endpoint_has_the_tools_of_all_services() {
-    let site = Site::start(Server::new((VaultServer::new(vault::App, Tokens), probe())), &[]).await;
+    let site =
+        Site::start(Server::new((VaultServer::new(vault::app().await, Tokens), probe())), &[])
+            .await;
     assert_has(&send(site.list()).await.1, &["refund", "find_user"]);
     assert_eq!(send(site.call("get_name", "{}")).await.0, 401);
     assert_eq!(result(site.call("get_author", "{}")).await["isError"], false);
@@ -99,7 +113,7 @@ async fn the_start_refuses_a_repeated_name_and_a_url_without_tokens() {
     for (url, expected) in
         [("https://example.org/mcp", "JWT_AUDIENCE"), ("example.org", "a URL like")]
     {
-        let server = Server::new(VaultServer::new(vault::App, Jwt::test())).mcp_url(url);
+        let server = Server::new(VaultServer::new(vault::app().await, Jwt::test())).mcp_url(url);
         let error = server.config(config(&[])).bind().await.unwrap_err();
         assert_has(&format!("{error:?}"), &["GDD_MCP_URL", expected]);
     }

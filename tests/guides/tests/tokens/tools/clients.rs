@@ -76,7 +76,8 @@ async fn a_client_finds_the_provider_and_signs_in() {
         let address = TcpListener::bind((&*program::new_ip(), 0)).unwrap().local_addr().unwrap();
         let url = format!("http://{address}{root}/mcp");
         let tokens = verifier(&provider, &[("JWT_AUDIENCE", &url)]);
-        let server = Server::new(VaultServer::new(vault::App, tokens)).mcp_url(url).listen(address);
+        let server =
+            Server::new(VaultServer::new(vault::app().await, tokens)).mcp_url(url).listen(address);
         node("sign-in.mjs", &[Site::start(server, &[("GDD_ROUTE_ROOT_PATH", root)]).await]).await;
     }
 }

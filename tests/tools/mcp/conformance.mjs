@@ -11,6 +11,12 @@ const notServed = [
   /^(resources|prompts|completion|logging|elicitation|input-required-result|tasks)-/,
   /^tools-call-(image|audio|embedded-resource|mixed-content) /,
   /^tools-call-(with-progress|with-logging|sampling|elicitation) /,
+  /^caching sep-2549-(prompts|resources)-/,
+  /^http-custom-header-server-validation /,
+  // These need a tool that samples, elicits or logs.
+  /^server-stateless .*(undeclared-capability|missing-capability|no-independent-requests|no-log-without)/,
+  // This needs a handwritten schema with references.
+  /^json-schema-2020-12 json-schema-2020-12-tool-found/,
 ];
 
 const failures = [];

@@ -1,7 +1,10 @@
 //! Credentials, tenants, origins, and the checks at the start.
 
 use bookshop::orders::Customer;
-use doudou_rt::{Authenticate, Caller, Credentials, Error, Jwt, Result, Server};
+use doudou_rt::{
+    Authenticate, Body, Caller, Credentials, Description, Error, Jwt, Response, Result, Route,
+    Server, Service, http,
+};
 
 use super::vault_api::VaultServer;
 use super::{Site, config, message, probe, refusal, result, send, vault};
@@ -106,8 +109,32 @@ async fn a_foreign_origin_is_refused() {
     }
 }
 
+/// A service that declares the path of the tools.
+#[derive(Clone)]
+struct Taken;
+
+impl Service for Taken {
+    fn descriptions() -> impl Iterator<Item = Description> {
+        const ROUTES: &[Route] = &[Route::new("post_mcp", "POST", "/mcp")];
+        std::iter::once(Description { name: "Taken", routes: ROUTES, openapi: None, peer: false })
+    }
+
+    fn route(_: &http::Method, path: &str) -> Option<usize> {
+        (path == "/mcp").then_some(0)
+    }
+
+    async fn call(self, _: http::Request<Body>) -> Response {
+        Response::default()
+    }
+}
+
 #[tokio::test]
-async fn the_start_refuses_a_repeated_name_and_a_url_without_tokens() {
+async fn the_start_refuses_a_taken_name_or_path_and_a_url_without_tokens() {
+    let taken = Server::new((Taken, probe())).config(config(&[])).bind().await.unwrap_err();
+    assert_has(&taken.to_string(), &["`post_mcp` has the path /mcp"]);
+    let without_tools = Site::start(Server::new(Taken), &[]).await;
+    assert_eq!(send(without_tools.list()).await, (200, String::new()));
+
     let twice = Server::new((probe(), probe())).config(config(&[])).bind().await.unwrap_err();
     assert_has(&twice.to_string(), &["both have the tool `test_simple_text`"]);
     for (url, expected) in

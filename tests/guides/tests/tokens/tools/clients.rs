@@ -64,7 +64,7 @@ async fn the_clients_call_every_construct_on_alternating_replicas() {
 #[tokio::test]
 #[ignore = "run by `tests/run tokens`"]
 async fn the_conformance_suite_fails_only_for_what_is_not_served() {
-    println!("{}", node("conformance.mjs", &[Site::start(Server::new(probe()), &[]).await]).await);
+    node("conformance.mjs", &[Site::start(Server::new(probe()), &[]).await]).await;
 }
 
 #[tokio::test]

@@ -116,6 +116,9 @@ pub struct Search {
 }
 
 #[derive(Serialize, Deserialize)]
+pub struct Pair(pub i64, pub char);
+
+#[derive(Serialize, Deserialize)]
 pub struct Window {
     pub skip: u32,
 }
@@ -128,7 +131,7 @@ pub struct Record {
     pub at: chrono::DateTime<chrono::Utc>,
     pub shapes: Vec<Shape>,
     pub counts: BTreeMap<u8, f32>,
-    pub pair: (i64, char),
+    pub pair: Pair,
     pub states: [State; 2],
     pub key: Key,
     pub data: doudou_rt::Base64,

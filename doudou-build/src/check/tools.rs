@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::tools::{Argument, MAX_INLINED, NotInlined};
-use crate::model::{BodyFormat, Method, Place, Service, Verb};
+use crate::model::{BodyFormat, Method, Param, Place, Service, Type, Verb};
 
 const SECOND_METHOD: &str = "remove `#[tool]`, and add a method for assistants that uses JSON";
 
@@ -14,6 +14,7 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         let help = "name the tool with `#[tool(\"other_name\")]`";
         diagnostics.extend(check_name("tool", name, method.span, &mut tools, help));
         diagnostics.extend(check_method(service, method));
+        diagnostics.extend(method.params_in(Place::Header).filter_map(check_header));
         let mut names = BTreeMap::new();
         for argument in method.arguments(service) {
             let help = "rename the parameter";
@@ -87,6 +88,20 @@ fn check_method(service: &Service, method: &Method) -> impl Iterator<Item = Diag
     ];
     rules.into_iter().filter(|(is_broken, ..)| *is_broken).map(|(_, problem, help)| {
         Diagnostic::error(format!("a tool {problem}"), method.span, "").with_help(help)
+    })
+}
+
+/// Refuses a required header that the server removes from calls.
+fn check_header(param: &Param) -> Option<Diagnostic> {
+    let name = param.wire.to_ascii_lowercase();
+    let is_optional =
+        param.default.is_some() || matches!(param.ty.ty, Type::Option(_) | Type::List(..));
+    let is_per_call =
+        name.starts_with("if-") || ["content-digest", "idempotency-key", "range"].contains(&&*name);
+    (is_per_call && !is_optional).then(|| {
+        let message =
+            format!("a tool can't require `{name}`: MCP clients can't set a header per call");
+        Diagnostic::error(message, param.span, "").with_help("take the value with `#[query]`")
     })
 }
 

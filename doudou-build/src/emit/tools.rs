@@ -21,11 +21,11 @@ pub(super) fn service_function(service: &Service) -> String {
             "{MODULE}::Tool {{
                 name: {name:?},
                 route: &ROUTES[{index}],
-                definition: {definition:?},
+                definition: {definition},
                 arguments: &[\n{arguments}],
                 output: {MODULE}::Output::{output},
             }},\n",
-            definition = definitions.of(name, method),
+            definition = literal(&definitions.of(name, method)),
             arguments = String::from_iter(method.arguments(service).iter().map(location)),
             output = output(service, method),
         );
@@ -44,7 +44,7 @@ pub(super) fn service_function(service: &Service) -> String {
                 Some({MODULE}::Tools {{
                     service: {name:?},
                     version: {version:?},
-                    docs: {docs:?},
+                    docs: {docs},
                     tools: TOOLS,
                     route: ROUTE,
                     guard: {guard},
@@ -54,14 +54,35 @@ pub(super) fn service_function(service: &Service) -> String {
         schemes = Vec::from_iter(schemes.into_iter().map(scheme)).join(", "),
         name = service.name,
         version = service.package.version,
-        docs = service.docs,
+        docs = literal(&service.docs),
     )
 }
 
+/// Returns the expression for a long string, in lines that fit the width of generated code.
+fn literal(text: &str) -> String {
+    const WIDTH: usize = 70;
+    let mut lines = String::new();
+    let mut width = 0;
+    for escaped in text.chars().map(char::escape_debug) {
+        if width + escaped.len() > WIDTH {
+            lines.push_str("\",\n\"");
+            width = 0;
+        }
+        width += escaped.len();
+        lines.extend(escaped);
+    }
+    format!("::core::concat!(\n\"{lines}\",\n)")
+}
+
 /// Returns the line of an argument in the table.
-fn location(Argument { name, ty, param, .. }: &Argument<'_>) -> String {
+fn location(argument: &Argument<'_>) -> String {
+    let Argument { name, ty, param, .. } = argument;
     let arity = match ty.without_option() {
-        Type::List(..) => format!("{MODULE}::Arity::List({:?})", param.separator),
+        Type::List(..) => format!(
+            "{MODULE}::Arity::List {{ separator: {:?}, needs_items: {} }}",
+            param.separator,
+            argument.needs_items()
+        ),
         _ => format!("{MODULE}::Arity::One"),
     };
     let body = |default_type| {

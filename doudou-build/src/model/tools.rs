@@ -15,6 +15,21 @@ pub(crate) struct Argument<'a> {
     pub(crate) field: Option<&'a Field>,
 }
 
+impl Argument<'_> {
+    /// Whether this is a list that would arrive as `None` or as its default if it were empty. A query
+    /// or a form can't spell an empty list.
+    pub(crate) fn needs_items(&self) -> bool {
+        let default = self.field.map_or(&self.param.default, |field| &field.default);
+        let is_replaced = match default {
+            Some(default) => default.as_array().is_none_or(|items| !items.is_empty()),
+            None => self.field.is_some_and(|field| field.has_default),
+        };
+        matches!(self.ty.without_option(), Type::List(..))
+            && !self.param.is_whole_body()
+            && (is_replaced || matches!(self.ty, Type::Option(_)))
+    }
+}
+
 /// The reason why a type has no schema without references.
 pub(crate) enum NotInlined {
     Recursive(TypeId),

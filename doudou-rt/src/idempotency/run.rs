@@ -60,9 +60,9 @@ impl Keyed {
 
     /// Is not generic, so that a service doesn't compile the coroutine again.
     fn boxed<'a>(self, db: &'a Db, work: Work<'a>) -> Work<'a> {
-        Box::pin(
-            async move { self.once(db, work).await.unwrap_or_else(|error| Err(failed(&error))) },
-        )
+        Box::pin(async move {
+            self.once(db, work).await.unwrap_or_else(|error| Err(failed(&error, self.key.as_ref())))
+        })
     }
 
     async fn once(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
@@ -172,8 +172,8 @@ fn retry_later(problem: Problem) -> Rejection {
 }
 
 /// Answers a failure of the transaction. A 503 makes clients repeat the request, which is safe
-/// even if the commit took effect.
-fn failed(error: &db::Error) -> Rejection {
+/// with a key even if the commit took effect.
+fn failed(error: &db::Error, key: Option<&Key>) -> Rejection {
     use db::Error::{Aborted, Connection, Deadlock, LockTimeout, PoolTimeout, ReadOnly, Timeout};
     match error {
         Aborted
@@ -185,8 +185,24 @@ fn failed(error: &db::Error) -> Rejection {
         | Timeout
         | db::Error::Unconfirmed => {
             tracing::warn!(%error, "the transaction of a method with `#[idempotency_key]` failed");
+            if key.is_none() && matches!(error, db::Error::Unconfirmed) {
+                let detail = "the request may have taken effect; check that before you repeat it";
+                return Problem::new(503).with_detail(detail).into();
+            }
             retry_later(Problem::new(503).with_detail("the transaction failed; repeat the request"))
         }
         _ => Problem::internal(error).into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_outcome_without_a_key_invites_no_repeat() {
+        let invites =
+            |error| failed(&error, None).into_response().headers().contains_key(RETRY_AFTER);
+        assert_eq!([db::Error::Deadlock, db::Error::Unconfirmed].map(invites), [true, false]);
     }
 }

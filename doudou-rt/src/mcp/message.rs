@@ -58,6 +58,11 @@ pub(super) struct Reply<'a> {
 }
 
 impl Reply<'_> {
+    /// Whether the request has the current revision.
+    pub(super) fn is_current(&self) -> bool {
+        self.identity.is_some()
+    }
+
     /// Encodes a result: the members of the object `result`, and one that is already JSON.
     pub(super) fn encode(&self, mut result: Value, raw: Option<(&str, &str)>) -> String {
         if let Some(identity) = &self.identity {

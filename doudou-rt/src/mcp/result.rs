@@ -1,7 +1,7 @@
 //! Turns the HTTP response of a method into the result of its tool.
 
 use bytes::Bytes;
-use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, WWW_AUTHENTICATE};
+use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -20,7 +20,11 @@ impl Endpoint {
         let (mut head, body) = response.into_parts();
         head.headers.remove(CONTENT_LENGTH);
         if needs_sign_in(&head) {
-            self.extend_challenge(&mut head.headers, call.tool.route.scopes);
+            // Clients of the earlier revisions replace their scopes with those of the challenge, and
+            // would sign in again whenever they change tools.
+            let scopes =
+                if call.reply.is_current() { call.tool.route.scopes } else { &self.scopes() };
+            self.extend_challenge(&mut head.headers, scopes);
             return Response::from_parts(head, body.unwrap_or_default().into());
         }
         let status = head.status;
@@ -43,13 +47,21 @@ impl Endpoint {
             Ok(None) => ("Done.", None),
             Err(text) => (&**text, None),
         };
-        let result =
-            json!({ "content": [{ "type": "text", "text": text }], "isError": outcome.is_err() });
+        let texts = [text.to_owned()].into_iter().chain(status_note(&head));
+        let content = Vec::from_iter(texts.map(|text| json!({ "type": "text", "text": text })));
+        let result = json!({ "content": content, "isError": outcome.is_err() });
         head.status = StatusCode::OK;
         head.headers.remove(CONTENT_ENCODING);
         head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         Response::from_parts(head, call.reply.encode(result, object).into())
     }
+}
+
+/// Describes the status and `retry-after` of a failure. Its body may name neither.
+fn status_note(head: &http::response::Parts) -> Option<String> {
+    let pause = head.headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok());
+    let pause = pause.map(|pause| format!(", Retry-After: {pause}")).unwrap_or_default();
+    (!head.status.is_success()).then(|| format!("HTTP {}{pause}", head.status))
 }
 
 /// Whether a refusal is for the client, which can get another token, instead of for the model.

@@ -48,6 +48,12 @@ impl SignIn {
 }
 
 impl Endpoint {
+    /// Returns the scopes of all tools.
+    pub(super) fn scopes(&self) -> Vec<&'static str> {
+        let scopes = self.all_tools().flat_map(|tool| tool.route.scopes).copied();
+        BTreeSet::from_iter(scopes).into_iter().collect()
+    }
+
     /// Answers a request for the metadata.
     pub(crate) async fn metadata(&self, method: &Method) -> Response {
         if method != Method::GET && method != Method::HEAD {
@@ -60,7 +66,7 @@ impl Endpoint {
             "authorization_servers": issuers,
             "bearer_methods_supported": ["header"],
         });
-        let scopes = BTreeSet::from_iter(self.all_tools().flat_map(|tool| tool.route.scopes));
+        let scopes = self.scopes();
         if !scopes.is_empty() {
             metadata["scopes_supported"] = json!(scopes);
         }

@@ -64,8 +64,13 @@ pub enum Location {
 pub enum Arity {
     /// At most one value.
     One,
-    /// A list, with the separator at which the server splits each value.
-    List(Option<char>),
+    /// Any number of values.
+    List {
+        /// The character at which the server splits each value.
+        separator: Option<char>,
+        /// Whether the method would get `None` or a default in place of an empty list.
+        needs_items: bool,
+    },
 }
 
 /// The kind of a method's response body.

@@ -9,7 +9,7 @@ pub trait Tools {
     /// Repeats a name.
     #[tool("get_undescribed")]
     #[hidden]
-    async fn get_hidden(&self) -> Result<()>;
+    async fn get_hidden(&self, #[header] if_match: String) -> Result<()>;
 
     /// Has unusable names.
     #[tool("find a page")]

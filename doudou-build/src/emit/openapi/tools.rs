@@ -79,7 +79,10 @@ impl<'a> Definitions<'a> {
             if self.service.check_inlining(argument.ty).is_err() {
                 continue;
             }
-            let (schema, is_needed) = self.argument(&argument);
+            let (mut schema, is_needed) = self.argument(&argument);
+            if argument.needs_items() && !schema.has("minItems") {
+                schema.set("minItems", 1);
+            }
             properties.set(argument.name, self.inputs.inlined(schema, &mut Vec::new()));
             required.extend(is_needed.then(|| argument.name.into()));
         }

@@ -49,14 +49,12 @@ async fn answer(endpoint: Arc<Endpoint>, bridge: Bridge, body: Body) -> Response
         Message::Call(call) => return call_tool(&endpoint, bridge, &call).await,
         Message::Answered(answer) => answer,
     };
-    let guarded = async move |head| {
-        let Some(mut refusal) = endpoint.refusal(&head).await else {
-            return answer.map(Body::from);
-        };
-        endpoint.extend_challenge(refusal.headers_mut(), &[]);
-        refusal
-    };
-    bridge.answer(guarded).await
+    let guard = endpoint.clone();
+    let guarded =
+        async move |head| guard.refusal(&head).await.unwrap_or_else(|| answer.map(Body::from));
+    let mut response = bridge.answer(guarded).await;
+    endpoint.extend_challenge(response.headers_mut(), &[]);
+    response
 }
 
 async fn call_tool(endpoint: &Arc<Endpoint>, bridge: Bridge, call: &Call<'_>) -> Response {

@@ -131,9 +131,13 @@ pub(super) fn query_and_body(
 /// Appends one pair per value to a query or form. The server accepts that for every list.
 fn append(pairs: &mut String, name: &str, arity: Arity, value: &RawValue) -> Result<(), Rejection> {
     let items = serde_json::from_str(value.get()).ok().filter(|_| arity != Arity::One);
-    for item in items.unwrap_or_else(|| vec![value]) {
+    let items = items.unwrap_or_else(|| vec![value]);
+    if items.is_empty() && matches!(arity, Arity::List { needs_items: true, .. }) {
+        return Err(refuse(name, "can't be empty, because the method would take it as not given"));
+    }
+    for item in items {
         let text = scalar(name, item)?;
-        if let Arity::List(Some(separator)) = arity
+        if let Arity::List { separator: Some(separator), .. } = arity
             && (text.is_empty() || text.contains(separator))
         {
             return Err(refuse(

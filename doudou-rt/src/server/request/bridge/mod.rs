@@ -10,10 +10,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::header::{
-    ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, EXPECT,
-    TRANSFER_ENCODING,
-};
+use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE};
 use http::request::Parts;
 use http::uri::PathAndQuery;
 use http::{HeaderValue, Method, Uri};
@@ -34,6 +31,25 @@ use crate::service::tools::Location;
 use crate::service::{BoxFuture, Match};
 use crate::{Body, BoxError, Problem, Response, Route};
 use encode::{Arguments, Content};
+
+/// The headers that describe only the outer message. A client sends the same headers with each
+/// call, so an idempotency key would make a second write a replay of the first.
+const OUTER_HEADERS: [&str; 14] = [
+    "accept-encoding",
+    "content-digest",
+    "content-encoding",
+    "content-length",
+    "content-type",
+    "expect",
+    "idempotency-key",
+    "if-match",
+    "if-modified-since",
+    "if-none-match",
+    "if-range",
+    "if-unmodified-since",
+    "range",
+    "transfer-encoding",
+];
 
 /// An inner response with its whole body, or with the error of reading it.
 type Buffered = http::Response<Result<Bytes, BoxError>>;
@@ -153,14 +169,7 @@ impl Bridge {
 
     async fn send(self, content: Option<Content>, receiver: Receiver, limit: u64) -> Buffered {
         let Self { steps, mut head } = self;
-        for name in [
-            ACCEPT_ENCODING,
-            CONTENT_ENCODING,
-            CONTENT_LENGTH,
-            CONTENT_TYPE,
-            EXPECT,
-            TRANSFER_ENCODING,
-        ] {
+        for name in OUTER_HEADERS {
             head.headers.remove(name);
         }
         let mut bytes = Bytes::new();

@@ -45,7 +45,7 @@ async fn credentials_roles_and_scopes_are_those_of_the_route() {
             assert_eq!(send(call(token)).await, route(token).await);
             let response = call(token).send().await.unwrap();
             let challenge = response.headers()["www-authenticate"].to_str().unwrap();
-            assert_has(challenge, &["Bearer", error, r#"scope="orders:write""#]);
+            assert_has(challenge, &["Bearer", error, r#"scope="orders:read orders:write""#]);
         }
         assert_eq!((403, refusal(call("ada")).await), route("ada").await);
         assert_eq!(send(site.call("refund", arguments)).await.0, 401);

@@ -121,6 +121,7 @@ async fn an_argument_reaches_no_other_route_or_parameter() {
         ("get_caller", json!({ "x-region": "eu" }), "`x-region` is unknown"),
         ("remove_file", json!({ "name": "a", "kind": "tar.gz" }), "`kind` can't contain `.`"),
         ("get_search", json!({ "skip": 0, "words": ["a,b"] }), "contains `,`"),
+        ("get_search", json!({ "skip": 0, "towns": [] }), "`towns` can't be empty"),
         ("put_text", json!({}), "`text` is missing"),
     ] {
         assert_has(&refusal(site.call(tool, arguments)).await, &[expected]);
@@ -134,12 +135,14 @@ async fn each_message_passes_the_steps_and_layers_once() {
     let site = Site::start(server, &[("GDD_TRUSTED_PROXIES", "127.0.0.1")]).await;
     let call =
         site.call("get_caller", "{}").header("x-region", "eu").header("cookie", "theme=dark");
-    let found = result(call.header("x-forwarded-for", "192.0.2.7")).await;
+    let found =
+        result(call.header("x-forwarded-for", "192.0.2.7").header("idempotency-key", "1")).await;
     assert_eq!(found["structuredContent"]["result"], json!(["eu", "dark", "192.0.2.7"]));
     let call = site.call("get_tree", r#"{"leaves":999}"#).header("accept-encoding", "gzip");
     assert_eq!(result(call).await["isError"], false);
     result(site.list()).await;
-    assert_has(&refusal(site.call("get_author", "{}")).await, &["429"]);
+    let limited = result(site.call("get_author", "{}")).await.to_string();
+    assert_has(&limited, &["HTTP 429 Too Many Requests, Retry-After: "]);
     assert_eq!(send(site.list()).await.0, 429);
 
     let (_, metrics) = send(site.http("GET /go-doudou/prometheus")).await;

@@ -258,6 +258,7 @@ impl Probe for App {
         x_region: Option<String>,
         theme: Option<String>,
     ) -> Result<Value> {
+        assert!(!context.headers().contains_key("idempotency-key"));
         Ok(json!([x_region, theme, context.peer().map(|peer| peer.ip())]))
     }
 }

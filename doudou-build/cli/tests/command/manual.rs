@@ -189,7 +189,7 @@ fn the_second_part_of_the_tutorial_works() {
 #[ignore = "builds the runtime with another feature; `tests/run --soak` runs it"]
 fn the_guide_on_tools_works() {
     let name = "toolshop";
-    let port = free_ports(19_500);
+    let port = free_ports(17_900);
     let mut reader =
         Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
     let blocks = reader.blocks("guides/tools.md");
@@ -204,6 +204,8 @@ fn the_guide_on_tools_works() {
     folder.run(0, "doudou generate --doc before.json");
     folder.replace("src/svc.rs", "book: NewBook", "draft: NewBook");
     folder.expect(1, "doudou diff before.json", &["`add_book` no longer has the argument `book`"]);
+    folder.replace("src/svc.rs", "pub trait", "#[expose(mcp)]\npub trait");
+    folder.expect(0, "doudou routes", &[" /mcp", "/.well-known/oauth-protected-resource/mcp"]);
     folder.replace("Cargo.toml", ", \"mcp\"", "");
     folder.expect(101, "cargo build", &["run `cargo add doudou-rt --features mcp`"]);
 }

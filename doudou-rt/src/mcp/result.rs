@@ -6,7 +6,7 @@ use http::{HeaderValue, StatusCode};
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use super::{Call, Endpoint, Output};
+use super::{Call, Endpoint, Location, Output, Tool};
 use crate::body::BodyError;
 use crate::{BoxError, Problem, Response};
 
@@ -47,7 +47,10 @@ impl Endpoint {
             Ok(None) => ("Done.", None),
             Err(text) => (&**text, None),
         };
-        let texts = [text.to_owned()].into_iter().chain(status_note(&head));
+        let texts = [text.to_owned()]
+            .into_iter()
+            .chain(status_note(&head))
+            .chain(body_note(call.tool, status));
         let content = Vec::from_iter(texts.map(|text| json!({ "type": "text", "text": text })));
         let result = json!({ "content": content, "isError": outcome.is_err() });
         head.status = StatusCode::OK;
@@ -62,6 +65,14 @@ fn status_note(head: &http::response::Parts) -> Option<String> {
     let pause = head.headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok());
     let pause = pause.map(|pause| format!(", Retry-After: {pause}")).unwrap_or_default();
     (!head.status.is_success()).then(|| format!("HTTP {}{pause}", head.status))
+}
+
+/// Names the argument that the route's refusal calls the body.
+fn body_note(tool: &Tool, status: StatusCode) -> Option<String> {
+    let (name, _) =
+        tool.arguments.iter().find(|(_, location)| matches!(location, Location::Body { .. }))?;
+    matches!(status.as_u16(), 400 | 413 | 422)
+        .then(|| format!("The request's body is the argument `{name}`."))
 }
 
 /// Whether a refusal is for the client, which can get another token, instead of for the model.

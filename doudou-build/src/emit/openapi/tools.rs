@@ -181,6 +181,7 @@ impl Inliner {
                 }
                 *schema = target.merged(schema.take());
             }
+            split_types(schema);
         });
         root
     }
@@ -203,6 +204,18 @@ impl Inliner {
             }
             _ => true,
         });
+    }
+}
+
+/// Writes a nullable type as `anyOf`, because the APIs of some models refuse a list in `type`.
+fn split_types(schema: &mut Node) {
+    if let Some(Node::List(kinds)) = schema.get("type").cloned()
+        && let [kind, null] = &kinds[..]
+        && null.string() == Some("null")
+    {
+        let annotations = schema.extract_annotations();
+        let variants = [schema.take().with("type", kind.clone()), object().with("type", "null")];
+        *schema = annotations.with("anyOf", Node::list(variants));
     }
 }
 

@@ -29,7 +29,7 @@ impl Node {
     }
 
     /// Removes the annotations of a schema and returns them.
-    pub(super) fn extract_annotations(&mut self) -> Self {
+    pub(in crate::emit::openapi) fn extract_annotations(&mut self) -> Self {
         let found = ANNOTATIONS.map(|name| Some((name.to_owned(), self.extract(name)?)));
         Self::Object(found.into_iter().flatten().collect())
     }

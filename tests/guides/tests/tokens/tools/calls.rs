@@ -58,7 +58,7 @@ async fn the_list_has_the_names_docs_rules_and_hints_of_the_trait() {
         json!({ "readOnlyHint": false, "idempotentHint": false })
     );
     assert!(list["tools"][1]["description"].as_str().unwrap().ends_with(r#""{ \ ("#));
-    for absent in ["get_me", "#/components", "region", "theme"] {
+    for absent in ["get_me", "#/components", r#""type":["#, "region", "theme"] {
         assert!(!list.to_string().contains(absent), "{absent}");
     }
     assert_has(&send(site.call("get_me", "{}")).await.1, &["-32602", "no tool `get_me`"]);
@@ -170,6 +170,7 @@ async fn messages_and_results_have_a_form_and_a_limit() {
         (site.json("POST /mcp", "{"), 400, "-32700"),
         (site.json("POST /mcp", format!("[{call}]")), 400, "-32600"),
         (site.json("POST /mcp", call.replace(r#""id":1,"#, "")), 400, "-32600"),
+        (site.call("post_record", r#"{"record":"{}"}"#), 200, "body is the argument `record`"),
         (site.call("get_author", "[]"), 200, "must be an object"),
         (site.call("get_author", "{}").header("mcp-name", "get_tree"), 400, "-32020"),
         (site.list().header("mcp-protocol-version", "2020-01-01"), 400, "2026-07-28"),

@@ -150,7 +150,7 @@ pub const VARIABLES: &[Variable] = &[
         "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"),
     fieldless!("GDD_CORS_CREDENTIALS", SWITCH, "off", parse::switch,
         "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"),
-    fieldless!("GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", parse::public_url,
+    fieldless!("GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", |value| parse::optional(value, parse::public_url),
         "public URL of the tools; lets MCP clients sign in at `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`"),
     fieldless!("GDD_MCP_LIMIT", "a size of at least `1KiB` in whole units, like `4MiB`", "1MiB", parse::message_size,
         "maximum size of an MCP message, and of the result of a tool"),

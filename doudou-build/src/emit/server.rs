@@ -75,6 +75,9 @@ fn push_routes(service: &Service, code: &mut Code) {
         if !method.annotations.is_empty() {
             route.push_str(&format!(".annotated(&{:?})", method.annotations));
         }
+        if method.is_exposed() {
+            route.push_str(".exposed()");
+        }
         lines!(code, "{route},");
     }
     code.push(

@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 
 use crate::emit::{self, typescript::Group};
 use crate::model::names::unique;
-use crate::model::{BodyFormat, Exposure, Method, PathTemplate, Service, TypeId, pascal};
+use crate::model::{Exposure, Method, PathTemplate, Service, TypeId, pascal};
 use crate::{Error, OpenApiVersion};
 
 /// A service with its place in the workspace.
@@ -27,12 +27,6 @@ pub struct Member<'a> {
 }
 
 impl Member<'_> {
-    /// Whether the response of one of its methods may last as long as the client reads.
-    pub fn streams(&self, method: &Method) -> bool {
-        let formats = [BodyFormat::Events, BodyFormat::Download];
-        formats.into_iter().any(|format| method.may_send(self.service, format))
-    }
-
     /// Returns the first method with `#[expose(mcp)]`.
     pub fn exposes_tools(&self) -> Option<&Method> {
         self.service.methods.iter().find(|method| method.exposure == Exposure::WithTools)

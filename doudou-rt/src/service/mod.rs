@@ -74,6 +74,8 @@ pub struct Route {
     pub method: &'static str,
     /// The path with its parameters in braces, such as `/users/{id}/posts`.
     pub path: &'static str,
+    /// Whether the workspace's public address may reach the route: `#[expose]`.
+    pub is_exposed: bool,
     /// Accepted authentication schemes, from `#[security(…)]`. Any one is enough. Empty for a
     /// public route.
     pub security: &'static [Scheme],
@@ -95,6 +97,7 @@ impl Route {
             name,
             method,
             path,
+            is_exposed: false,
             security: &[],
             anonymous: false,
             roles: &[],
@@ -130,6 +133,12 @@ impl Route {
     #[must_use]
     pub const fn annotated(self, annotations: &'static [(&'static str, &'static str)]) -> Self {
         Self { annotations, ..self }
+    }
+
+    /// Lets the public address reach the route.
+    #[must_use]
+    pub const fn exposed(self) -> Self {
+        Self { is_exposed: true, ..self }
     }
 
     /// The value of an annotation.

@@ -234,6 +234,13 @@ class Scenario:
         shell("doudou deploy -p stock")
         assert paths() == {"/a49", "/new"} and len(self.kubectl("get httproutes -o name").split()) == 1
 
+        for setting, code, message in [("DOUDOU_GATEWAY=", 2, "has no Gateway"), ("DOUDOU_HOST=typo.example.com", 0, "configured")]:
+            Path("stock/.env.prod").write_text(setting)
+            shell("doudou deploy -p stock", message, code=code)
+        Path("stock/.env.prod").unlink()
+        shell("doudou rollback -p stock")
+        assert paths() == {"/a49", "/new"} and "shop.example.com" in self.kubectl("get httproutes")
+
     @step
     def a_profile_has_its_own_place(self):
         Path(".env.staging").write_text("DOUDOU_NAMESPACE=shop\n")

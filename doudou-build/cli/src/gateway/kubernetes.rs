@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Escapes, Route};
+use super::{Escapes, HEADER, Route};
 
 /// The limits of every version of the definitions.
 const MATCHES_PER_RULE: usize = 8;
@@ -10,33 +10,34 @@ const RULES_PER_ROUTE: usize = 16;
 
 /// Returns the `rules` of as many `HTTPRoute`s as the routes of one service need.
 pub(crate) fn rules(routes: &[&Route], service: &str, port: u16) -> Vec<Value> {
-    let mut rules = Vec::new();
     let mut matches = Vec::new();
-    for streams in [true, false] {
-        let known = matches.len();
-        for route in routes.iter().filter(|route| route.streams == streams) {
-            let path = if route.path.is_literal() && !route.path.text.contains('%') {
-                json!({"type": "Exact", "value": route.path.text})
-            } else {
-                let regex = format!("^{}$", route.path.regex(Escapes::Either));
-                json!({"type": "RegularExpression", "value": regex})
-            };
-            for method in route.methods() {
-                let condition = json!({"method": method, "path": path});
-                if !matches.contains(&condition) {
-                    matches.push(condition);
-                }
+    for route in routes {
+        let path = if route.path.is_literal() && !route.path.text.contains('%') {
+            json!({"type": "Exact", "value": route.path.text})
+        } else {
+            let regex = format!("^{}$", route.path.regex(Escapes::Either));
+            json!({"type": "RegularExpression", "value": regex})
+        };
+        for method in route.methods() {
+            let condition = json!({"method": method, "path": path});
+            if !matches.contains(&condition) {
+                matches.push(condition);
             }
-        }
-        for matches in matches[known..].chunks(MATCHES_PER_RULE) {
-            let mut rule =
-                json!({"matches": matches, "backendRefs": [{"name": service, "port": port}]});
-            // Some controllers end every response after a default time.
-            if streams {
-                rule["timeouts"] = json!({"request": "0s"});
-            }
-            rules.push(rule);
         }
     }
+    let headers = json!({
+        "set": [{"name": HEADER, "value": "1"}],
+        // The service would believe the client's own values.
+        "remove": ["Forwarded", "X-Forwarded-Host"],
+    });
+    let rules = Vec::from_iter(matches.chunks(MATCHES_PER_RULE).map(|matches| {
+        json!({
+            "matches": matches,
+            "filters": [{"type": "RequestHeaderModifier", "requestHeaderModifier": headers}],
+            // The service has its own limits. A controller's default would end events and uploads.
+            "timeouts": {"request": "0s"},
+            "backendRefs": [{"name": service, "port": port}],
+        })
+    }));
     rules.chunks(RULES_PER_ROUTE).map(Value::from).collect()
 }

@@ -1,7 +1,7 @@
 //! The public routes of a workspace, read from its source, and their forms for proxies.
 //!
-//! No path is rewritten: a service's root path is its prefix. So a proxy and the service judge the
-//! same text, and a request that matches a public route can't reach a private one.
+//! No path is rewritten: a service's root path is its prefix. Each proxy also sets [`HEADER`], on
+//! which the service itself refuses its private routes.
 
 mod conflicts;
 pub(crate) mod kubernetes;
@@ -23,6 +23,8 @@ pub(crate) use pattern::{Escapes, Pattern};
 
 /// The default port of the public address.
 pub(crate) const PORT: u16 = 8080;
+/// The header that marks a request of the public address.
+pub(crate) const HEADER: &str = "x-doudou-public";
 const TOOL_METADATA: &str = "/.well-known/oauth-protected-resource";
 
 /// The services that expose methods, and their routes.
@@ -52,7 +54,6 @@ pub(crate) struct Route {
     /// Whether a caller needs credentials.
     pub(crate) is_secured: bool,
     is_public: bool,
-    streams: bool,
     /// The name of the trait; empty for a route that the runtime adds.
     service: String,
     /// The line that declares it, as `file:line:column`.
@@ -172,7 +173,7 @@ impl Server {
                     name: format!("{}::{}", member.service.name, method.name),
                     is_secured: !method.security.is_empty() && !method.anonymous,
                     is_public: method.is_exposed(),
-                    streams: member.streams(method),
+
                     service: member.service.name.clone(),
                     location: locate(method),
                 };
@@ -234,7 +235,7 @@ impl Server {
             name: name.to_owned(),
             is_secured: false,
             is_public: false,
-            streams: false,
+
             service: String::new(),
             location: self.package.clone(),
         }

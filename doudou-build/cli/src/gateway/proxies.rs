@@ -1,15 +1,14 @@
 //! The routes as the configuration of nginx or Traefik.
 
+use std::hash::{Hash, Hasher};
+
 use doudou_text::yaml::Node;
 use serde_json::json;
 use url::Url;
 
-use super::{Escapes, Table};
+use super::{Escapes, HEADER, Table};
 use crate::outcome::{Result, failure};
 use crate::template::{fill, template};
-
-/// The name of the front end's upstream. That of a service begins with `doudou-`.
-const WEB: &str = "doudou_web";
 
 /// A proxy with the servers behind it.
 pub(crate) struct Proxy<'a> {
@@ -47,27 +46,39 @@ pub(crate) fn refuse_as_web<T>(package: &str) -> Result<T> {
 }
 
 impl Proxy<'_> {
+    /// Returns the prefix of all names, which alone names the front end. Names are global in both
+    /// proxies, so two files with equal ones would reach each other's services.
+    fn id(&self, listen: &str) -> String {
+        let mut hasher = fnv::FnvHasher::default();
+        (self.host, listen, &self.web).hash(&mut hasher);
+        self.upstreams.iter().for_each(|service| service.addresses.hash(&mut hasher));
+        format!("doudou_{:08x}", hasher.finish() & 0xffff_ffff)
+    }
+
     /// Returns a file for nginx's `http` block.
     pub(crate) fn nginx(&self, listen: &str) -> String {
+        let id = self.id(listen);
         let block = |name: &str, addresses: &[String]| {
             let line = |address| format!("    server {address} fail_timeout=1s;\n");
             format!("upstream {name} {{\n{}}}\n", String::from_iter(addresses.iter().map(line)))
         };
         let services = self.upstreams.iter();
-        let blocks = services
-            .map(|service| block(&format!("doudou-{}", service.package), &service.addresses));
-        let blocks = blocks.chain(self.web.is_some().then(|| block(WEB, self.web.as_slice())));
+        let blocks =
+            services.map(|service| block(&format!("{id}-{}", service.package), &service.addresses));
+        let blocks = blocks.chain(self.web.is_some().then(|| block(&id, self.web.as_slice())));
         let routes = self.table.routes.iter().map(|route| {
             let methods = route.methods().join("|");
             let path = route.path.regex(Escapes::Kept);
-            format!("    \"~^(?:{methods}) {path}(?:\\?|$)\" doudou-{};\n", route.package)
+            format!("    \"~^(?:{methods}) {path}(?:\\?|$)\" {id}-{};\n", route.package)
         });
         fill(
             template!("nginx.conf"),
             &[
                 ("upstreams", &String::from_iter(blocks)),
-                ("default", self.web.as_ref().map_or("\"\"", |_| WEB)),
+                ("default", self.web.as_ref().map_or("\"\"", |_| &id)),
                 ("listen", listen),
+                ("id", &id),
+                ("header", HEADER),
                 ("host", self.host.unwrap_or("_")),
                 ("routes", &String::from_iter(routes)),
             ],
@@ -76,27 +87,29 @@ impl Proxy<'_> {
 
     /// Returns a file for Traefik's file provider.
     pub(crate) fn traefik(&self) -> String {
+        let id = self.id("");
+        let [retry, headers] = ["retry", "headers"].map(|name| format!("{id}-{name}"));
         let mut http = json!({"middlewares": {
             // Traefik repeats only a request that it couldn't send.
-            "doudou-retry": {"retry": {"attempts": 4}},
+            &retry: {"retry": {"attempts": 4}},
             // The service would believe the client's own header.
-            "doudou-headers": {"headers": {"customRequestHeaders": {"Forwarded": ""}}},
+            &headers: {"headers": {"customRequestHeaders": {"Forwarded": "", HEADER: "1"}}},
         }});
         let host = self.host.map(|host| format!("Host(`{host}`) && ")).unwrap_or_default();
         for (number, route) in (1..).zip(&self.table.routes) {
             let methods = route.methods().join("`) || Method(`");
             let path = route.path.regex(Escapes::Either);
-            http["routers"][format!("doudou-{number:03}")] = json!({
+            http["routers"][format!("{id}-{number:03}")] = json!({
                 "rule": format!("{host}(Method(`{methods}`)) && PathRegexp(`^{path}$`)"),
                 // A router without a priority has the length of its rule.
                 "priority": 1000 + u16::from(route.path.is_literal()),
-                "middlewares": ["doudou-headers", "doudou-retry"],
-                "service": format!("doudou-{}", route.package),
+                "middlewares": [&headers, &retry],
+                "service": format!("{id}-{}", route.package),
             });
         }
         let server = |address: &str| json!({"url": format!("http://{address}")});
         for Upstream { package, addresses, health } in &self.upstreams {
-            let balancer = &mut http["services"][format!("doudou-{package}")]["loadBalancer"];
+            let balancer = &mut http["services"][format!("{id}-{package}")]["loadBalancer"];
             balancer["servers"] = addresses.iter().map(|address| server(address)).collect();
             if let Some((path, port)) = health {
                 balancer["healthCheck"] = json!({"path": path, "interval": "1s"});
@@ -105,8 +118,9 @@ impl Proxy<'_> {
         }
         if let Some(web) = &self.web {
             let rule = format!("{host}PathPrefix(`/`)");
-            http["routers"][WEB] = json!({"rule": rule, "priority": 1, "service": WEB});
-            http["services"][WEB]["loadBalancer"]["servers"] = json!([server(web)]);
+            http["routers"][&id] =
+                json!({"rule": rule, "priority": 1, "middlewares": [headers], "service": &id});
+            http["services"][&id]["loadBalancer"]["servers"] = json!([server(web)]);
         }
         let yaml = Node::from(json!({"http": http})).to_yaml();
         format!(

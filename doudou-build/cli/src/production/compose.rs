@@ -147,7 +147,15 @@ impl<'a> Project<'_, 'a> {
             return web.map_or(Ok(()), |_| Err(gateway::nothing_exposed()));
         }
         let address = |service: &Service<'_>| vec![format!("{}:{}", service.name, service.port())];
-        let routes = routes::proxy(self.system, &self.table, web, address)?.traefik();
+        let proxy = routes::proxy(self.system, &self.table, web, address)?;
+        let is_loopback = |web: &String| {
+            ["localhost:", "127.", "[::1]"].iter().any(|start| web.starts_with(start))
+        };
+        if proxy.web.as_ref().is_some_and(is_loopback) {
+            return Err(failure!("--web: this address would be the proxy's own container")
+                .help("name a container of compose.override.yaml, as in http://web:80"));
+        }
+        let routes = proxy.traefik();
         let mut digest = fnv::FnvHasher::default();
         digest.write(routes.as_bytes());
         let published = self.publish(gateway::PORT);
@@ -156,6 +164,7 @@ impl<'a> Project<'_, 'a> {
             "image": "traefik:v3.7",
             "command": [
                 "--entrypoints.public.address=:80",
+                "--entrypoints.public.transport.respondingtimeouts.readtimeout=1h",
                 "--providers.file.filename=/routes.yaml",
                 "--global.checknewversion=false",
                 "--global.sendanonymoususage=false",

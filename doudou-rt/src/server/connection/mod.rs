@@ -105,16 +105,24 @@ impl Connection {
         self.bad_head.get().is_none()
             && present.hosts == 1
             && !present.transfer_encoding
+            && !present.public
             && request.version() == Version::HTTP_11
     }
 
-    /// Returns the problem for a head that is too large, malformed or ambiguous.
+    /// Returns the problem for a head that is too large, malformed or ambiguous, or that asks the
+    /// public address for a private route.
     #[inline]
     pub(super) fn check_head(
         &self,
         request: &Request<hyper::body::Incoming>,
         present: Present,
     ) -> Option<Box<Problem>> {
+        if present.public
+            && let Some(problem) =
+                self.shared.pipeline.refuse_private(request.method(), request.uri().path())
+        {
+            return Some(problem);
+        }
         if let Some(problem) = self.bad_head.get() {
             return Some(problem.clone());
         }

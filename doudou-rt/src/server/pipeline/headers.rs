@@ -16,6 +16,8 @@ pub(crate) struct Present {
     pub(crate) request_id: bool,
     pub(crate) traceparent: bool,
     pub(crate) request_timeout: bool,
+    /// Whether the request comes through the public address.
+    pub(crate) public: bool,
 }
 
 impl Present {
@@ -31,6 +33,7 @@ impl Present {
                 "x-request-id" => present.request_id = true,
                 "traceparent" => present.traceparent = true,
                 "x-request-timeout" => present.request_timeout = true,
+                super::public::HEADER => present.public = true,
                 _ => {}
             }
             if copies_all || !PUBLIC.contains(&name) {

@@ -3,6 +3,7 @@
 mod access;
 pub(super) mod cors;
 pub(super) mod headers;
+mod public;
 mod recorded;
 
 use std::net::{IpAddr, SocketAddr};

@@ -88,7 +88,10 @@ impl History {
     pub(super) fn add(&mut self, mut record: Record) {
         // The second round finds the release before a failed one.
         for _ in 0..2 {
-            if let Some(last) = self.records.pop_if(|it| is_same(&it.workload, &record.workload)) {
+            let is_repeated = |last: &mut Record| {
+                is_same(&last.workload, &record.workload) && last.routes == record.routes
+            };
+            if let Some(last) = self.records.pop_if(is_repeated) {
                 (record.at, record.ready) = (last.at, last.ready);
                 record.settings = record.settings.or(last.settings);
             }

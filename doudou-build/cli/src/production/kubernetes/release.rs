@@ -15,7 +15,7 @@ use super::kubectl::Kubectl;
 use super::manifest::{self, GOSSIP_SECRET, NODES};
 use super::rollout::Rollout;
 use super::secret::Secret;
-use super::variables::{check_secret, warn_of_hidden};
+use super::variables::{check_root, check_secret, warn_of_hidden};
 use super::workload::{self, Live};
 use crate::outcome::{Result, failure};
 use crate::production::service::{Kind, Service, System, Variables};
@@ -120,6 +120,9 @@ impl Release {
             output::warning(format_args!(
                 "{file} has its own secrets, so those of {source} are unused"
             ));
+        }
+        if !routes.is_empty() {
+            check_root(service, file, container)?;
         }
         warn_of_hidden(service, kind, file, container, has_generated);
 

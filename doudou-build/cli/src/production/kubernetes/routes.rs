@@ -77,7 +77,14 @@ pub(super) fn prepare(
     if wanted.is_empty() {
         return Ok(Vec::new());
     }
+    let kubectl = manifest.own_kubectl();
     if service.settings.gateway.is_none() {
+        if exist(&kubectl, &service.name) {
+            let delete =
+                kubectl.advice(&format!("delete httproutes -l {SERVICE}={}", service.name));
+            return Err(failure!("{} is published, but the profile has no Gateway", service.name)
+                .help(format!("{SETTINGS}, or withdraw its routes: {delete}")));
+        }
         output::note(format_args!(
             "to publish the exposed methods of {}, {SETTINGS}",
             service.name
@@ -98,7 +105,6 @@ pub(super) fn prepare(
     let port = port.and_then(|port| port["port"].as_u64()?.try_into().ok()).ok_or_else(|| {
         failure!("{} has no {own}", manifest.file).help("add one: the public routes lead to it")
     })?;
-    let kubectl = manifest.own_kubectl();
     let objects = objects(table, service, port, kubectl.namespace())?;
     live(&kubectl, &service.name)?;
     warn_of_untrusted_proxy(system, service);

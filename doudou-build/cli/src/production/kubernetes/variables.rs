@@ -69,6 +69,17 @@ pub(super) fn check_secret(
     Ok(())
 }
 
+/// Refuses public routes below another root path than the pods will have.
+pub(super) fn check_root(service: &Service<'_>, file: &str, container: &Value) -> Result<()> {
+    let root = service.settings.config.route_root_path.as_str();
+    let fixed = written(container, "GDD_ROUTE_ROOT_PATH").map(|variable| text(&variable["value"]));
+    if fixed.is_some_and(|fixed| fixed.replace("$$", "$").trim_end_matches('/') != root) {
+        return Err(failure!("{file} has another GDD_ROUTE_ROOT_PATH than the public routes")
+            .help(format!("write `{root}` in its `env` and before the paths of its probes")));
+    }
+    Ok(())
+}
+
 /// Warns of the settings that lose against the container's `env`.
 pub(super) fn warn_of_hidden(
     service: &Service<'_>,

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use doudou_rt::{Body, Problem};
 use http_body_util::Either;
 use hyper::body::Incoming;
-use hyper::header::{FORWARDED, HeaderValue};
+use hyper::header::HeaderValue;
 use hyper::{Request, Response, StatusCode, client, server, upgrade};
 use hyper_util::rt::TokioIo;
 use regex::Regex;
@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use super::folder;
-use crate::gateway::Route;
+use crate::gateway::{HEADER, Route};
 use crate::run::signals::POLL_INTERVAL;
 
 /// The path of the documentation page.
@@ -114,7 +114,10 @@ async fn forward(
     stream.set_nodelay(true)?;
     let (mut sender, connection) = client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection.with_upgrades());
-    request.headers_mut().remove(FORWARDED);
+    for name in ["forwarded", "x-forwarded-host", "x-forwarded-proto"] {
+        request.headers_mut().remove(name);
+    }
+    request.headers_mut().insert(HEADER, HeaderValue::from_static("1"));
     request.headers_mut().insert("x-forwarded-for", HeaderValue::from_static("127.0.0.1"));
     let browser = upgrade::on(&mut request);
     let mut response = sender.send_request(request).await?;

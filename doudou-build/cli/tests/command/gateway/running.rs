@@ -57,6 +57,10 @@ fn only_public_routes_answer(port: u16) {
     assert_has(&call(port, "POST /shop/find", r#"{"children":[]}"#), &["sold out"]);
     assert_has(&call(port, "POST /process", &"x".repeat(1_500_000)), &["200 OK"]);
 
+    let own = "forwarded: host=other\r\nx-forwarded-host: other\r\nconnection: close";
+    let marks = io::read_to_string(send(port, "GET /marks", own, "").unwrap()).unwrap();
+    assert!(marks.contains("public=1") && !marks.contains("other"), "{marks}");
+
     let reaches_a_service =
         |line: &str| call(port, line, "").to_lowercase().contains("x-request-id");
     assert!(reaches_a_service("GET /people/me") && !reaches_a_service("DELETE /people/me"));
@@ -77,6 +81,7 @@ fn only_public_routes_answer(port: u16) {
         let forms = before.map(|start| format!("{start}{path}")).into_iter();
         for form in forms.chain(after.map(|end| format!("{path}{end}"))) {
             let response = call(port, &format!("GET {form}"), "");
+            assert!(!response.contains("is not public"), "only the service refused {form}");
             // Traefik encodes a `#`, which makes it a part of a public parameter.
             let is_refused = ["HTTP/1.1 404", "HTTP/1.1 400", "card 7#"];
             assert!(is_refused.iter().any(|text| response.contains(text)), "{form}: {response}");
@@ -180,6 +185,19 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     };
     let mut replicas = [first, first + 1].map(|port| (port, start("people", port, "/")));
     let _wares = start("wares", wares, "/shop");
+    // A service refuses what a proxy passes by mistake.
+    for (port, path) in
+        [(first, "/people/x%2F..%2Fme"), (first, "/go-doudou/config"), (wares, "/shop/costs")]
+    {
+        assert_has(&get(port, path).unwrap(), &["200 OK"]);
+        let passed =
+            send(port, &format!("GET {path}"), "x-doudou-public: 1\r\nconnection: close", "");
+        assert_has(
+            &passed.and_then(io::read_to_string).unwrap(),
+            &["404 Not Found", "is not public"],
+        );
+    }
+
     let routes = format!(
         "doudou routes --upstream proxied-people=127.0.0.1:{first},127.0.0.1:{} \
          --upstream proxied-wares=127.0.0.1:{wares} --format",
@@ -189,7 +207,12 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
         folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{nginx} > routes.conf")),
         ""
     );
-    folder.run(0, &format!("{routes} traefik > routes.yaml"));
+    folder.run(0, &format!("mkdir routes && {routes} traefik > routes/prod.yaml"));
+    // The files of another profile must not interfere.
+    folder.write(".env.other", "DOUDOU_HOST=other.example\nGDD_ROUTE_ROOT_PATH=/other");
+    folder.write("proxied-wares/.env.other", "GDD_ROUTE_ROOT_PATH=/shop");
+    folder.run(0, &format!("{routes} traefik --env other > routes/other.yaml"));
+    folder.run(0, &format!("{routes} nginx --env other --listen 127.0.0.1:{nginx} >> routes.conf"));
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
         .map(|kind| format!("{kind}_temp_path tmp;"))
         .concat();
@@ -208,7 +231,7 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     } else {
         let line = format!(
             "traefik --global.checknewversion=false --global.sendanonymoususage=false \
-             --entrypoints.public.address=127.0.0.1:{traefik} --providers.file.filename=routes.yaml"
+             --entrypoints.public.address=127.0.0.1:{traefik} --providers.file.directory=routes"
         );
         proxies.push((traefik, folder.start(&line)));
     }

@@ -164,8 +164,36 @@ fn wrong_options_of_a_proxy_are_explained() {
 }
 
 #[test]
+fn deploy_refuses_a_root_path_that_the_pods_lack() {
+    let folder = workspace("");
+    folder.write(".env.prod", "DOUDOU_GATEWAY=public\nDOUDOU_HOST=shop.example");
+    let release = "doudou push -p people -r team && doudou deploy -p people";
+    folder.run(0, &format!("{release} && grep x-doudou-public \"$CALLS.json\""));
+    folder.write("people/.env", "GDD_ROUTE_ROOT_PATH=/api");
+    folder.expect(2, release, &["another GDD_ROUTE_ROOT_PATH"]);
+}
+
+#[test]
+fn tools_are_published_only_on_request() {
+    let folder = workspace("");
+    declare(&folder, "wares", &["#[expose] #[tool]get /a"]);
+    assert!(!folder.run(0, "doudou routes").contains("mcp"));
+    declare(&folder, "wares", &["#[expose(mcp)] #[tool]get /a"]);
+    folder.expect(0, "doudou routes", &["POST   /shop/mcp", "oauth-protected-resource/shop/mcp"]);
+    for (routes, message) in [
+        (["#[expose(mcp)]get /a", "#[tool]get /b"], "the private tool Api::m1"),
+        (["#[expose(mcp)]get /a", "get /b"], "has no tools"),
+        (["#[expose]post /m{x}", "#[tool]get /b"], "the MCP endpoint"),
+    ] {
+        declare(&folder, "wares", &routes);
+        folder.expect(2, "doudou routes", &[message]);
+    }
+}
+
+#[test]
 fn compose_adds_a_proxy() {
     let folder = workspace("");
+    folder.expect(2, "doudou compose --web localhost:5173", &["own container"]);
     folder.expect(0, "doudou compose --web http://web", &["public address: http://localhost:8080"]);
     let file = yaml_documents(&folder.read("compose.yaml")).unwrap().remove(0);
     assert_eq!(file["services"]["doudou-proxy"]["ports"], json!(["127.0.0.1:8080:80"]));

@@ -93,15 +93,16 @@ impl PublicApi {
         Ok(Self { service, groups })
     }
 
-    /// Returns the OpenAPI document as JSON. Methods of one name get their trait as a prefix.
+    /// Returns the OpenAPI document as JSON. Each operation id begins with its trait, so that a
+    /// new method of one service renames nothing of another.
     pub fn document(&self, version: OpenApiVersion) -> String {
         let mut service = self.service.clone();
-        let wanted = self.groups.iter().flat_map(|group| {
-            let methods = self.service.methods[group.methods.clone()].iter();
-            methods.map(|method| (format!("{}_", group.name.to_lowercase()), method.name.clone()))
-        });
-        for (method, name) in service.methods.iter_mut().zip(distinct(wanted)) {
-            method.name = name;
+        let mut taken = BTreeSet::new();
+        for group in &self.groups {
+            for method in &mut service.methods[group.methods.clone()] {
+                method.name =
+                    unique(&format!("{}_{}", group.name.to_lowercase(), method.name), &mut taken);
+            }
         }
         emit::document(&service, version)
     }
@@ -139,7 +140,9 @@ fn exposed_part(member: &Member<'_>, merged: &Service) -> Service {
     let mut part = member.service.clone();
     part.methods.retain(Method::is_exposed);
     let root = PathTemplate::literal(member.root.split('/').skip(1));
+    let has_endpoint = member.exposes_tools().is_some();
     for method in &mut part.methods {
+        method.tool.take_if(|_| !has_endpoint);
         method.path.segments.splice(..0, root.segments.clone());
         method.error = method.error.map(|index| index + merged.errors.len());
     }

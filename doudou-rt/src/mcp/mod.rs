@@ -104,7 +104,7 @@ impl Endpoint {
         metadata.chain([PATH]).any(|path| router.has_path(&http::Method::POST, path))
     }
 
-    fn all_tools(&self) -> impl Iterator<Item = &'static Tool> {
+    pub(crate) fn all_tools(&self) -> impl Iterator<Item = &'static Tool> {
         self.services.iter().flat_map(|service| service.tools)
     }
 

@@ -181,7 +181,7 @@ impl Server {
                 if method.path.segments.is_empty() && !root.is_empty() {
                     routes.push(Route { path: Pattern::new(root.clone()), ..route.clone() });
                 }
-                tools.extend(is_tool(declared, method).then(|| route.clone()));
+                tools.extend(method.tool.is_some().then(|| route.clone()));
                 routes.push(route);
             }
         }
@@ -239,14 +239,6 @@ impl Server {
             service: String::new(),
             location: self.package.clone(),
         }
-    }
-}
-
-fn is_tool(declared: &Declared, method: &Method) -> bool {
-    declared.document.contains("\"x-tool\"") && {
-        let document: serde_json::Value = declared.document.parse().unwrap_or_default();
-        let item = &document["paths"][method.path.to_string().replace("{*", "{")];
-        item[method.verb.as_str().to_lowercase()].get("x-tool").is_some()
     }
 }
 

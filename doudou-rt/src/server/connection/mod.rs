@@ -7,6 +7,7 @@ pub(super) mod intercept;
 pub(super) mod limit;
 pub(super) mod pieces;
 pub(super) mod port;
+mod public;
 pub(super) mod root_path;
 pub(super) mod socket;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
@@ -117,11 +118,8 @@ impl Connection {
         request: &Request<hyper::body::Incoming>,
         present: Present,
     ) -> Option<Box<Problem>> {
-        if present.public
-            && let Some(problem) =
-                self.shared.pipeline.refuse_private(request.method(), request.uri().path())
-        {
-            return Some(problem);
+        if present.public && !self.shared.is_public(request.method(), request.uri().path()) {
+            return Some(Box::new(Problem::new(404).with_detail("this route is not public")));
         }
         if let Some(problem) = self.bad_head.get() {
             return Some(problem.clone());

@@ -33,7 +33,7 @@ impl Present {
                 "x-request-id" => present.request_id = true,
                 "traceparent" => present.traceparent = true,
                 "x-request-timeout" => present.request_timeout = true,
-                super::public::HEADER => present.public = true,
+                "x-doudou-public" => present.public = true,
                 _ => {}
             }
             if copies_all || !PUBLIC.contains(&name) {

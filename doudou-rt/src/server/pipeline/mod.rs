@@ -3,7 +3,6 @@
 mod access;
 pub(super) mod cors;
 pub(super) mod headers;
-mod public;
 mod recorded;
 
 use std::net::{IpAddr, SocketAddr};
@@ -348,7 +347,7 @@ impl Pipeline {
         }
     }
 
-    fn route(&self, index: Option<usize>) -> Option<&'static Route> {
+    pub(super) fn route(&self, index: Option<usize>) -> Option<&'static Route> {
         self.routes.get(index?).copied()
     }
 

@@ -14,6 +14,8 @@ use rustix::process::Signal;
 use super::workspace;
 use crate::support::{Folder, Running, assert_has, free_ports, get, repository, wait_until};
 
+const TOOL_CALL: &str = r#"{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"me"}}"#;
+
 /// Sends `METHOD PATH` as it is written.
 fn send(port: u16, line: &str, header: &str, body: &str) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
@@ -55,6 +57,8 @@ fn only_public_routes_answer(port: u16) {
     }
     assert_has(&call(port, "POST /find", r#"{"children":[]}"#), &["nobody"]);
     assert_has(&call(port, "POST /shop/find", r#"{"children":[]}"#), &["sold out"]);
+    assert_has(&call(port, "POST /mcp", TOOL_CALL), &["200 OK", "\"result\""]);
+    assert_has(&call(port, "POST /shop/mcp", TOOL_CALL), &["404 Not Found"]);
     assert_has(&call(port, "POST /process", &"x".repeat(1_500_000)), &["200 OK"]);
 
     let own = "forwarded: host=other\r\nx-forwarded-host: other\r\nconnection: close";
@@ -186,6 +190,9 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     let mut replicas = [first, first + 1].map(|port| (port, start("people", port, "/")));
     let _wares = start("wares", wares, "/shop");
     // A service refuses what a proxy passes by mistake.
+    let passed =
+        send(wares, "POST /shop/mcp", "x-doudou-public: 1\r\nconnection: close", TOOL_CALL);
+    assert_has(&passed.and_then(io::read_to_string).unwrap(), &["is not public"]);
     for (port, path) in
         [(first, "/people/x%2F..%2Fme"), (first, "/go-doudou/config"), (wares, "/shop/costs")]
     {

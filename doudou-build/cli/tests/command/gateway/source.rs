@@ -99,7 +99,7 @@ fn the_document_and_the_client_have_each_public_type_once() {
     for absent in ["Salary", "costs", "WaresTree"] {
         assert!(!text.contains(absent) && !client.contains(absent), "{absent}");
     }
-    assert_eq!(document["paths"]["/shop/find"]["post"]["operationId"], "wares_find");
+    assert_eq!(document["paths"]["/shop"]["get"]["operationId"], "wares_home");
 
     folder.replace("wares/src/svc.rs", "pub trait", "#[invalid(422)] pub trait");
     folder.expect(2, "doudou routes --format openapi", &["People and Wares differ"]);
@@ -177,7 +177,7 @@ fn deploy_refuses_a_root_path_that_the_pods_lack() {
 fn tools_are_published_only_on_request() {
     let folder = workspace("");
     declare(&folder, "wares", &["#[expose] #[tool]get /a"]);
-    assert!(!folder.run(0, "doudou routes").contains("mcp"));
+    assert!(!folder.run(0, "doudou routes").contains("/shop/mcp"));
     declare(&folder, "wares", &["#[expose(mcp)] #[tool]get /a"]);
     folder.expect(0, "doudou routes", &["POST   /shop/mcp", "oauth-protected-resource/shop/mcp"]);
     for (routes, message) in [

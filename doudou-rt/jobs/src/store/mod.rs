@@ -7,6 +7,7 @@
 
 mod actions;
 mod batch;
+mod causes;
 mod claims;
 mod dialect;
 #[cfg(feature = "topics")]
@@ -37,6 +38,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 pub use self::actions::{Action, Filter};
+pub use self::causes::Cause;
 pub(crate) use self::claims::{Claimed, Demand, Lease, Search};
 use self::dialect::Dialect;
 pub(crate) use self::insert::{Due, New};

@@ -87,7 +87,9 @@ impl Prepared {
             Some(redact) => redact(&job.payload, &text),
             None => text,
         };
-        error.truncate(error.floor_char_boundary(LONGEST_ERROR));
+        if error.len() > LONGEST_ERROR {
+            error.replace_range(error.floor_char_boundary(LONGEST_ERROR - '…'.len_utf8()).., "…");
+        }
         root.fail(&error);
         context.failures = failures(&job) + 1;
         context.tally.limited += u32::from(limit.is_some());

@@ -11,6 +11,7 @@ use crate::{HOUR, SECOND, counts, effects, errors, job, open, record, recorder, 
 on_each!(
     a_paused_kind_waits,
     all_jobs_that_match_are_retried_or_cancelled,
+    jobs_are_grouped_by_their_errors,
     a_retried_job_gets_its_unique_key_back_if_that_is_free,
     a_done_job_is_kept_for_its_time,
     a_snooze_uses_no_attempt,
@@ -54,6 +55,23 @@ async fn all_jobs_that_match_are_retried_or_cancelled(url: &str) {
     ] {
         assert_eq!(store.change_all(filter, Action::Cancel).await.unwrap(), expected);
     }
+}
+
+async fn jobs_are_grouped_by_their_errors(url: &str) {
+    let db = open(url).await;
+    let fail = async |attempt: Attempt| match attempt.decode::<i64>()? {
+        0 => Err(Failure::retry("é".repeat(3000))),
+        1 => Err(Failure::permanent("no address")),
+        number => Err(Failure::permanent(format!("no user {number}"))),
+    };
+    let jobs = TestWorker::new(worker(Kind::new("work", fail).backoff(HOUR)), &db).await;
+    store_all((0..105).map(|number| job(number).later(&db))).await.unwrap();
+    jobs.run_due().await;
+    let store = Store::of(&db);
+    let failed = store.causes("work", State::Failed, 1000).await.unwrap();
+    assert_eq!(Vec::from_iter(failed.iter().map(|cause| cause.jobs)), [103, 1]);
+    let retried = store.causes("work", State::Waiting, 1000).await.unwrap();
+    assert!(retried.len() == 1 && retried[0].note.error.ends_with("é…"));
 }
 
 async fn a_retried_job_gets_its_unique_key_back_if_that_is_free(url: &str) {

@@ -1,0 +1,67 @@
+//! Groups jobs by their last error.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use doudou_db::{Bound, Result};
+
+use super::{Note, State, Store, Text, format};
+use crate::context::Context;
+
+/// The number of jobs whose errors are in memory at once.
+const BATCH: usize = 100;
+
+/// Jobs of one kind whose last errors differ only in words with digits, such as ids.
+#[derive(Debug, Clone)]
+pub struct Cause {
+    /// The number of jobs.
+    pub jobs: usize,
+    /// The last error of the newest job.
+    pub note: Note,
+    /// The id of the request that stored that job.
+    pub request_id: Option<String>,
+}
+
+impl Store {
+    /// Groups the newest `limit` jobs of a kind that have failed, or for another state those that
+    /// are being retried. The largest group is the first.
+    pub async fn causes(&self, kind: &str, state: State, limit: usize) -> Result<Vec<Cause>> {
+        let due = if state == State::Failed { "NULL" } else { "NOT NULL" };
+        let mut causes = BTreeMap::new();
+        let mut last: Option<String> = None;
+        for read in (0..limit).step_by(BATCH) {
+            let sql = format!(
+                "SELECT id, context, errors FROM {} WHERE kind = ? AND due_at IS {due} \
+                 AND errors IS NOT NULL AND {}{} ORDER BY id DESC LIMIT {}",
+                self.jobs(),
+                format::is_job(),
+                if last.is_some() { " AND id < ?" } else { "" },
+                BATCH.min(limit - read),
+            );
+            let values: Vec<Bound> =
+                [kind].into_iter().chain(last.as_deref()).map(Into::into).collect();
+            let rows: Vec<(String, Text, Option<Text>)> = self.db.query(&sql, values).await?;
+            last = rows.get(BATCH - 1).map(|(id, ..)| id.clone());
+            for (_, context, errors) in rows {
+                let Some(note) = Note::read(errors).pop() else { continue };
+                let request_id = Context::read(&context.0).request_id;
+                causes
+                    .entry(outline(&note.error))
+                    .or_insert(Cause { jobs: 0, note, request_id })
+                    .jobs += 1;
+            }
+            if last.is_none() {
+                break;
+            }
+        }
+        let mut causes: Vec<Cause> = causes.into_values().collect();
+        causes.sort_by_key(|cause| Reverse(cause.jobs));
+        Ok(causes)
+    }
+}
+
+fn outline(error: &str) -> String {
+    let words =
+        error.split_inclusive(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-');
+    words.filter(|word| !word.contains(char::is_numeric)).collect()
+}

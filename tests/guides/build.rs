@@ -13,5 +13,6 @@ fn main() {
             .client(false)
             .compile(format!("{name}.rs"));
     }
+    doudou_build::compile("drill.rs");
     doudou_ddl::compile("domain");
 }

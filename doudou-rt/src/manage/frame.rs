@@ -6,7 +6,7 @@ use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 
 use super::html::Html;
 use super::with_headers;
-use crate::{Description, Response};
+use crate::Response;
 
 /// Relative path and title of each navigation entry.
 const PAGES: &[(&str, &str)] = &[
@@ -30,16 +30,15 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
 
 /// The layout shared by a server's pages.
 pub(super) struct Frame {
-    /// The names of the services.
+    /// `GDD_SERVICE_NAME`, or the names of the services.
     name: String,
     /// Whether the server runs jobs, and so has their page.
     pub(super) has_jobs: bool,
 }
 
 impl Frame {
-    pub(super) fn new(services: &[Description]) -> Self {
-        let names: Vec<&str> = services.iter().map(|service| service.name).collect();
-        let name = if names.is_empty() { "doudou".to_owned() } else { names.join(", ") };
+    pub(super) fn new(name: String) -> Self {
+        let name = if name.is_empty() { "doudou".to_owned() } else { name };
         Self { name, has_jobs: false }
     }
 
@@ -79,7 +78,7 @@ impl Frame {
              <meta name=\"color-scheme\" content=\"light dark\">\n\
              <title>{title} - {name}</title>\n\
              <link rel=\"icon\" href=\"data:,\">\n\
-             {head}<link rel=\"stylesheet\" href=\"style.css?{version}\">\n\
+             {head}<link rel=\"stylesheet\" href=\"style.css?{version}-{size}\">\n\
              </head>\n\
              <body>\n\
              <header><div class=\"bar\"><a class=\"name\" href=\"./\">{name}</a>\
@@ -89,16 +88,17 @@ impl Frame {
              {end}</body>\n\
              </html>\n",
             version = env!("CARGO_PKG_VERSION"),
+            size = STYLE.len(),
         )
     }
 }
 
 /// The name of the page at `path`.
-fn title(path: &str) -> &'static str {
+pub(super) fn title(path: &str) -> &'static str {
     PAGES.iter().find(|(place, _)| *place == path).map_or("", |(_, title)| title)
 }
 
-/// Serves the style sheet. It is cacheable because its URL includes the version.
+/// Serves the style sheet. It is cacheable because its URL includes the version and its size.
 pub(super) fn style() -> Response {
     let headers =
         [(CONTENT_TYPE, "text/css; charset=utf-8"), (CACHE_CONTROL, "private, max-age=3600")];

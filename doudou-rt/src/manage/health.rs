@@ -131,6 +131,13 @@ impl Health {
         Readiness { state: if has_failed { State::Failing } else { state }, outcomes }
     }
 
+    /// Returns the name and the error of each failing check.
+    pub(super) async fn failures(&self) -> Vec<(&str, String)> {
+        let outcomes = self.verdict().await.outcomes;
+        let pairs = self.checks.iter().zip(&*outcomes);
+        pairs.filter_map(|(check, outcome)| Some((&*check.name, outcome.error.clone()?))).collect()
+    }
+
     /// Answers a readiness probe. Errors and durations are included only with `details`.
     pub(super) async fn response(&self, details: bool) -> Response {
         let Readiness { state, outcomes } = self.verdict().await;

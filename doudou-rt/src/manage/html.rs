@@ -41,6 +41,16 @@ impl Html {
         Self(format!("<p class=\"lead\">{content}</p>\n"))
     }
 
+    /// A paragraph for each sentence.
+    pub(super) fn notes(notes: &[String]) -> Self {
+        Self::words(notes.iter().map(|note| Self::paragraph(&Self::text(note))))
+    }
+
+    /// Content that a click on `summary` reveals.
+    pub(super) fn folded(summary: &Self, content: &Self) -> Self {
+        Self(format!("<details><summary>{summary}</summary>{content}</details>"))
+    }
+
     /// The heading of a page.
     pub(super) fn title(text: impl Display) -> Self {
         Self(format!("<h1>{}</h1>\n", Escaped(text)))

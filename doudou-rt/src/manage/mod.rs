@@ -19,6 +19,7 @@ mod requests;
 mod routes;
 mod settings;
 pub(crate) mod single_page;
+mod status;
 mod swagger;
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 mod tables;
@@ -43,11 +44,11 @@ use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use node::Node;
 use serde_json::Value;
+pub(crate) use status::{Sources, Watch};
 
 use crate::config::Setting;
 use crate::metrics::Metrics;
 use crate::path::{RootPath, canonical};
-use crate::recording::Records;
 use crate::registry::Registry;
 use crate::{Body, Config, Description, Problem, Response, Route, config};
 
@@ -100,7 +101,7 @@ pub(crate) fn route(routes: &[Route], path: &str) -> Option<usize> {
             path.starts_with(folder) && path.ends_with(end)
         }
         None if route.path == PREFIX => {
-            matches!(path.strip_prefix(BARE_PREFIX), Some("" | "/" | "/style.css"))
+            matches!(path.strip_prefix(BARE_PREFIX), Some("" | "/" | "/style.css" | "/status.json"))
         }
         None => path
             .strip_prefix(route.path)
@@ -123,8 +124,7 @@ pub(crate) struct Manage {
     node: Node,
     /// The cluster view; `None` in standalone mode.
     cluster: Option<Cluster>,
-    /// The recorded requests; `None` if the server doesn't record.
-    records: Option<Arc<Records>>,
+    watch: Option<Arc<Watch>>,
     metrics: Arc<Metrics>,
     health: Arc<Health>,
     /// Whether the health endpoints are enabled.
@@ -147,7 +147,7 @@ impl Manage {
         Self {
             access: Access::new(&config.manage_user, config.manage_pass.expose()),
             root: config.route_root_path.clone(),
-            frame: Frame::new(services),
+            frame: Frame::new(crate::registry::service_name(config, services)),
             services: services.to_vec(),
             documents: document::all(
                 services,
@@ -158,7 +158,7 @@ impl Manage {
             settings: config::settings(config, overrides),
             node: Node::new(config, services, address),
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
-            records: None,
+            watch: None,
             metrics,
             health,
             serves_health: overrides.health_enabled().unwrap_or(true),
@@ -184,9 +184,9 @@ impl Manage {
         Ok(text)
     }
 
-    /// Shows the recorded requests.
-    pub(crate) fn with_records(self, records: Option<Arc<Records>>) -> Self {
-        Self { records, ..self }
+    /// Shows the status and the recorded requests.
+    pub(crate) fn with_watch(self, watch: Option<Arc<Watch>>) -> Self {
+        Self { watch, ..self }
     }
 
     /// Whether `path` is a management path.
@@ -226,24 +226,9 @@ impl Manage {
 
     async fn resource(&self, place: &str, head: &Parts) -> Option<Response> {
         Some(match place {
-            "" => {
-                let verdict = self.health.verdict().await;
-                let cluster = self.cluster.as_ref().map(Cluster::summary);
-                let facts = self.node.facts(verdict.state, cluster);
-                let activity = match &self.records {
-                    Some(records) => Some(requests::overview(records).await),
-                    None => None,
-                };
-                let content = overview::html(
-                    &facts,
-                    &self.health.html(&verdict),
-                    activity.as_ref(),
-                    &self.documents,
-                    self.cluster.is_some(),
-                    self.serves_health,
-                    self.frame.has_jobs,
-                );
-                self.frame.page("./", &Html::default(), &content)
+            "" => self.overview().await,
+            "status.json" => {
+                json_response(&serde_json::json!(status::Status::read(self.watch.as_ref()?).await))
             }
             "style.css" => frame::style(),
             "config/filter.js" => filter::script(),
@@ -276,7 +261,9 @@ impl Manage {
             }
             ("requests", as_json) => {
                 let query = head.uri.query().unwrap_or_default();
-                requests::answer(self.records.as_deref(), &self.frame, query, as_json).await
+                let records =
+                    self.watch.as_ref().and_then(|watch| watch.sources.records.as_deref());
+                requests::answer(records, &self.frame, query, as_json).await
             }
             ("config", true) => {
                 json_response(&settings::json(&config::all_settings(&self.settings)))

@@ -1,74 +1,39 @@
-//! The overview page.
+//! The overview page: the state of the cluster, and then the facts of this node.
 
-use super::document::Document;
+use super::cluster::Cluster;
 use super::html::Html;
+use super::status::Status;
+use super::{Manage, requests};
+use crate::Response;
 
-/// Renders the node's facts, its checks, its recent activity and the list of pages.
-pub(super) fn html(
-    facts: &Html,
-    checks: &Html,
-    activity: Option<&Html>,
-    documents: &[Document],
-    is_in_cluster: bool,
-    serves_health: bool,
-    has_jobs: bool,
-) -> Html {
-    let registry = if is_in_cluster {
-        "cluster nodes, their states and events"
-    } else {
-        "this standalone node"
-    };
-    let mut rows = vec![
-        row(&["doc"], "Documentation", "every operation, to read and to try out"),
-        row(&["routes", "routes.json"], "Routes", "methods, paths, security and roles"),
-        row(&["requests"], "Requests", "what each request did, on every node"),
-        row(&["config", "config.json"], "Configuration", "each variable's value and source"),
-        row(&["registry", "registry.json"], "Registry", registry),
-        #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
-        row(
-            &["tables", "tables.json"],
-            "Tables",
-            "the versions that use the database, and pending changes",
-        ),
-    ];
-    if has_jobs {
-        rows.push(row(
-            &["jobs", "jobs.json"],
-            "Jobs",
-            "waiting, running and failed jobs, and schedules",
+impl Manage {
+    pub(super) async fn overview(&self) -> Response {
+        let mut html = match &self.watch {
+            Some(watch) => Status::read(watch).await.html(),
+            None => Html::default(),
+        };
+        let verdict = self.health.verdict().await;
+        html.push(&Html::heading("This node"));
+        html.push(&self.node.facts(verdict.state, self.cluster.as_ref().map(Cluster::summary)));
+        html.push(&self.health.html(&verdict));
+        let mut html = requests::live("status", 5, &html);
+
+        let mut paths = vec!["status.json".to_owned(), "prometheus".to_owned()];
+        for document in &self.documents {
+            paths.extend(["json", "yaml"].map(|format| match self.documents.len() {
+                1 => format!("openapi.{format}"),
+                _ => document.path(format),
+            }));
+        }
+        if self.serves_health {
+            paths.extend(["health/live".into(), "health/ready".into()]);
+        }
+        let links = Html::words(paths.iter().map(|path| Html::link(path, &Html::text(path))));
+        html.push(&Html::element(
+            "p",
+            [("class", &"evidence")],
+            &Html::words([Html::faint("For programs:"), links]),
         ));
+        requests::page(&self.frame, "./", &html)
     }
-    let description = "the document as JSON or YAML";
-    match documents {
-        [_] => rows.push(row(&["openapi.json", "openapi.yaml"], "OpenAPI", description)),
-        _ => rows.extend(documents.iter().map(|document| {
-            let name = format!("OpenAPI of {}", document.name);
-            row(&[&document.path("json"), &document.path("yaml")], &name, description)
-        })),
-    }
-    rows.push(row(&["prometheus"], "Metrics", "requests, times and the process, for Prometheus"));
-    if serves_health {
-        rows.extend([
-            row(&["health/live"], "Liveness", "succeeds while the process runs; needs no password"),
-            row(
-                &["health/ready"],
-                "Readiness",
-                "succeeds while ready for requests; needs no password",
-            ),
-        ]);
-    }
-    let mut html = facts.clone();
-    html.push(checks);
-    if let Some(activity) = activity {
-        html.push(activity);
-        html.push(&Html::heading("Pages"));
-    }
-    html.push(&Html::table(["Page", "Paths", "Description"], rows));
-    html
-}
-
-/// Renders the row of a page, with a link to each of its formats.
-fn row(paths: &[&str], name: &str, description: &str) -> [Html; 3] {
-    let links = paths.iter().map(|path| Html::link(path, &Html::code(path)));
-    [Html::text(name), Html::words(links), Html::text(description)]
 }

@@ -62,7 +62,9 @@ impl Tables {
             let versions = survey.versions().map(|it| {
                 let state = match it.needed_for {
                     _ if it.id == *own => Html::badge("set", "this one"),
-                    Some(time) => Html::text(format_args!("kept working for {}", Span(time))),
+                    Some(time) => {
+                        Html::text(format_args!("will be kept working for {}", Span(time)))
+                    }
                     None => Html::faint("gone"),
                 };
                 [

@@ -1,6 +1,7 @@
 //! Prometheus metrics for requests, connections and the process.
 
 mod process;
+mod reading;
 mod shared;
 
 use std::sync::OnceLock;
@@ -13,6 +14,7 @@ use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts,
     Registry, TextEncoder,
 };
+pub(crate) use reading::Reading;
 pub(crate) use shared::shared;
 
 use crate::service::version;

@@ -5,11 +5,17 @@ use std::time::Duration;
 
 use doudou_context::recording::{Entry, Outcome};
 
+use super::part::caller_name;
+
 /// The number of requests in a list without `limit`.
 const DEFAULT_LIMIT: usize = 100;
 const MAX_LIMIT: usize = 1000;
 
+/// Maximum bytes of the parameters as JSON. They must fit into a question to a member.
+const LONGEST: usize = 800;
+
 /// The conditions that a listed request meets.
+#[derive(Default)]
 pub(crate) struct Filter {
     /// A part of the route, in lower case.
     route: String,
@@ -17,6 +23,10 @@ pub(crate) struct Filter {
     slow: Duration,
     /// The start of the request id.
     id: String,
+    tenant: Option<String>,
+    caller: Option<String>,
+    /// The name of a service or of a node.
+    service: Option<String>,
     pub(super) limit: usize,
 }
 
@@ -28,13 +38,10 @@ enum Status {
 impl Filter {
     /// Parses the parameters. Empty ones are ignored. The error names the accepted values.
     pub(crate) fn parse(parameters: &[(String, String)]) -> Result<Self, String> {
-        let mut filter = Self {
-            route: String::new(),
-            status: None,
-            slow: Duration::ZERO,
-            id: String::new(),
-            limit: DEFAULT_LIMIT,
-        };
+        if serde_json::json!(parameters).to_string().len() > LONGEST {
+            return Err(format!("the filters must be shorter than {LONGEST} bytes together"));
+        }
+        let mut filter = Self { limit: DEFAULT_LIMIT, ..Self::default() };
         for (name, value) in parameters {
             let value = value.trim();
             let wrong = |accepted: &str| format!("`{name}` must be {accepted}, not `{value}`");
@@ -42,6 +49,9 @@ impl Filter {
                 _ if value.is_empty() => {}
                 "route" => filter.route = value.to_lowercase(),
                 "id" => value.clone_into(&mut filter.id),
+                "tenant" => filter.tenant = Some(value.to_owned()),
+                "caller" => filter.caller = Some(value.to_owned()),
+                "service" => filter.service = Some(value.to_owned()),
                 "status" => {
                     let accepted = "a status like `404`, a class like `5xx`, or `failed`";
                     filter.status = Some(status(value).ok_or_else(|| wrong(accepted))?);
@@ -58,7 +68,8 @@ impl Filter {
                 }
                 _ => {
                     return Err(format!(
-                        "there is no filter `{name}`; use `route`, `status`, `slow`, `id` or `limit`"
+                        "there is no filter `{name}`; use `route`, `status`, `slow`, `service`, \
+                         `tenant`, `caller`, `id` or `limit`"
                     ));
                 }
             }
@@ -66,16 +77,29 @@ impl Filter {
         Ok(filter)
     }
 
+    /// Whether the requests of a node are wanted.
+    pub(super) fn covers(&self, service: &str, node: &str) -> bool {
+        self.service.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(service) || name == node)
+    }
+
     /// Whether an entry meets the conditions. `title` returns its route.
     pub(super) fn matches(&self, entry: &Entry, title: impl FnOnce() -> String) -> bool {
         let has_status = match (&self.status, entry.outcome) {
             (None, _) => true,
-            (Some(Status::Failed), outcome) => outcome.is_failure(),
+            (Some(Status::Failed), _) => entry.has_failed(),
             (Some(Status::Codes(codes)), Outcome::Status(status)) => codes.contains(&status),
             (Some(Status::Codes(_)), _) => false,
         };
         has_status
-            && entry.duration.unwrap_or_default() >= self.slow
+            && entry.took() >= self.slow
+            && self
+                .tenant
+                .as_ref()
+                .is_none_or(|name| entry.tenant.is_some_and(|own| entry.text(own) == *name))
+            && self
+                .caller
+                .as_ref()
+                .is_none_or(|name| name.eq_ignore_ascii_case(&caller_name(entry)))
             && entry.text(entry.id).starts_with(&self.id)
             && (self.route.is_empty() || title().to_lowercase().contains(&self.route))
     }

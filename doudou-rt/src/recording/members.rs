@@ -1,56 +1,40 @@
 //! Asks the other members of the cluster for their records, and answers them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
-use doudou_cluster::node::{Asker, Questions};
 use doudou_cluster::{Member, Members};
 use doudou_context::recording::{Kind, Origin};
 use serde::{Deserialize, Serialize};
-use tokio::task::JoinSet;
 
-use super::Records;
 use super::part::{Part, Span, caller};
-use crate::registry::Registry;
-
-/// The time that a member has to answer.
-const TIMEOUT: Duration = Duration::from_secs(3);
+use super::peers::{listens_at, member_at};
+use super::{Filter, Peers, Question, Records, Summary};
 
 /// Up to this size all members are asked, which also finds jobs and nodes behind a proxy.
 const SMALL_CLUSTER: usize = 16;
 
-/// Maximum number of members that are asked for one page.
-const MAX_ASKED: usize = 64;
-
-/// Maximum number of pairs on the map of services.
-const MAX_EDGES: usize = 60;
+/// Maximum number of a node's callers on the map, and of its callees.
+const MAX_NEIGHBOURS: usize = 30;
 
 /// The name of all callers that aren't recorded services.
 const CLIENTS: &str = "clients";
-
-/// The cluster of a node that records.
-pub(super) struct Cluster {
-    pub(super) registry: Registry,
-    pub(super) questions: Arc<Questions>,
-    /// Whether the management pages have a password.
-    pub(super) has_password: bool,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Question {
-    Parts(String),
-    Edges,
-}
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Reply {
     Parts(Vec<Part>),
     Edges(BTreeSet<(String, String)>),
-    Refused,
+    List(Vec<Summary>),
+}
+
+/// The matching requests of a cluster.
+#[derive(Serialize)]
+pub(crate) struct List {
+    /// The requests, from the newest.
+    pub(crate) requests: Vec<Summary>,
+    /// A sentence for each reason why requests may be absent.
+    pub(crate) notes: Vec<String>,
 }
 
 /// The parts of a request that the cluster remembers.
@@ -63,23 +47,47 @@ pub(super) struct Gathered {
 }
 
 impl Records {
-    pub(super) fn answer_members(self: &Arc<Self>) {
-        let Some(cluster) = &self.cluster else { return };
-        let records = Arc::downgrade(self);
-        cluster.questions.answer_with(move |asker, question| {
-            let reply = records.upgrade().and_then(|records| records.reply(asker, question));
-            reply.and_then(|reply| serde_json::to_vec(&reply).ok()).unwrap_or_default()
-        });
+    /// Answers a member's question about the records.
+    pub(crate) fn reply(&self, question: Question) -> Option<Vec<u8>> {
+        let reply = match question {
+            Question::Parts(id) => Reply::Parts(self.parts(&id)),
+            Question::Edges => Reply::Edges(self.edges()),
+            Question::List(filter) => Reply::List(self.own_list(&Filter::parse(&filter).ok()?)),
+            Question::Status => return None,
+        };
+        serde_json::to_vec(&reply).ok()
     }
 
-    fn reply(&self, asker: Asker, question: &[u8]) -> Option<Reply> {
-        if !self.cluster.as_ref()?.admits(asker) {
-            return Some(Reply::Refused);
+    /// Lists the requests and jobs of all members. The error is a mistake in the parameters.
+    pub(crate) async fn list(&self, parameters: &[(String, String)]) -> Result<List, String> {
+        let filter = Filter::parse(parameters)?;
+        let mut requests = self.own_list(&filter);
+        let mut notes = Vec::new();
+        if let Some(cluster) = &self.cluster {
+            let members = cluster.registry.members();
+            let mut others = Peers::servers(&members);
+            others.retain(|member| {
+                member
+                    .record
+                    .as_ref()
+                    .is_none_or(|record| filter.covers(&record.service, &member.name))
+            });
+            for (name, reply) in cluster.ask(&others, &Question::List(parameters.to_vec())).await {
+                match reply {
+                    Ok(Reply::List(more)) => requests.extend(more),
+                    other => notes.extend(other.err().map(|reason| format!("{name} {reason}."))),
+                }
+            }
         }
-        Some(match serde_json::from_slice(question).ok()? {
-            Question::Parts(id) => Reply::Parts(self.parts(&id)),
-            Question::Edges => Reply::Edges(self.own_edges()),
-        })
+        requests.sort_by(|one, other| one.age_ms.total_cmp(&other.age_ms));
+        if requests.len() > filter.limit {
+            requests.truncate(filter.limit);
+            notes.push(format!(
+                "Only the newest {} are listed; a filter finds older ones.",
+                filter.limit
+            ));
+        }
+        Ok(List { requests, notes })
     }
 
     /// Collects the parts of a request, following its calls and its callers from node to node.
@@ -88,14 +96,14 @@ impl Records {
         let Some(cluster) = &self.cluster else { return gathered };
         let members = cluster.registry.members();
         gathered.asked.insert(members.this.clone(), FORGOTTEN);
-        let is_small = members.active().count() <= SMALL_CLUSTER;
+        let asks_all = members.active().count() <= SMALL_CLUSTER || gathered.parts.is_empty();
         loop {
             let is_wanted = |member: &&Member| {
                 !gathered.asked.contains_key(&member.name)
-                    && (is_small || gathered.parts.iter().any(|it| involves(it, member, &members)))
+                    && (asks_all || gathered.parts.iter().any(|it| involves(it, member, &members)))
             };
-            let room = MAX_ASKED.saturating_sub(gathered.asked.len());
-            let next: Vec<&Member> = members.active().filter(is_wanted).take(room).collect();
+            let next: Vec<&Member> =
+                Peers::servers(&members).into_iter().filter(is_wanted).collect();
             if next.is_empty() {
                 break;
             }
@@ -105,8 +113,7 @@ impl Records {
                         gathered.parts.extend(parts);
                         FORGOTTEN
                     }
-                    Ok(_) => "answers only members with a key; set GDD_MEM_SECRET_KEY on all nodes",
-                    Err(reason) => reason,
+                    other => other.err().unwrap_or(FORGOTTEN),
                 };
                 gathered.asked.insert(name, reason);
             }
@@ -115,31 +122,8 @@ impl Records {
         gathered
     }
 
-    /// Returns the pairs of caller and callee in the records of one member of each service.
-    pub(crate) async fn edges(&self) -> Vec<(String, String)> {
-        let mut edges = self.own_edges();
-        if let Some(cluster) = &self.cluster {
-            let members = cluster.registry.members();
-            let mut services = BTreeSet::from([self.service.as_str()]);
-            let mut others = Vec::new();
-            for member in members.active() {
-                if let Some(record) = &member.record
-                    && others.len() < MAX_ASKED
-                    && services.insert(&record.service)
-                {
-                    others.push(member);
-                }
-            }
-            for (_, reply) in cluster.ask(&others, &Question::Edges).await {
-                if let Ok(Reply::Edges(more)) = reply {
-                    edges.extend(more);
-                }
-            }
-        }
-        edges.into_iter().take(MAX_EDGES).collect()
-    }
-
-    fn own_edges(&self) -> BTreeSet<(String, String)> {
+    /// Returns the pairs of caller and callee in this node's records.
+    pub(crate) fn edges(&self) -> BTreeSet<(String, String)> {
         let (mut callers, mut origins) = (BTreeSet::new(), BTreeSet::new());
         for recording in self.recorder.recordings() {
             let entry = recording.entry();
@@ -150,51 +134,45 @@ impl Records {
                 origins.extend(entry.text(span.text).split_once(' ').map(|(_, it)| it.to_owned()));
             }
         }
-        let members = self.cluster.as_ref().map(|cluster| cluster.registry.members());
-        let callees = origins.into_iter().map(|origin| {
-            let member = members.as_ref().and_then(|members| member_at(members, &origin));
-            member.and_then(|it| it.record.as_ref()).map_or(origin, |it| it.service.clone())
-        });
-        let incoming = callers.into_iter().map(|caller| (caller, self.service.clone()));
-        let outgoing = callees.map(|callee| (self.service.clone(), callee));
-        incoming.take(MAX_EDGES / 2).chain(outgoing.take(MAX_EDGES / 2)).collect()
+        let callees = origins.iter().map(|origin| self.callee(origin)).collect();
+        let incoming = limited(callers, "callers").map(|caller| (caller, self.service.clone()));
+        let outgoing = limited(callees, "callees").map(|callee| (self.service.clone(), callee));
+        incoming.chain(outgoing).collect()
     }
+
+    /// Returns the service at an origin, or the origin if it is no member's.
+    pub(crate) fn callee(&self, origin: &str) -> String {
+        let service = self.cluster.as_ref().and_then(|cluster| cluster.service_at(origin));
+        service.unwrap_or_else(|| origin.to_owned())
+    }
+}
+
+/// Replaces the names beyond the limit by their number.
+fn limited(names: BTreeSet<String>, noun: &str) -> impl Iterator<Item = String> {
+    let rest = names.len().saturating_sub(MAX_NEIGHBOURS);
+    names.into_iter().take(MAX_NEIGHBOURS).chain((rest > 0).then(|| format!("{rest} more {noun}")))
 }
 
 const FORGOTTEN: &str = "has no record: the request still runs, or newer ones have displaced it";
 
-impl Cluster {
-    /// Whether the asker may read the records. Without a key anyone can reach the gossip port, so
-    /// the rule of the management pages applies: this machine, and only without a password.
-    fn admits(&self, asker: Asker) -> bool {
-        let is_here = asker.ip.is_loopback() || own_ip(&self.registry.members()) == Some(asker.ip);
-        asker.has_key || is_here && !self.has_password
-    }
-
-    /// Asks members at the same time. Returns each name with its reply, or the reason for none.
-    async fn ask(
-        &self,
-        members: &[&Member],
-        question: &Question,
-    ) -> BTreeMap<Arc<str>, Result<Reply, &'static str>> {
-        const SILENT: &str = "doesn't answer";
-        const NOT_RECORDING: &str = "doesn't record; update it, or set GDD_RECORD=on";
-        let question: Arc<[u8]> = serde_json::to_vec(question).unwrap_or_default().into();
-        let mut tasks = JoinSet::new();
-        for member in members {
-            let (name, address) = (member.name.clone(), member.address);
-            let (questions, question) = (self.questions.clone(), question.clone());
-            tasks.spawn(async move {
-                let answer = questions.ask(address, &question, TIMEOUT).await.ok_or(SILENT);
-                let read = |it: Vec<u8>| serde_json::from_slice(&it).map_err(|_| NOT_RECORDING);
-                (name, answer.and_then(read))
-            });
-        }
-        tasks.join_all().await.into_iter().collect()
-    }
-}
-
 impl Gathered {
+    /// Returns a sentence for each reason why parts may be absent.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let silent = self.asked.iter().filter(|(_, reason)| **reason != FORGOTTEN);
+        let mut notes: Vec<_> = silent.map(|(name, reason)| format!("{name} {reason}.")).collect();
+        for Part { earlier, summary, .. } in self.parts.iter().filter(|part| part.earlier > 0) {
+            notes.push(format!(
+                "{earlier} earlier records with this id on {} are left out.",
+                summary.node
+            ));
+        }
+        let mut others = self.members.iter().flat_map(|members| Peers::servers(members));
+        if others.any(|member| !self.asked.contains_key(&member.name)) {
+            notes.push("Only members along the calls were asked, so a job may be absent.".into());
+        }
+        notes
+    }
+
     /// Returns whether a member listens at an origin, and why its part is missing.
     pub(super) fn why_missing(&self, origin: &str) -> (bool, String) {
         let Some(member) = self.members.as_ref().and_then(|it| member_at(it, origin)) else {
@@ -202,7 +180,7 @@ impl Gathered {
         };
         let reason = match self.asked.get(&member.name) {
             Some(reason) => reason,
-            None if member.state.is_active() => "wasn't asked, because too many nodes took part",
+            None if member.state.is_active() => "wasn't asked",
             None => "is no longer running",
         };
         (true, format!("{} {reason}", member.name))
@@ -214,24 +192,4 @@ fn involves(part: &Part, member: &Member, members: &Members) -> bool {
     let is_caller = member.record.as_ref().is_some_and(|it| it.service == part.summary.caller);
     is_caller
         || part.spans.iter().filter_map(Span::origin).any(|it| listens_at(member, it, members))
-}
-
-fn member_at<'a>(members: &'a Members, origin: &str) -> Option<&'a Member> {
-    members.active().chain(&members.all).find(|member| listens_at(member, origin, members))
-}
-
-/// Whether a member serves the origin `SCHEME://HOST:PORT`.
-fn listens_at(member: &Member, origin: &str, members: &Members) -> bool {
-    let authority = origin.split_once("://").and_then(|(_, rest)| rest.rsplit_once(':'));
-    let (Some((host, port)), Some(record)) = (authority, &member.record) else { return false };
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
-    let is_local = host == "localhost" || ip.is_some_and(|ip| ip.is_loopback());
-    port.parse() == Ok(record.port)
-        && (ip == Some(member.address.ip())
-            || record.host.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(host))
-            || is_local && own_ip(members) == Some(member.address.ip()))
-}
-
-fn own_ip(members: &Members) -> Option<IpAddr> {
-    Some(members.get(&members.this)?.address.ip())
 }

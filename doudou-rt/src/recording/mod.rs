@@ -1,27 +1,29 @@
 //! Reads the recorded requests of this node and of its cluster. `doudou-context` records them.
 
 mod filter;
+mod lines;
 mod members;
 #[cfg(feature = "otlp")]
 mod otlp;
 mod part;
+mod peers;
 mod subscriber;
 mod waterfall;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
-use doudou_cluster::node::Questions;
-use doudou_context::recording::{Entry, Interval, Origin, Recorder};
-pub(crate) use filter::Filter;
-use members::Cluster;
+use doudou_context::recording::{Entry, Origin, Recorder};
+use filter::Filter;
+pub(crate) use lines::{Millis, REPEATED, short_sql};
+pub(crate) use members::List;
 use part::Part;
-pub(crate) use part::Summary;
+pub(crate) use part::{Summary, cut};
+pub(crate) use peers::{Peers, Question};
 pub(crate) use subscriber::RecordingLayer;
 pub(crate) use waterfall::{Row, Waterfall};
 
 use crate::config::host_name;
 use crate::context::secrets::SecretNames;
-use crate::registry::Registry;
 use crate::service::BoxFuture;
 use crate::{Config, Description, Route};
 
@@ -36,25 +38,26 @@ pub(crate) struct Records {
     pub(crate) recorder: Arc<Recorder>,
     service: String,
     /// `METHOD /pattern` of each route.
-    routes: Vec<String>,
+    pub(crate) routes: Vec<String>,
     secret_names: Arc<SecretNames>,
     scheme: &'static str,
-    cluster: Option<Cluster>,
+    cluster: Option<Arc<Peers>>,
+    /// The reason why the collector didn't take the last spans.
+    pub(crate) export_error: Arc<Mutex<Option<String>>>,
 }
 
 impl Records {
-    /// Creates a recorder that keeps `limit` bytes. In a cluster, it also answers the other members.
+    /// Creates a recorder that keeps `limit` bytes.
     pub(crate) fn new(
         config: &Config,
         limit: usize,
         services: &[Description],
         routes: &[&Route],
-        cluster: Option<(Registry, Arc<Questions>)>,
+        cluster: Option<Arc<Peers>>,
     ) -> Arc<Self> {
         let service = crate::registry::service_name(config, services);
         let root = &config.route_root_path;
-        let has_password = !config.manage_pass.expose().is_empty();
-        let records = Arc::new(Self {
+        Arc::new(Self {
             recorder: Recorder::new(&service, limit),
             service,
             routes: routes
@@ -63,14 +66,9 @@ impl Records {
                 .collect(),
             secret_names: Arc::new(SecretNames::new(&config.log_redact, routes)),
             scheme: if config.tls_cert.as_os_str().is_empty() { "http" } else { "https" },
-            cluster: cluster.map(|(registry, questions)| Cluster {
-                registry,
-                questions,
-                has_password,
-            }),
-        });
-        records.answer_members();
-        records
+            cluster,
+            export_error: Arc::default(),
+        })
     }
 
     /// Whether spans go to a collector, which needs a recorder even if that keeps nothing. Warns if
@@ -101,7 +99,7 @@ impl Records {
         self.cluster.as_ref().map_or_else(host_name, |it| it.registry.members().this.to_string())
     }
 
-    fn route(&self, index: usize) -> &str {
+    pub(crate) fn route(&self, index: usize) -> &str {
         self.routes.get(index).map_or("unmatched", String::as_str)
     }
 
@@ -113,14 +111,18 @@ impl Records {
         }
     }
 
-    /// Returns this node's matching requests and jobs, from the newest.
-    pub(crate) fn list(&self, filter: &Filter) -> Vec<Summary> {
+    /// Returns this node's matching requests and jobs, from the newest. One beyond the limit tells
+    /// that there are more.
+    fn own_list(&self, filter: &Filter) -> Vec<Summary> {
         let node = self.node();
+        if !filter.covers(&self.service, &node) {
+            return Vec::new();
+        }
         let summaries = self.recorder.recordings().into_iter().filter_map(|recording| {
             let entry = recording.entry();
             filter.matches(&entry, || self.title(&entry)).then(|| self.summary(&entry, &node))
         });
-        summaries.take(filter.limit).collect()
+        summaries.take(filter.limit + 1).collect()
     }
 
     /// Returns this node's newest entries with a request id, from the oldest of them.
@@ -128,11 +130,16 @@ impl Records {
         let (node, mut bytes, mut parts) = (self.node(), 0, Vec::new());
         for recording in self.recorder.recordings() {
             let entry = recording.entry();
-            if entry.text(entry.id) == id && parts.len() < MAX_PARTS && bytes < MAX_TEXT {
+            if entry.text(entry.id) != id {
+                continue;
+            }
+            if parts.len() < MAX_PARTS && bytes < MAX_TEXT {
                 let part = self.part(&entry, &node);
                 // A span has about 150 bytes of JSON beside its text.
                 bytes += part.spans.iter().map(|span| span.name.len() + 150).sum::<usize>();
                 parts.push(part);
+            } else if let Some(oldest) = parts.last_mut() {
+                oldest.earlier += 1;
             }
         }
         parts.reverse();
@@ -142,13 +149,14 @@ impl Records {
     /// Returns the waterfall of a request id, or `None` if no node remembers it.
     pub(crate) async fn waterfall(&self, id: &str) -> Option<Waterfall> {
         let gathered = self.gather(id).await;
-        Waterfall::new(id, &gathered.parts, &|origin| gathered.why_missing(origin))
+        let why_missing = |origin: &str| gathered.why_missing(origin);
+        let waterfall = Waterfall::new(self, &gathered.parts, &why_missing)?;
+        Some(Waterfall { notes: gathered.notes(), ..waterfall })
     }
 
-    /// Returns each route with recent requests, and its intervals from the oldest.
-    pub(crate) fn activity(&self) -> Vec<(&str, Vec<Interval>)> {
-        let routes = self.recorder.activity().into_iter();
-        routes.map(|(route, intervals)| (self.route(route), intervals)).collect()
+    /// Returns the waterfall of one entry, without the parts of its callees.
+    pub(crate) fn own_waterfall(&self, entry: &Entry) -> Option<Waterfall> {
+        Waterfall::new(self, &[self.part(entry, "")], &|_| (false, String::new()))
     }
 }
 

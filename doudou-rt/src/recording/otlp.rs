@@ -6,8 +6,7 @@
 //! show the same. They are exported when their request ends. This is a cargo feature, because its
 //! crates would slow down every build.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, SystemTime};
 
 use doudou_context::recording::{Entry, Exporter, Origin, Traced};
@@ -21,10 +20,15 @@ use opentelemetry_sdk::trace::{
     BatchSpanProcessor, Config, SamplingDecision, SpanData, SpanEvents, SpanExporter, SpanLinks,
     SpanProcessor,
 };
+use tracing::instrument::WithSubscriber as _;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::{self, Layer, SubscriberExt as _};
 
 use super::Records;
 use super::part::{Part, Span};
+use super::subscriber::Line;
 use crate::context::TraceContext;
+use crate::context::redact::Redactor;
 use crate::service::BoxFuture;
 
 /// The time for which a stopping server waits for the collector.
@@ -43,22 +47,45 @@ struct Otlp {
 #[derive(Debug)]
 struct Collector {
     exporter: opentelemetry_otlp::SpanExporter,
-    is_down: AtomicBool,
+    error: Arc<Mutex<Option<String>>>,
+    rejection: Rejection,
+    /// Takes the exporter's own log lines, which it writes for every batch.
+    listener: tracing::Dispatch,
+}
+
+/// The collector's reason for rejecting a part of a batch. The exporter only logs it.
+#[derive(Debug, Clone, Default)]
+struct Rejection(Arc<Mutex<Option<String>>>);
+
+impl<S: tracing::Subscriber> Layer<S> for Rejection {
+    fn on_event(&self, event: &tracing::Event<'_>, _: layer::Context<'_, S>) {
+        if event.metadata().name().ends_with("PartialSuccess") {
+            let text = "the collector rejects spans:".to_owned();
+            let mut line = Line { text, redactor: Redactor::new(Arc::default()) };
+            event.record(&mut line);
+            *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(line.text);
+        }
+    }
 }
 
 impl SpanExporter for Collector {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
-        let result = self.exporter.export(batch).await;
-        match (self.is_down.swap(result.is_err(), Ordering::Relaxed), result) {
-            (false, Err(error)) => tracing::warn!(
-                %error,
-                "spans are dropped until the collector takes them. OTEL_EXPORTER_OTLP_ENDPOINT must \
-                 name its port for HTTP, usually 4318, not 4317 for gRPC; https needs the feature \
-                 `client-tls`"
-            ),
-            (true, Ok(())) => tracing::info!("the collector takes spans again"),
+        let error = match self.exporter.export(batch).with_subscriber(self.listener.clone()).await {
+            Ok(()) => self.rejection.0.lock().unwrap_or_else(PoisonError::into_inner).take(),
+            Err(error) => Some(doudou_text::secret::hide(&format!(
+                "{error}. OTEL_EXPORTER_OTLP_ENDPOINT must name the collector's port for HTTP, \
+                 usually 4318, not 4317 for gRPC; https needs the feature `client-tls`"
+            ))),
+        };
+        let mut last = self.error.lock().unwrap_or_else(PoisonError::into_inner);
+        match (&*last, &error) {
+            (None, Some(error)) => {
+                tracing::warn!(error, "spans are dropped until the collector takes them");
+            }
+            (Some(_), None) => tracing::info!("the collector takes spans again"),
             _ => {}
         }
+        *last = error;
         Ok(())
     }
 
@@ -70,13 +97,26 @@ impl SpanExporter for Collector {
 /// Starts to export. Returns a future that sends the last spans. A wrong setting is only logged,
 /// because the service can work without traces.
 pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
+    for name in std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
+        let ends = ["_CERTIFICATE", "_CLIENT_KEY", "_LIMIT"];
+        if name.starts_with("OTEL_") && ends.iter().any(|end| name.ends_with(end)) {
+            tracing::warn!(
+                "{name} has no effect on doudou's spans; send them to a local collector that applies it"
+            );
+        }
+    }
     let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().build();
     let exporter = exporter.inspect_err(|error| {
         tracing::error!(%error, "no spans are exported; check the variables OTEL_EXPORTER_OTLP_*");
+        *records.export_error.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some("the export didn't start; check the variables OTEL_EXPORTER_OTLP_*".to_owned());
     });
-    let mut processor =
-        BatchSpanProcessor::builder(Collector { exporter: exporter.ok()?, is_down: false.into() })
-            .build();
+    let rejection = Rejection::default();
+    let listener =
+        tracing_subscriber::registry().with(rejection.clone()).with(LevelFilter::WARN).into();
+    let error = records.export_error.clone();
+    let collector = Collector { exporter: exporter.ok()?, error, rejection, listener };
+    let mut processor = BatchSpanProcessor::builder(collector).build();
     let mut resource = Resource::builder();
     let name = Resource::builder().build().get(&Key::from_static_str("service.name"));
     if name.is_none_or(|name| name.as_str().starts_with("unknown_service")) {
@@ -241,6 +281,20 @@ fn without_texts(sql: &str) -> String {
     format!("{}?{rest}", &sql[..start])
 }
 
+/// Replaces the numbers in a statement, but not those in names and placeholders.
+fn without_numbers(sql: &str) -> String {
+    let is_separator = |letter: char| !letter.is_alphanumeric() && !"_$?.".contains(letter);
+    let words = sql.split_inclusive(is_separator).flat_map(|word| {
+        let end = &word[word.trim_end_matches(is_separator).len()..];
+        if word.trim_start_matches('.').starts_with(char::is_numeric) {
+            ["?", end]
+        } else {
+            [word, ""]
+        }
+    });
+    words.collect()
+}
+
 /// Returns the name, kind and attributes of a span.
 fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValue>) {
     let first_word = span.name.split_whitespace().next().unwrap_or_default();
@@ -249,6 +303,10 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
     match &*span.kind {
         "call" => {
             attributes.push(method(first_word));
+            // Only the callee knows which parts of its paths are secret. Its span has the path.
+            attributes.extend(
+                span.origin().map(|origin| KeyValue::new("url.full", format!("{origin}/REDACTED"))),
+            );
             let authority = span.origin().and_then(|it| it.split_once("://")?.1.rsplit_once(':'));
             if let Some((host, port)) = authority {
                 let host = host.trim_matches(['[', ']']).to_owned();
@@ -259,7 +317,8 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
         }
         "statement" => {
             attributes.push(KeyValue::new("db.system.name", system.to_ascii_lowercase()));
-            attributes.push(KeyValue::new("db.query.text", without_texts(&span.name)));
+            attributes
+                .push(KeyValue::new("db.query.text", without_numbers(&without_texts(&span.name))));
             (first_word, SpanKind::Client, attributes)
         }
         _ => (&span.name, SpanKind::Internal, attributes),
@@ -280,6 +339,10 @@ mod tests {
         ] {
             assert_eq!(without_texts(sql), exported);
         }
+        assert_eq!(
+            without_numbers("t1.a = $1 AND pin IN (4711,-1.5e3)"),
+            "t1.a = $1 AND pin IN (?,-?)"
+        );
         assert_eq!(["GET", "get"].map(|name| method(name).value.to_string()), ["GET", "_OTHER"]);
     }
 }

@@ -3,11 +3,12 @@
 
 use std::time::{Duration, SystemTime};
 
-use doudou_context::recording::{Entry, Kind, Origin, Outcome, X_REQUEST_CALLER};
+use doudou_context::recording::{Entry, Kind, Origin, Outcome, SLOW, X_REQUEST_CALLER};
+use doudou_text::escape::needs_escape;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 
-use super::Records;
+use super::{REPEATED, Records};
 use crate::context::redact::Redactor;
 
 /// Headers that curl writes itself, or that would make a repeated request a part of the old one.
@@ -30,6 +31,8 @@ const NOT_REPEATED: [&str; 11] = [
 #[serde(default)]
 pub(crate) struct Summary {
     pub(crate) id: String,
+    /// A text that tells this record from others with the same id.
+    pub(crate) key: String,
     /// The start by the node's clock, in RFC 3339.
     pub(crate) time: String,
     pub(crate) service: String,
@@ -48,6 +51,12 @@ pub(crate) struct Summary {
     pub(crate) tenant: Option<String>,
     pub(crate) statements: u64,
     pub(crate) calls: usize,
+    /// The runs of the most frequent statement, or 0 if they are too few to point out.
+    pub(crate) repeats: u64,
+    pub(crate) slow: bool,
+    pub(crate) running: bool,
+    /// The time since the start. It orders the requests of nodes whose clocks differ.
+    pub(crate) age_ms: f64,
 }
 
 /// A request or a job with its spans.
@@ -62,6 +71,8 @@ pub(super) struct Part {
     pub(super) curl: Option<String>,
     pub(super) spans: Vec<Span>,
     pub(super) omitted: u64,
+    /// The number of older parts that the node left out.
+    pub(super) earlier: u64,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -76,6 +87,8 @@ pub(super) struct Span {
     pub(super) count: u32,
     pub(super) status: Option<u16>,
     pub(super) failed: bool,
+    /// Whether the work still runs, or was cancelled.
+    pub(super) unfinished: bool,
 }
 
 impl Summary {
@@ -96,26 +109,27 @@ impl Span {
 impl Records {
     pub(super) fn summary(&self, entry: &Entry, node: &str) -> Summary {
         let of_kind = |kind| entry.spans.iter().filter(move |span| span.kind == kind);
-        let (path, caller) = match entry.origin {
-            Origin::Request { peer, .. } => (
-                Some(self.redactor().target(&entry.text(entry.target), "", None)),
-                caller(entry).map_or_else(|| peer.to_canonical().to_string(), |(_, name)| name),
-            ),
-            Origin::Job { attempt } => (None, format!("attempt {attempt}")),
-        };
+        let path = matches!(entry.origin, Origin::Request { .. })
+            .then(|| self.redactor().target(&entry.text(entry.target), "", None));
+        let (_, repeats) = entry.most_repeated();
         let start = SystemTime::now() - entry.start.elapsed();
         Summary {
             id: entry.text(entry.id).into_owned(),
+            key: format!("{:x}", entry.key),
             time: humantime::format_rfc3339_millis(start.max(SystemTime::UNIX_EPOCH)).to_string(),
             service: self.service.clone(),
             node: node.to_owned(),
             route: self.title(entry),
             path,
             status: status(entry.outcome),
-            failed: entry.outcome.is_failure(),
-            duration_ms: millis(entry.duration.unwrap_or_default()),
+            failed: entry.has_failed(),
+            duration_ms: millis(entry.took()),
             tenant: entry.tenant.map(|tenant| entry.text(tenant).into_owned()),
-            caller,
+            caller: caller_name(entry),
+            repeats: if repeats < REPEATED { 0 } else { repeats },
+            slow: entry.took() >= SLOW,
+            running: entry.duration.is_none(),
+            age_ms: millis(entry.start.elapsed()),
             statements: of_kind(Kind::Statement).map(|span| u64::from(span.count)).sum(),
             calls: of_kind(Kind::Call).count(),
         }
@@ -123,9 +137,15 @@ impl Records {
 
     pub(super) fn part(&self, entry: &Entry, node: &str) -> Part {
         let (summary, redactor) = (self.summary(entry, node), self.redactor());
-        let spans = entry.spans.iter().map(|span| {
+        let spans = entry.spans.iter().enumerate().map(|(index, span)| {
             let start = span.start.saturating_duration_since(entry.start);
-            let rest = entry.duration.unwrap_or_default().saturating_sub(start);
+            let rest = match entry.spans.get(index + 1) {
+                // The end of a cancelled statement is unknown.
+                Some(next) if span.kind == Kind::Statement && !summary.running => {
+                    next.start - span.start
+                }
+                _ => entry.took().saturating_sub(start),
+            };
             let text = entry.text(span.text);
             let (kind, name) = match span.kind {
                 Kind::Statement => ("statement", text.into_owned()),
@@ -145,14 +165,16 @@ impl Records {
                 count: span.count,
                 status: status(span.outcome),
                 failed: span.duration.is_some() && span.outcome.is_failure(),
+                unfinished: span.duration.is_none(),
             }
         });
         Part {
-            key: format!("{:x}", entry.key),
+            key: summary.key.clone(),
             parent: caller(entry).map(|(span, _)| span),
             curl: summary.path.as_ref().map(|path| self.curl(entry, path)),
             spans: spans.collect(),
             omitted: entry.omitted,
+            earlier: 0,
             summary,
         }
     }
@@ -161,7 +183,8 @@ impl Records {
         Redactor::new(self.secret_names.clone())
     }
 
-    /// Returns a command that repeats a request, without its secrets and its body.
+    /// Returns a command that repeats a request, without its secrets. It reads a body from a file,
+    /// so that the shell refuses to run it without one.
     fn curl(&self, entry: &Entry, path: &str) -> String {
         // A part of a request may do something else, such as a delete without its `dry=true`.
         if entry.is_head_cut {
@@ -179,16 +202,50 @@ impl Records {
                 headers.append(name, value);
             }
         }
-        let mut command = match &*entry.text(entry.name) {
-            "GET" => "curl -g".to_owned(),
-            "HEAD" => "curl -g -I".to_owned(),
+        let sent = |name: &str| lines.lines().find_map(|line| line.strip_prefix(name));
+        let has_type = sent("content-type:").is_some();
+        let method = entry.text(entry.name);
+        let has_body = match sent("content-length:") {
+            Some(length) => length != "0",
+            // HTTP/2 needs no header for a body.
+            None => {
+                sent("transfer-encoding:").is_some()
+                    || has_type && !matches!(&*method, "GET" | "HEAD")
+            }
+        };
+        let mut command = match &*method {
+            "GET" if !has_body => "curl -g".to_owned(),
+            "HEAD" if !has_body => "curl -g -I".to_owned(),
             method => format!("curl -g -X {}", quoted(method)),
         };
+        if path.contains("/.") {
+            command += " --path-as-is";
+        }
         command.extend([" ", &quoted(&format!("{}://{host}{path}", self.scheme))]);
         for line in self.redactor().headers(&headers).lines() {
-            command.extend([" -H ", &quoted(line)]);
+            // curl sends an empty header only in the form `name;`.
+            let empty = line.strip_suffix(": ").map(|name| format!("{name};"));
+            command.extend([" -H ", &quoted(empty.as_deref().unwrap_or(line))]);
+        }
+        if has_body {
+            command += if has_type { "" } else { " -H 'content-type:'" };
+            command += " --data-binary @- < request-body";
+        }
+        if command.contains(|letter| needs_escape(letter) || letter == char::REPLACEMENT_CHARACTER)
+        {
+            return "# No command: the request has characters that can't be shown.".to_owned();
         }
         command
+    }
+}
+
+/// Returns the calling service or else its address. For a job, it is the number of the attempt.
+pub(super) fn caller_name(entry: &Entry) -> String {
+    match entry.origin {
+        Origin::Request { peer, .. } => {
+            caller(entry).map_or_else(|| peer.to_canonical().to_string(), |(_, name)| name)
+        }
+        Origin::Job { attempt } => format!("attempt {attempt}"),
     }
 }
 
@@ -197,7 +254,13 @@ pub(super) fn caller(entry: &Entry) -> Option<(String, String)> {
     let headers = entry.text(entry.headers);
     let mut lines = headers.lines().filter_map(|line| line.split_once(':'));
     let (span, service) = lines.find(|(name, _)| X_REQUEST_CALLER == *name)?.1.split_once(' ')?;
-    Some((span.to_owned(), service.chars().take(255).collect()))
+    Some((span.to_owned(), cut(service, 255)))
+}
+
+/// Keeps a number of characters, and marks a cut.
+pub(crate) fn cut(text: &str, characters: usize) -> String {
+    let end = text.char_indices().nth(characters);
+    end.map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// Quotes a word for a POSIX shell.

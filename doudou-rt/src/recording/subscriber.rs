@@ -83,9 +83,9 @@ fn with_span<S: Subscriber + for<'a> LookupSpan<'a>>(
 }
 
 /// The level, the message and the redacted fields of an event.
-struct Line {
-    text: String,
-    redactor: Redactor,
+pub(super) struct Line {
+    pub(super) text: String,
+    pub(super) redactor: Redactor,
 }
 
 impl Visit for Line {

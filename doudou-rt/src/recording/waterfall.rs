@@ -1,15 +1,14 @@
 //! Joins the parts of a request into one waterfall.
 //!
-//! Only durations are used, because clocks differ. A part is centred within the call that sent it.
+//! Only durations and ages are used, because clocks differ. A part is centred within its call.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::Records;
+use super::lines::{self, Hint, REPEATED};
 use super::part::{Part, Summary};
-
-/// The number of runs in one part from which a statement is pointed out.
-const REPEATED: u64 = 5;
 
 const MAX_ROWS: usize = 5000;
 const MAX_DEPTH: usize = 100;
@@ -26,6 +25,14 @@ pub(crate) struct Waterfall {
     pub(crate) curl: Option<String>,
     /// Each row follows its parent. A row of depth 0 begins a time axis of its own.
     pub(crate) spans: Vec<Row>,
+    /// The spans as they are shown: on one time axis, and with repeats folded.
+    pub(crate) lines: Vec<Row>,
+    /// The part of the first request or job that took most of its time.
+    pub(crate) longest: Hint,
+    /// The innermost error of the first request or job that failed.
+    pub(crate) error: Option<Hint>,
+    /// A sentence for each reason why parts may be absent.
+    pub(crate) notes: Vec<String>,
     pub(crate) repeated: Vec<Repeated>,
     /// The number of spans that didn't fit.
     pub(crate) omitted: u64,
@@ -36,6 +43,7 @@ pub(crate) struct Waterfall {
 pub(crate) struct Row {
     pub(crate) depth: usize,
     /// `request`, `job`, `call`, `statement`, `transaction`, `wait`, `span`, `log` or `missing`.
+    /// A line may also be a `pause`.
     pub(crate) kind: String,
     pub(crate) name: String,
     pub(crate) service: String,
@@ -45,6 +53,17 @@ pub(crate) struct Row {
     pub(crate) count: u32,
     pub(crate) status: Option<u16>,
     pub(crate) failed: bool,
+    pub(crate) unfinished: bool,
+    /// The end of the last run.
+    pub(crate) end_ms: f64,
+    /// The duration of the longest run, or 0 if it is unknown.
+    pub(crate) longest_ms: f64,
+    /// The name with a service for an address, or with shorter lists of columns.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) short: Option<String>,
+    /// The time since the start of a request or a job.
+    #[serde(skip)]
+    pub(super) age_ms: f64,
 }
 
 /// A statement that one part ran many times.
@@ -57,6 +76,7 @@ pub(crate) struct Repeated {
 }
 
 struct Builder<'a> {
+    records: &'a Records,
     parts: &'a [Part],
     is_placed: Vec<bool>,
     why_missing: WhyMissing<'a>,
@@ -66,7 +86,11 @@ struct Builder<'a> {
 
 impl Waterfall {
     /// Returns `None` without parts.
-    pub(super) fn new(id: &str, parts: &[Part], why_missing: WhyMissing<'_>) -> Option<Self> {
+    pub(super) fn new(
+        records: &Records,
+        parts: &[Part],
+        why_missing: WhyMissing<'_>,
+    ) -> Option<Self> {
         let has_parent = |part: &Part| {
             let key = part.parent.as_ref().and_then(|it| it.split_once('-')).map(|(key, _)| key);
             parts.iter().any(|other| Some(&*other.key) == key)
@@ -74,18 +98,27 @@ impl Waterfall {
         // Requests come before the jobs that they stored. Parts with a parent come last, and
         // begin a tree only if their call wasn't kept.
         let mut order: Vec<usize> = (0..parts.len()).collect();
+        order.sort_by(|&one, &other| {
+            age(&parts[other].summary).total_cmp(&age(&parts[one].summary))
+        });
         order.sort_by_cached_key(|&at| {
             let part = &parts[at];
             (has_parent(part), part.summary.path.is_none(), part.parent.is_some())
         });
         let first = &parts[*order.first()?];
         let is_placed = vec![false; parts.len()];
-        let mut builder = Builder { parts, is_placed, why_missing, rows: Vec::new(), omitted: 0 };
+        let mut builder =
+            Builder { records, parts, is_placed, why_missing, rows: Vec::new(), omitted: 0 };
         for at in order {
             builder.add_part(at, 0, 0.0);
         }
+        let lines = lines::of(&builder.rows);
         Some(Self {
-            id: id.to_owned(),
+            id: first.summary.id.clone(),
+            longest: lines::longest(&builder.rows)?,
+            error: lines::error(&builder.rows),
+            lines,
+            notes: Vec::new(),
             request: first.summary.clone(),
             curl: first.curl.clone(),
             spans: builder.rows,
@@ -98,7 +131,9 @@ impl Waterfall {
 impl Builder<'_> {
     fn push(&mut self, row: Row) {
         if self.rows.len() < MAX_ROWS {
-            self.rows.push(Row { start_ms: rounded(row.start_ms), ..row });
+            let end_ms = rounded(row.start_ms + row.duration_ms);
+            let longest_ms = if row.count == 1 { row.duration_ms } else { 0.0 };
+            self.rows.push(Row { start_ms: rounded(row.start_ms), end_ms, longest_ms, ..row });
         } else {
             self.omitted += 1;
         }
@@ -122,6 +157,9 @@ impl Builder<'_> {
             count: 1,
             status: summary.status,
             failed: summary.failed,
+            unfinished: summary.running,
+            age_ms: age(summary),
+            ..Row::default()
         });
         self.add_spans(part, None, depth + 1, start_ms);
     }
@@ -134,6 +172,10 @@ impl Builder<'_> {
                 self.omitted += 1;
                 continue;
             }
+            let short = match span.origin() {
+                Some(origin) => Some(span.name.replace(origin, &self.records.callee(origin))),
+                None => (span.kind == "statement").then(|| lines::short_sql(&span.name)),
+            };
             let row = Row {
                 depth,
                 kind: span.kind.clone(),
@@ -145,6 +187,9 @@ impl Builder<'_> {
                 count: span.count,
                 status: span.status,
                 failed: span.failed,
+                unfinished: span.unfinished,
+                short: short.filter(|short| *short != span.name),
+                ..Row::default()
             };
             self.push(row.clone());
             match span.origin() {
@@ -172,6 +217,13 @@ impl Builder<'_> {
             self.push(Row { depth, kind, name, start_ms, ..Row::default() });
         }
     }
+}
+
+/// Returns the milliseconds since a part began. An older member tells only the time of its clock.
+fn age(summary: &Summary) -> f64 {
+    let start = humantime::parse_rfc3339(&summary.time).ok().filter(|_| summary.age_ms == 0.0);
+    let age = start.and_then(|start| start.elapsed().ok());
+    age.map_or(summary.age_ms, |age| age.as_secs_f64() * 1000.0)
 }
 
 fn repeated(part: &Part) -> Vec<Repeated> {

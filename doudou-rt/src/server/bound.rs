@@ -32,9 +32,9 @@ use super::worker::ticks::Ticks;
 use super::{Options, ServeError, Stack, worker};
 use crate::Config;
 use crate::config::Overrides;
-use crate::manage::{self, Endpoints, Health, Manage};
+use crate::manage::{self, Endpoints, Health, Manage, Sources, Watch};
 use crate::metrics::Metrics;
-use crate::recording::Records;
+use crate::recording::{Peers, Records};
 use crate::service::BoxFuture;
 
 /// Time for worker threads to abort their connections. A blocked thread is not waited for longer.
@@ -107,6 +107,8 @@ pub(super) struct Listening {
     jobs: Jobs,
     cluster: Option<Cluster>,
     /// Answers other members while the server lives, also without the management pages.
+    _watch: Option<Arc<Watch>>,
+    /// Exports spans while the server lives.
     _records: Option<Arc<Records>>,
     usage: Usage,
     overrides: Overrides,
@@ -170,13 +172,26 @@ impl Listening {
             metrics.show(cluster.metrics()?)?;
         }
         let health = Arc::new(Health::new(checks, config.ready_timeout));
+        let peers = cluster
+            .as_ref()
+            .map(|cluster| Peers::new(&config, cluster.registry(), cluster.questions()));
         let records = record_limit.or(Records::are_exported().then_some(0)).map(|limit| {
-            let members =
-                cluster.as_ref().filter(|_| limit > 0).map(|it| (it.registry(), it.questions()));
             let routes: Vec<_> = services.routes().collect();
-            Records::new(&config, limit, descriptions, &routes, members)
+            Records::new(&config, limit, descriptions, &routes, peers.clone())
         });
         hooks.extend(records.as_ref().and_then(Records::export));
+        let watch = (config.manage_enable || record_limit.is_some()).then(|| {
+            Watch::start(Sources {
+                service: crate::registry::service_name(&config, descriptions),
+                peers,
+                records: record_limit.and(records.clone()),
+                export_error: records.as_ref().map(|records| records.export_error.clone()),
+                metrics: metrics.clone(),
+                health: health.clone(),
+                #[cfg(feature = "jobs")]
+                queues: jobs.queues.clone(),
+            })
+        });
         let manage = metrics.clone().map(|metrics| {
             let registry = cluster.as_ref().map(Cluster::registry);
             Manage::new(
@@ -188,7 +203,7 @@ impl Listening {
                 health.clone(),
                 registry,
             )
-            .with_records(record_limit.and(records.clone()))
+            .with_watch(watch.clone())
         });
         #[cfg(feature = "jobs")]
         let manage = manage.map(|pages| pages.with_jobs(jobs.queues.clone()));
@@ -243,6 +258,7 @@ impl Listening {
             hooks,
             jobs,
             cluster,
+            _watch: watch,
             _records: records,
             usage,
             overrides,

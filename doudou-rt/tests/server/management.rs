@@ -18,8 +18,9 @@ use crate::service::{Echo, OPENAPI, Running, config, is_problem};
 use crate::wire::{Answer, Wire};
 
 /// Paths under `/go-doudou/` that require the password.
-const CLOSED: [&str; 14] = [
+const CLOSED: [&str; 15] = [
     "",
+    "status.json",
     "style.css",
     "doc",
     "doc/swagger-ui.js",
@@ -182,7 +183,9 @@ async fn the_first_page_leads_to_all_others() {
         .filter(|link| !link.starts_with("data:"))
         .collect();
     for place in CLOSED.iter().filter(|place| !place.is_empty() && !place.starts_with("doc/")) {
-        let is_it = |link: &&String| link.split('?').next() == Some(*place);
+        // A page of the menu has the link to its own JSON.
+        let names = [Some(*place), place.strip_suffix(".json")];
+        let is_it = |link: &&String| names.contains(&link.split('?').next());
         assert!(links.iter().find(is_it).is_some(), "{place} {links:?}");
     }
     for link in links {
@@ -427,6 +430,7 @@ async fn health_endpoints_are_public_and_hide_error_details() {
     assert_eq!(json_of(&told)["checks"][1]["error"], "db-7.internal refuses");
     let page = ask(&mut wire, "GET", "/go-doudou/", &basic("admin:hunter2")).await;
     assert!(page.text().contains("db-7.internal refuses"), "{page:?}");
+    assert!(page.text().contains("fails as a readiness check"), "{page:?}");
     let registry = ask(&mut wire, "GET", "/go-doudou/registry.json", &basic("admin:hunter2")).await;
     assert_eq!(json_of(&registry)["nodes"][0]["state"], "failing");
 

@@ -82,3 +82,42 @@ async fn an_embedded_server_records_only_on_request() {
     let answer = Wire::connect(&server.address).await.get("/go-doudou/requests.json").await;
     assert!(is_problem(&answer, 404) && answer.text().contains("GDD_RECORD=on"));
 }
+
+#[tokio::test]
+async fn every_cut_is_named() {
+    let (_server, mut wire) = start(config()).await;
+    for caller in 0..205 {
+        wire.request(
+            "GET",
+            "/ping",
+            &format!("x-request-id: a\r\nx-request-caller: 1-1 c{caller}\r\n"),
+        )
+        .await;
+        wire.answer().await.unwrap();
+    }
+    for (page, note) in [
+        ("requests", "Only the newest 100"),
+        ("requests?show=a", "5 earlier records"),
+        ("", "175 more callers"),
+    ] {
+        assert!(wire.get(&format!("/go-doudou/{page}")).await.text().contains(note), "{note}");
+    }
+}
+
+#[tokio::test]
+async fn the_command_that_repeats_a_request_sends_no_other() {
+    let (server, mut wire) = start(config()).await;
+    for (id, path, header, expected) in [
+        ("dots", "/a/../b", "x-a: b", "--path-as-is"),
+        ("empty", "/ping", "x-dry:", "-H 'x-dry;'"),
+        ("tab", "/ping", "x-a: b\tc", "# No command"),
+        // The empty line after the headers is the body.
+        ("body", "/ping", "content-length: 2\r\n", "--data-binary @- < request-body"),
+    ] {
+        wire.request("DELETE", path, &format!("x-request-id: {id}\r\n{header}\r\n")).await;
+        wire.answer().await.unwrap();
+        wire = Wire::connect(&server.address).await;
+        let answer = wire.get(&format!("/go-doudou/requests.json?show={id}")).await;
+        assert!(answer.text().contains(expected), "{}", answer.text());
+    }
+}

@@ -73,6 +73,17 @@ async fn an_operator_sees_retries_and_cancels_jobs() {
     assert!(!pages.text("jobs?kind=shop.slow").await.contains(&id));
     assert!(pages.text("").await.contains("href=\"jobs\""));
 
+    assert_eq!(page["errors"][0]["jobs"], 1);
+    let mut overview = String::new();
+    for _ in 0..1200 {
+        overview = pages.text("").await;
+        if overview.contains("other.job</b> is late") {
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    assert!(overview.contains("is late") && overview.contains("&lt;b&gt;ada"), "{overview}");
+
     let metrics = pages.text("prometheus").await;
     let value = |series: &str| {
         let line = metrics.lines().find_map(|line| line.strip_prefix(series));
@@ -136,7 +147,10 @@ async fn an_operator_pauses_a_method_and_cancels_the_jobs_of_a_key() {
     );
     let html = pages.text("jobs").await;
     assert!(
-        html.contains("Resume") && !html.contains("hunter2") && !html.contains("<i>"),
+        html.contains("Resume")
+            && html.contains("…</code>")
+            && !html.contains("hunter2")
+            && !html.contains("<i>"),
         "{html}"
     );
     assert_eq!(pages.post("waiting/cancel?kind=shop.log_in&kye=ada", &[]).await, 400);

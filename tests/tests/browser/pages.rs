@@ -169,9 +169,7 @@ fn every_place_on_the_first_page_can_be_opened() {
     for (place, expected) in [
         ("openapi.json", "Pages through the goods"),
         ("openapi.yaml", "operationId: get_goods"),
-        ("routes.json", "get_goods"),
-        ("config.json", "GDD_PORT"),
-        ("registry.json", "uptimeSeconds"),
+        ("status.json", "findings"),
         ("prometheus", "go_doudou_app_info"),
         ("health/live", "alive"),
         ("health/ready", "stock"),

@@ -1,5 +1,6 @@
-//! The number and the duration of each route's requests over the last minutes.
+//! The number and the durations of each route's requests over the last minutes.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 /// The length of one interval.
@@ -8,61 +9,98 @@ pub const INTERVAL: Duration = Duration::from_secs(10);
 /// The number of intervals that are kept.
 pub const INTERVALS: usize = 60;
 
-/// The requests of one route that ended within one interval.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Interval {
-    number: u64,
-    /// The number of requests.
-    pub requests: u32,
+/// A bucket is an `f32` of milliseconds without this many bits, so each doubling has eight.
+/// Members exchange the numbers of buckets.
+const DROPPED_BITS: u32 = 20;
+
+/// A histogram of requests. Those of several nodes can be added, unlike percentiles.
+#[derive(Debug, Clone, Default)]
+pub struct Tally {
+    /// The number of requests in each bucket of durations.
+    pub buckets: BTreeMap<u16, u64>,
     /// The number of requests that failed or were cancelled.
-    pub failures: u32,
-    /// The sum of the durations.
-    pub total: Duration,
-    /// The longest duration.
-    pub longest: Duration,
+    pub failures: u64,
 }
 
-/// A ring of intervals for each route that has had a request.
+impl Tally {
+    /// Counts a request.
+    pub fn count(&mut self, took: Duration, failed: bool) {
+        let bucket = (took.as_secs_f32() * 1000.0).to_bits() >> DROPPED_BITS;
+        *self.buckets.entry(bucket as u16).or_default() += 1;
+        self.failures += u64::from(failed);
+    }
+
+    /// Adds histograms.
+    pub fn sum<'a>(tallies: impl IntoIterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        for tally in tallies {
+            sum.failures += tally.failures;
+            for (bucket, requests) in &tally.buckets {
+                *sum.buckets.entry(*bucket).or_default() += requests;
+            }
+        }
+        sum
+    }
+
+    /// Returns the number of requests.
+    pub fn requests(&self) -> u64 {
+        self.buckets.values().sum()
+    }
+
+    /// Returns a percentile in milliseconds, within 7 %. It is 0 without requests.
+    pub fn percentile(&self, percent: u64) -> f64 {
+        let mut rank = (self.requests() * percent).div_ceil(100);
+        for (bucket, requests) in &self.buckets {
+            if rank <= *requests {
+                return f32::from_bits((u32::from(*bucket) * 2 + 1) << (DROPPED_BITS - 1)).into();
+            }
+            rank -= requests;
+        }
+        0.0
+    }
+}
+
+/// The requests of one route since the start.
+#[derive(Debug, Clone, Default)]
+pub struct History {
+    /// The number of the newest interval.
+    number: u64,
+    /// Up to [`INTERVALS`] intervals, from the newest.
+    pub intervals: VecDeque<Tally>,
+    /// All requests before those intervals.
+    pub earlier: Tally,
+}
+
+impl History {
+    /// Returns the current interval. `now` is the age of the recorder.
+    fn advance(&mut self, now: Duration) -> &mut Tally {
+        let number = self.number.max(now.as_secs() / INTERVAL.as_secs() + 1);
+        for _ in (self.number..number).take(INTERVALS) {
+            if let Some(oldest) = self.intervals.remove(INTERVALS - 1) {
+                self.earlier = Tally::sum([&self.earlier, &oldest]);
+            }
+            self.intervals.push_front(Tally::default());
+        }
+        self.number = number;
+        &mut self.intervals[0]
+    }
+}
+
+/// The history of each route that has had a request.
 #[derive(Debug, Default)]
-pub(super) struct Activity(Vec<Option<Box<[Interval; INTERVALS]>>>);
+pub(super) struct Activity(BTreeMap<usize, History>);
 
 impl Activity {
     /// Counts a request. `now` is the age of the recorder.
     pub(super) fn count(&mut self, route: usize, now: Duration, took: Duration, failed: bool) {
-        if self.0.len() <= route {
-            self.0.resize(route + 1, None);
-        }
-        let ring = self.0[route].get_or_insert_with(|| Box::new([Interval::default(); INTERVALS]));
-        let number = number(now);
-        let interval = &mut ring[number as usize % INTERVALS];
-        if interval.number != number {
-            *interval = Interval { number, ..Interval::default() };
-        }
-        interval.requests += 1;
-        interval.failures += u32::from(failed);
-        interval.total += took;
-        interval.longest = interval.longest.max(took);
+        self.0.entry(route).or_default().advance(now).count(took, failed);
     }
 
-    /// Returns each route with recent requests, and its intervals from the oldest.
-    pub(super) fn read(&self, now: Duration) -> Vec<(usize, Vec<Interval>)> {
-        let numbers = number(now) + 1 - INTERVALS as u64..=number(now);
-        let routes = self.0.iter().enumerate().filter_map(|(route, ring)| {
-            let ring = ring.as_ref()?;
-            let get = |number: u64| {
-                let interval = ring[number as usize % INTERVALS];
-                if interval.number == number { interval } else { Interval::default() }
-            };
-            let intervals: Vec<Interval> = numbers.clone().map(get).collect();
-            intervals.iter().any(|it| it.requests > 0).then_some((route, intervals))
-        });
-        routes.collect()
+    pub(super) fn read(&mut self, route: usize, now: Duration) -> Option<History> {
+        let history = self.0.get_mut(&route)?;
+        history.advance(now);
+        Some(history.clone())
     }
-}
-
-/// Numbers begin at `INTERVALS`, so that the intervals before the start have numbers too.
-fn number(now: Duration) -> u64 {
-    now.as_secs() / INTERVAL.as_secs() + INTERVALS as u64
 }
 
 #[cfg(test)]
@@ -71,15 +109,28 @@ mod tests {
 
     #[test]
     fn requests_move_through_the_intervals_and_expire() {
-        let (mut activity, second) = (Activity::default(), Duration::from_secs(1));
+        let mut activity = Activity::default();
+        let second = Duration::from_secs(1);
         activity.count(2, second, second, true);
         activity.count(2, 2 * second, 3 * second, false);
-        let (route, intervals) = activity.read(15 * second).remove(0);
-        let it = intervals[INTERVALS - 2];
-        assert_eq!((route, it.requests, it.failures), (2, 2, 1));
-        assert_eq!((it.total, it.longest), (4 * second, 3 * second));
-        assert!(activity.read(600 * second).is_empty());
+        let interval = &activity.read(2, 15 * second).unwrap().intervals[1];
+        assert_eq!((interval.requests(), interval.failures), (2, 1));
         activity.count(2, 600 * second, second, false);
-        assert_eq!(activity.read(600 * second)[0].1[INTERVALS - 1].requests, 1);
+        for (now, expected) in [(600, (1, 2)), (90_000, (0, 3))] {
+            let History { intervals, earlier, .. } = activity.read(2, now * second).unwrap();
+            assert_eq!((Tally::sum(&intervals).requests(), earlier.requests()), expected);
+        }
+    }
+
+    #[test]
+    fn percentiles_are_those_of_all_added_requests() {
+        let mut nodes = [Tally::default(), Tally::default()];
+        for millis in 1..=1000 {
+            nodes[usize::from(millis > 900)].count(Duration::from_millis(millis), false);
+        }
+        for percent in 1..=100 {
+            let ratio = Tally::sum(&nodes).percentile(percent) / (percent * 10) as f64;
+            assert!((0.93..1.07).contains(&ratio), "{percent}: {ratio}");
+        }
     }
 }

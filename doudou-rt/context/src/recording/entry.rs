@@ -1,6 +1,7 @@
 //! The record of one request or job.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -64,7 +65,7 @@ impl Outcome {
 }
 
 /// A position in the text of an entry.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Text(u32, u32);
 
 /// The cause of an entry.
@@ -144,6 +145,8 @@ pub struct Entry {
     pub omitted: u64,
     /// The place in a trace, while an exporter needs it.
     pub(super) traced: Option<Box<Traced>>,
+    /// The index among the running entries of the recorder.
+    pub(super) slot: usize,
     text: Vec<u8>,
 }
 
@@ -165,6 +168,7 @@ impl Entry {
             spans: Vec::new(),
             omitted: 0,
             traced: None,
+            slot: 0,
             text: Vec::with_capacity(512),
         }
     }
@@ -257,9 +261,43 @@ impl Entry {
                 same.count = same.count.saturating_add(1);
                 same.duration = same.duration.map(|sum| sum.saturating_add(duration));
             }
+            // The statement is added again when it ends.
+            (_, Kind::Statement, None) => {}
             _ => self.omitted += 1,
         }
         None
+    }
+
+    /// Ends the statement that began at the start of `ended`, or else adds it.
+    pub(super) fn end_statement(&mut self, ended: Span, sql: &str) {
+        let is_same = |span: &Span| {
+            span.start == ended.start
+                && span.duration.is_none()
+                && self.bytes(span.text) == &*shortened(sql)
+        };
+        match self.spans.iter().rposition(is_same) {
+            Some(at) => self.spans[at] = Span { text: self.spans[at].text, ..ended },
+            None => drop(self.add(ended, sql)),
+        }
+    }
+
+    /// Returns the duration, or the time so far if the work still runs.
+    pub fn took(&self) -> Duration {
+        self.duration.unwrap_or_else(|| self.start.elapsed())
+    }
+
+    /// Whether the work has ended with a failure.
+    pub fn has_failed(&self) -> bool {
+        self.duration.is_some() && self.outcome.is_failure()
+    }
+
+    /// Returns the statement that ran most often, and the number of its runs.
+    pub fn most_repeated(&self) -> (Text, u64) {
+        let mut runs = BTreeMap::<Text, u64>::new();
+        for span in self.spans.iter().filter(|span| span.kind == Kind::Statement) {
+            *runs.entry(span.text).or_default() += u64::from(span.count);
+        }
+        runs.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
     }
 
     /// Returns the bytes that the entry has allocated.

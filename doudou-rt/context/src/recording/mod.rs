@@ -12,11 +12,13 @@ mod export;
 mod recorder;
 mod scope;
 
-pub use activity::{INTERVAL, INTERVALS, Interval};
+pub use activity::{History, INTERVAL, INTERVALS, Tally};
 pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text};
 pub use export::{Exporter, Traced};
-pub use recorder::{Recorder, Root, job};
-pub use scope::{OpenSpan, Recording, Scope, add, add_statement, begin, is_active, set_tenant};
+pub use recorder::{Recorder, Root, STUCK, job};
+pub use scope::{
+    OpenSpan, Recording, Scope, add, add_statement, begin, begin_statement, is_active, set_tenant,
+};
 
 use http::HeaderName;
 

@@ -6,12 +6,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use super::activity::{Activity, Interval};
+use super::activity::{Activity, History};
 use super::entry::{Entry, Kind, Origin, Outcome, SLOW};
 use super::export::{Exporter, Traced};
-use super::scope::{Recording, Scope, add};
+use super::scope::{HAS_RECORDER, Recording, Scope, add};
 use crate::current::Current;
 use crate::random::random;
+
+/// The time from which work is shown although it still runs.
+pub const STUCK: Duration = Duration::from_secs(5);
 
 /// Bytes counted per entry for its place in a queue and for the allocator's own data.
 const OVERHEAD: usize = 160;
@@ -44,6 +47,9 @@ struct Kept {
     /// Slow and failed entries. Ordinary ones displace them only beyond three quarters of the limit.
     notable: Queue,
     activity: Activity,
+    running: Vec<Option<Arc<Recording>>>,
+    /// The empty slots of `running`.
+    free: Vec<usize>,
 }
 
 /// Entries with their sizes, from the oldest.
@@ -64,6 +70,7 @@ impl Recorder {
             kept: Mutex::default(),
             exporter: OnceLock::new(),
         });
+        HAS_RECORDER.store(true, Ordering::Relaxed);
         *OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner) = Arc::downgrade(&recorder);
         recorder
     }
@@ -110,9 +117,20 @@ impl Recorder {
             entry.traced = Some(Box::new(Traced { own, parent }));
         }
         complete(&mut entry);
+        entry.slot = self.add_running(recording.clone());
         drop(entry);
         let scope = Scope { recording: Some(recording), parent: None };
         Root { recorder: Some(self.clone()), scope }
+    }
+
+    fn add_running(&self, recording: Arc<Recording>) -> usize {
+        let Kept { running, free, .. } = &mut *self.kept();
+        let slot = free.pop().unwrap_or_else(|| {
+            running.push(None);
+            running.len() - 1
+        });
+        running[slot] = Some(recording);
+        slot
     }
 
     fn keep(&self, recording: Arc<Recording>, outcome: Outcome) {
@@ -126,9 +144,12 @@ impl Recorder {
             exporter.end(&entry, &traced);
         }
         let (origin, size) = (entry.origin, entry.heap_size() + size_of::<Recording>() + OVERHEAD);
+        let slot = entry.slot;
         drop(entry);
 
-        let Kept { ordinary, notable, activity } = &mut *self.kept();
+        let Kept { ordinary, notable, activity, running, free } = &mut *self.kept();
+        running[slot] = None;
+        free.push(slot);
         if let Origin::Request { route, .. } = origin {
             activity.count(route, now - self.started, took, outcome.is_failure());
         }
@@ -152,19 +173,21 @@ impl Recorder {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the entries that have ended, from the one that began last.
+    /// Returns the entries that have ended or have run for [`STUCK`], from the one that began last.
     pub fn recordings(&self) -> Vec<Arc<Recording>> {
         let kept = self.kept();
         let entries = kept.ordinary.entries.iter().chain(&kept.notable.entries);
         let mut all: Vec<_> = entries.map(|(recording, _)| recording.clone()).collect();
+        let running: Vec<_> = kept.running.iter().flatten().cloned().collect();
         drop(kept);
+        all.extend(running.into_iter().filter(|recording| recording.entry().took() >= STUCK));
         all.sort_by_cached_key(|recording| std::cmp::Reverse(recording.entry().start));
         all
     }
 
-    /// Returns the index of each route with recent requests, and its intervals from the oldest.
-    pub fn activity(&self) -> Vec<(usize, Vec<Interval>)> {
-        self.kept().activity.read(self.age())
+    /// Returns the history of the route with this index, if it has had a request.
+    pub fn history(&self, route: usize) -> Option<History> {
+        self.kept().activity.read(route, self.age())
     }
 
     /// Returns the time since the recorder was created.
@@ -285,7 +308,8 @@ mod tests {
         let (mut root, now) = (request(&recorder, "many"), Instant::now());
         root.during(|| {
             for _ in 0..1_000_000 {
-                add(Kind::Statement, "SELECT ?", now, Duration::ZERO, true);
+                crate::recording::begin_statement("", "SELECT ?", now);
+                crate::recording::add_statement("", "SELECT ?", now, Duration::ZERO, true);
             }
             for number in 0..100 {
                 add(Kind::Statement, &format!("SELECT {number}"), now, Duration::ZERO, true);

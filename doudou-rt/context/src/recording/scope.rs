@@ -3,6 +3,7 @@
 //! It has a thread-local of its own, so that `Current` stays small.
 
 use std::cell::RefCell;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -14,6 +15,9 @@ use crate::trace::TraceContext;
 thread_local! {
     static ACTIVE: RefCell<Scope> = const { RefCell::new(Scope { recording: None, parent: None }) };
 }
+
+/// Whether the process has ever had a recorder. It is cheaper to read than the thread-local.
+pub(super) static HAS_RECORDER: AtomicBool = AtomicBool::new(false);
 
 /// An entry that the tasks of a request share.
 #[derive(Debug)]
@@ -90,18 +94,45 @@ pub fn set_tenant(tenant: &str) {
 
 /// Adds a span that has ended to the current recording.
 pub fn add(kind: Kind, text: &str, start: Instant, duration: Duration, is_ok: bool) {
-    add_ended(Span::new(kind, start), text, duration, is_ok);
+    let span = Span::new(kind, start);
+    let span = Span { duration: Some(duration), outcome: Outcome::of(is_ok), ..span };
+    with_active(|scope| scope.add(span, text));
+}
+
+/// Shows a statement as running, until [`add_statement`] is called with the same `start`.
+#[inline]
+pub fn begin_statement(system: &'static str, sql: &str, start: Instant) {
+    if HAS_RECORDER.load(Ordering::Relaxed) {
+        statement(system, sql, start, None, Outcome::Unfinished);
+    }
 }
 
 /// Adds a statement that has ended. `system` is the name of the database system.
+#[inline]
 pub fn add_statement(system: &'static str, sql: &str, start: Instant, took: Duration, is_ok: bool) {
-    add_ended(Span { system, ..Span::new(Kind::Statement, start) }, sql, took, is_ok);
+    if HAS_RECORDER.load(Ordering::Relaxed) {
+        statement(system, sql, start, Some(took), Outcome::of(is_ok));
+    }
 }
 
-#[inline]
-fn add_ended(span: Span, text: &str, duration: Duration, is_ok: bool) {
-    let span = Span { duration: Some(duration), outcome: Outcome::of(is_ok), ..span };
-    with_active(|scope| scope.add(span, text));
+#[inline(never)]
+fn statement(
+    system: &'static str,
+    sql: &str,
+    start: Instant,
+    duration: Option<Duration>,
+    outcome: Outcome,
+) {
+    with_active(|scope| {
+        let mut entry = scope.recording.as_ref()?.entry();
+        let span = Span::new(Kind::Statement, start);
+        let span = Span { system, duration, outcome, parent: scope.parent, ..span };
+        match duration {
+            Some(_) => entry.end_statement(span, sql),
+            None => drop(entry.add(span, sql)),
+        }
+        Some(())
+    });
 }
 
 /// Begins a span in the current recording. Returns `None` if there is none, or if it is full.

@@ -95,6 +95,7 @@ impl Session<'_> {
             .into_owned();
         let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
         let start = Instant::now();
+        doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
         let result = self.lease.connection()?.run_script(script).await;
         self.record("", sql, start, result.is_ok());
         result

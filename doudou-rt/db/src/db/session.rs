@@ -41,6 +41,7 @@ impl Session<'_> {
         let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());
         self.builder.can.check_size(text.as_str(), &statement.values)?;
         self.has_written = statement.effect == Effect::Lasting;
+        recording::begin_statement(self.builder.can.name, text.as_str(), start);
         let result = self.lease.connection()?.run(statement, fetch).await;
         self.record(table, text.as_str(), start, result.is_ok());
         result
@@ -55,7 +56,8 @@ impl Session<'_> {
         recording::add_statement(self.builder.can.name, sql, start, elapsed, is_ok);
         tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
         if elapsed >= self.shared.options.slow {
-            let message = format!("slow statement: {sql:.2000}");
+            let mark = sql.chars().nth(2000).map_or("", |_| "…");
+            let message = format!("slow statement: {sql:.2000}{mark}");
             match doudou_context::Current::get().request_id() {
                 Some(request_id) => {
                     doudou_text::log!(WARN, table, operation, request_id, ?elapsed, "{message}");

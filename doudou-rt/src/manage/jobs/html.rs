@@ -8,6 +8,7 @@ use super::{LISTED, STATES, View, Views, duration, has_due_time, utc};
 use crate::Response;
 use crate::manage::frame::Frame;
 use crate::manage::html::Html;
+use crate::manage::requests::url;
 use crate::manage::times::Span;
 use crate::manage::with_headers;
 
@@ -40,18 +41,15 @@ pub(super) fn button(action: &str, label: &str) -> Html {
     Html::element("form", [("method", &"post"), ("action", &action)], &button)
 }
 
-/// Renders content that a click on `summary` reveals.
-pub(super) fn folded(summary: &Html, content: &Html) -> Html {
-    let mut both = Html::element("summary", [], summary);
-    both.push(content);
-    Html::element("details", [], &both)
+fn request_link(id: &str) -> Html {
+    Html::link(&url("requests", "show", id), &Html::text("Request"))
 }
 
 /// Renders the buttons for `jobs/{target}/…`. Cancelling takes a second click.
 fn actions(target: &str, query: &str, [retry, cancel]: [&str; 2]) -> Html {
     let action = |name| format!("jobs/{target}/{name}{query}");
     let mut html = if retry.is_empty() { Html::default() } else { button(&action("retry"), retry) };
-    html.push(&folded(&Html::text(cancel), &button(&action("cancel"), "Delete for good")));
+    html.push(&Html::folded(&Html::text(cancel), &button(&action("cancel"), "Delete for good")));
     Html::element("div", [("class", &"actions")], &html)
 }
 
@@ -59,6 +57,21 @@ impl View<'_> {
     fn html(&self) -> Html {
         let columns = ["Job", "Due", "Oldest due", "Delayed", "Running", "Failed", "Actions"];
         let mut html = Html::table(columns, self.counts.iter().map(|count| self.kind(count)));
+        if !self.causes.is_empty() {
+            let rows = self.causes.iter().map(|(kind, state, cause)| {
+                let class = if *state == "failed" { "bad" } else { "warn" };
+                [
+                    Html::code(kind),
+                    Html::badge(class, format_args!("{} {state}", cause.jobs)),
+                    Html::code(&cause.note.error),
+                    self.time(cause.note.at),
+                    cause.request_id.as_deref().map(request_link).unwrap_or_default(),
+                ]
+            });
+            html.push(&Html::heading("Errors"));
+            html.push(&Html::table(["Job", "Jobs", "Newest error", "Time", "Example"], rows));
+            html.push(&Html::notes(&self.notes));
+        }
         let schedules = self.queue.worker.schedules(self.now).map(|([kind, cron, zone], next)| {
             let next = next.map_or_else(|| Html::faint("none"), |next| self.time(next));
             [Html::code(kind), Html::code(cron), Html::text(zone), next]
@@ -71,15 +84,16 @@ impl View<'_> {
         #[cfg(feature = "topics")]
         html.push(&self.subscriptions.html());
         for ((state, name), jobs) in STATES.iter().zip(&self.lists) {
-            if jobs.is_empty() && matches!(state, State::Scheduled | State::Done) {
+            if jobs.is_empty() {
                 continue;
             }
             html.push(&Html::heading(name[..1].to_uppercase() + &name[1..]));
             let time = if has_due_time(*state) { "Due" } else { "Stored" };
             let columns = ["Job", "Arguments", time, "Attempts", "Errors", "Actions"];
+            let table = Html::table(columns, jobs.iter().map(|job| self.job(job, *state)));
             html.push(&match jobs.len() {
-                0 => Html::paragraph(&Html::text("None.")),
-                _ => Html::table(columns, jobs.iter().map(|job| self.job(job, *state))),
+                ..=5 => table,
+                count => Html::folded(&Html::text(format_args!("Show {count} jobs")), &table),
             });
             if jobs.len() == LISTED as usize {
                 html.push(&Html::paragraph(&Html::text(format_args!("Only {LISTED} are listed."))));
@@ -128,14 +142,16 @@ impl View<'_> {
             Html::text(count.delayed),
             Html::text(count.running),
             failed,
-            buttons,
+            Html::element("div", [("class", &"actions")], &buttons),
         ]
     }
 
     fn job(&self, job: &Listed, state: State) -> [Html; 6] {
         let line = |content| Html::element("div", [], &content);
-        let request = job.request_id.iter().map(|id| Html::faint(format_args!("request {id}")));
-        let name = [Html::code(&job.kind), Html::faint(&job.id)].into_iter().chain(request);
+        let ids = job.request_id.iter().map(|id| line(Html::faint(format_args!("request {id}"))));
+        let ids = Html::words([Html::faint(&job.id)].into_iter().chain(ids));
+        let request = job.request_id.as_deref().map(request_link);
+        let name = [Html::folded(&Html::code(&job.kind), &ids)].into_iter().chain(request);
         let key = job.key.iter().map(|key| Html::faint(format_args!("key {key}")));
         let rule = job
             .schedule
@@ -148,7 +164,7 @@ impl View<'_> {
                     Html::faint(format_args!("attempt {}, {} UTC:", note.attempt, utc(note.at)));
                 line(Html::words([label, Html::text(&note.error)]))
             });
-            folded(&Html::text(&last.error), &Html::words(all))
+            Html::folded(&Html::text(&last.error), &Html::words(all))
         });
         let retry = match state {
             State::Failed => "Retry",

@@ -7,7 +7,7 @@ mod subscriptions;
 
 use std::time::{Duration, SystemTime};
 
-use doudou_jobs::{Count, Listed, State};
+use doudou_jobs::{Cause, Count, Listed, State};
 use http::request::Parts;
 use serde_json::{Value, json};
 
@@ -20,6 +20,10 @@ use crate::jobs::Queue;
 const LISTED: u32 = 50;
 /// The most bytes of a job's arguments that are shown.
 const SHOWN: usize = 1000;
+/// The most jobs of one kind and state that are grouped by their error.
+const GROUPED: usize = 1000;
+/// The most groups that are shown of them.
+const GROUPS: usize = 10;
 
 const STATES: [(State, &str); 5] = [
     (State::Failed, "failed"),
@@ -35,6 +39,10 @@ pub(super) struct View<'a> {
     /// The database's time.
     now: i64,
     counts: Vec<Count>,
+    /// The groups of jobs with errors, each with its kind and `failed` or `retried`.
+    causes: Vec<(String, &'static str, Cause)>,
+    /// A sentence for each kind whose groups lack jobs.
+    notes: Vec<String>,
     /// Some jobs in each of [`STATES`].
     lists: Vec<Vec<Listed>>,
     #[cfg(feature = "topics")]
@@ -71,7 +79,7 @@ fn has_due_time(state: State) -> bool {
     matches!(state, State::Waiting | State::Scheduled)
 }
 
-fn duration(millis: i64) -> Duration {
+pub(super) fn duration(millis: i64) -> Duration {
     Duration::from_millis(millis.try_into().unwrap_or(0))
 }
 
@@ -85,10 +93,29 @@ impl<'a> View<'a> {
         for (state, _) in STATES {
             lists.push(queue.store.list(state, kind, LISTED).await?);
         }
+        let counts = queue.counts().await?;
+        let mut causes = Vec::new();
+        let mut notes = Vec::new();
+        for count in counts.iter().filter(|count| kind.is_none_or(|kind| kind == count.kind)) {
+            let failed = (count.failed > 0).then_some((State::Failed, "failed"));
+            let retried = (count.oldest_retried > 0).then_some((State::Waiting, "retried"));
+            for (state, name) in failed.into_iter().chain(retried) {
+                let groups = queue.store.causes(&count.kind, state, GROUPED).await?;
+                let jobs: usize = groups.iter().map(|group| group.jobs).sum();
+                if jobs == GROUPED || groups.len() > GROUPS {
+                    notes.push(format!("Of {}, these are only the most frequent errors of the newest {jobs} {name} jobs.", count.kind));
+                }
+                causes.extend(
+                    groups.into_iter().take(GROUPS).map(|group| (count.kind.clone(), name, group)),
+                );
+            }
+        }
         Ok(Self {
             queue,
             now: queue.store.time().await?,
-            counts: queue.counts().await?,
+            counts,
+            causes,
+            notes,
             lists,
             #[cfg(feature = "topics")]
             subscriptions: subscriptions::Subscriptions::read(queue).await?,
@@ -98,7 +125,10 @@ impl<'a> View<'a> {
     /// Returns the start of a job's redacted arguments.
     fn arguments(&self, job: &Listed) -> Option<String> {
         let mut text = self.queue.shown(&job.kind, &job.payload)?;
-        if text.len() > SHOWN {
+        // Redaction may shorten a payload of which only the start was read.
+        if text.len() > SHOWN
+            || serde_json::from_str::<serde::de::IgnoredAny>(&job.payload).is_err()
+        {
             text.replace_range(text.floor_char_boundary(SHOWN).., "…");
         }
         Some(text)
@@ -124,6 +154,11 @@ impl<'a> View<'a> {
         });
         let mut all =
             json!({ "kinds": Value::from_iter(kinds), "schedules": Value::from_iter(schedules) });
+        let causes = self.causes.iter().map(|(kind, state, Cause { jobs, note, request_id })| {
+            json!({ "kind": kind, "state": state, "jobs": jobs, "error": note.error, "requestId": request_id })
+        });
+        all["errors"] = causes.collect();
+        all["notes"] = json!(self.notes);
         for ((state, name), jobs) in STATES.iter().zip(&self.lists) {
             let job = |job: &Listed| {
                 let errors = job.notes.iter();

@@ -4,7 +4,7 @@ use doudou_jobs::topics::Standing;
 use serde_json::{Value, json};
 
 use super::duration;
-use super::html::{button, encoded, folded};
+use super::html::{button, encoded};
 use crate::jobs::Queue;
 use crate::manage::html::Html;
 use crate::manage::times::Span;
@@ -37,7 +37,7 @@ impl Subscriptions {
                 Html::text(Span(duration(*lag))),
                 problem.as_ref().map(waits).unwrap_or_default(),
                 if *is_gone {
-                    folded(&Html::text("Skip the lost events"), &skip)
+                    Html::folded(&Html::text("Skip the lost events"), &skip)
                 } else {
                     Html::default()
                 },

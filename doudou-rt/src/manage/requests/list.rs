@@ -1,25 +1,25 @@
-//! The list of a node's requests, and its filter.
+//! The list of a cluster's requests, and its filter.
 
-use super::{Millis, status, url};
+use super::{live, status, url};
 use crate::manage::html::Html;
-use crate::recording::Summary;
+use crate::recording::{List, Millis, Summary, cut};
 
-const INTRO: &str = "The last requests and jobs of this node. Slow and failed ones are kept longest. \
+const INTRO: &str = "The last requests and jobs of all nodes. Slow and failed ones are kept longest. \
                      Also as <a href=\"requests.json\">JSON</a>.";
 
 /// The name, label and example of each field of the filter.
-const FIELDS: [(&str, &str, &str); 4] = [
+const FIELDS: [(&str, &str, &str); 7] = [
     ("route", "Route", "/books"),
-    ("status", "Status", "404, 5xx or failed"),
+    ("status", "Status", "5xx, failed"),
     ("slow", "Slower than", "100ms"),
+    ("service", "Service or node", ""),
+    ("tenant", "Tenant", ""),
+    ("caller", "Caller", "name or IP"),
     ("id", "Request id", ""),
 ];
 
 /// Renders the filter, and the requests or the mistake in the filter.
-pub(super) fn html(
-    parameters: &[(String, String)],
-    requests: Result<Vec<Summary>, String>,
-) -> Html {
+pub(super) fn html(parameters: &[(String, String)], requests: Result<List, String>) -> Html {
     let mut fields = Html::default();
     for (name, label, example) in FIELDS {
         let value = parameters.iter().find(|(it, _)| it == name).map_or("", |(_, value)| value);
@@ -30,29 +30,49 @@ pub(super) fn html(
     fields.push(&Html::fixed("<button>Filter</button>"));
     let list = match requests {
         Err(mistake) => Html::paragraph(&Html::text(mistake)),
-        Ok(requests) if requests.is_empty() => Html::paragraph(&Html::fixed("No request matches.")),
-        Ok(requests) => Html::table(
-            ["Time (UTC)", "Request", "Status", "Duration", "Statements", "Calls", "Caller"],
-            requests.iter().map(row),
-        ),
+        Ok(List { requests, notes }) => {
+            let columns = [
+                "Request",
+                "Status",
+                "Duration",
+                "Statements",
+                "Calls",
+                "Caller",
+                "Node",
+                "Time (UTC)",
+            ];
+            let rows = match requests.len() {
+                0 => Html::paragraph(&Html::fixed("No request matches.")),
+                _ => Html::table(columns, requests.iter().map(row)),
+            };
+            Html::element("div", [("class", &"compact")], &Html::words([Html::notes(&notes), rows]))
+        }
     };
     let mut html = Html::paragraph(&Html::fixed(INTRO));
     html.push(&Html::element("form", [("class", &"filters"), ("action", &"requests")], &fields));
-    html.push(&Html::fixed("<p id=\"stale\" role=\"status\" hidden>The node doesn’t answer.</p>"));
-    html.push(&Html::element("div", [("id", &"requests")], &list));
+    html.push(&live("requests", 2, &list));
     html
 }
 
-fn row(request: &Summary) -> [Html; 7] {
+fn row(request: &Summary) -> [Html; 8] {
     let link = Html::link(&url("requests", "show", &request.id), &Html::code(&request.route));
     let path = request.path.as_ref().filter(|path| !request.route.ends_with(&format!(" {path}")));
+    let path = path.map(|path| Html::faint(cut(path, 100)));
+    let took = Millis(request.duration_ms);
+    let repeats = (request.repeats > 0)
+        .then(|| Html::badge("warn", format_args!("{} alike", request.repeats)));
     [
-        Html::text(request.time.get(11..19).unwrap_or_default()),
-        Html::words([link].into_iter().chain(path.map(Html::faint))),
-        status(request.status, request.failed),
-        Html::text(Millis(request.duration_ms)),
-        Html::text(request.statements),
+        Html::words([Html::text(&request.service), link].into_iter().chain(path)),
+        status(request.status, request.failed, request.running),
+        if request.slow {
+            Html::badge("warn", format_args!("{took} slow"))
+        } else {
+            Html::text(took)
+        },
+        Html::words([Html::text(request.statements)].into_iter().chain(repeats)),
         Html::text(request.calls),
         Html::text(request.origin()),
+        Html::text(&request.node),
+        Html::text(request.time.get(11..19).unwrap_or_default()),
     ]
 }

@@ -1,19 +1,15 @@
 //! The page of recorded requests: their list, and the waterfall of one.
 
-mod activity;
 mod list;
-mod map;
 mod waterfall;
-
-use std::fmt;
 
 use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use serde_json::json;
 
-use super::frame::Frame;
+use super::frame::{Frame, title};
 use super::html::Html;
 use super::{json_response, not_found, with_headers, with_type};
-use crate::recording::{Filter, Records};
+use crate::recording::Records;
 use crate::{Problem, Response};
 
 /// Content security policy: the script fetches the list, and the filter is a form.
@@ -31,7 +27,7 @@ pub(super) async fn answer(
     query: &str,
     as_json: bool,
 ) -> Response {
-    let note = |text: &str| page(frame, &Html::paragraph(&Html::text(text)));
+    let note = |text: &str| page(frame, "requests", &Html::paragraph(&Html::text(text)));
     let Some(records) = records else {
         return if as_json { not_found(OFF) } else { note(&capitalized(OFF)) };
     };
@@ -40,23 +36,24 @@ pub(super) async fn answer(
     if let Some((_, id)) = parameters.iter().find(|(name, _)| name == "show") {
         return match (records.waterfall(id.trim()).await, as_json) {
             (Some(found), true) => json_response(&json!(found)),
-            (Some(found), false) => page(frame, &waterfall::html(&found)),
+            (Some(found), false) => page(frame, "requests", &waterfall::html(&found)),
             (None, true) => not_found(UNKNOWN),
             (None, false) => note(&capitalized(UNKNOWN)),
         };
     }
-    match (Filter::parse(&parameters).map(|filter| records.list(&filter)), as_json) {
-        (Ok(requests), true) => json_response(&json!({ "requests": requests })),
+    match (records.list(&parameters).await, as_json) {
+        (Ok(requests), true) => json_response(&json!(requests)),
         (Err(mistake), true) => Problem::new(400).with_detail(mistake).into_response(),
-        (requests, false) => page(frame, &list::html(&parameters, requests)),
+        (requests, false) => page(frame, "requests", &list::html(&parameters, requests)),
     }
 }
 
-/// Renders the charts and the map of the overview.
-pub(super) async fn overview(records: &Records) -> Html {
-    let edges = records.edges().await;
-    let mut html = activity::html(&records.activity(), records.recorder.age());
-    html.push(&map::html(&edges));
+/// Wraps content that the script refreshes, with pauses of some seconds.
+pub(super) fn live(id: &str, seconds: u32, content: &Html) -> Html {
+    let mut html = Html::fixed(
+        "<p id=\"stale\" role=\"status\" hidden>The node doesn’t answer, so this is out of date.</p>",
+    );
+    html.push(&Html::element("div", [("id", &id), ("data-refresh", &seconds)], content));
     html
 }
 
@@ -65,10 +62,11 @@ pub(super) fn script() -> Response {
     with_type("text/javascript; charset=utf-8", include_str!("live.js"))
 }
 
-fn page(frame: &Frame, content: &Html) -> Response {
-    let mut main = Html::title("Requests");
+/// Serves a page with the script.
+pub(super) fn page(frame: &Frame, path: &str, content: &Html) -> Response {
+    let mut main = Html::title(title(path));
     main.push(content);
-    let html = frame.html("requests", "", &main, "<script src=\"requests/live.js\"></script>\n");
+    let html = frame.html(path, "", &main, "<script src=\"requests/live.js\"></script>\n");
     with_headers(
         [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)],
         html,
@@ -80,34 +78,22 @@ fn capitalized(message: &str) -> String {
     format!("{}{rest}.", first.to_uppercase())
 }
 
-/// Returns the URL of a page with one parameter.
-fn url(page: &str, name: &str, value: &str) -> String {
+/// Adds a parameter to the URL of a page.
+pub(super) fn url(page: &str, name: &str, value: &str) -> String {
     format!(
-        "{page}?{name}={}",
+        "{page}{}{name}={}",
+        if page.contains('?') { '&' } else { '?' },
         form_urlencoded::byte_serialize(value.as_bytes()).collect::<String>()
     )
 }
 
 /// Renders a status, or a word for work that has none.
-fn status(status: Option<u16>, failed: bool) -> Html {
+fn status(status: Option<u16>, failed: bool, is_running: bool) -> Html {
     match (status, failed) {
+        _ if is_running => Html::badge("warn", "running"),
         (Some(status @ ..400), _) => Html::badge("good", status),
         (Some(status), _) => Html::badge(if failed { "bad" } else { "" }, status),
         (None, true) => Html::badge("bad", "failed"),
         (None, false) => Html::badge("good", "done"),
-    }
-}
-
-/// Displays milliseconds with about three digits.
-struct Millis(f64);
-
-impl fmt::Display for Millis {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            ms if ms < 10.0 => write!(f, "{ms:.2}\u{a0}ms"),
-            ms if ms < 100.0 => write!(f, "{ms:.1}\u{a0}ms"),
-            ms if ms < 1000.0 => write!(f, "{ms:.0}\u{a0}ms"),
-            ms => write!(f, "{:.2}\u{a0}s", ms / 1000.0),
-        }
     }
 }

@@ -3,9 +3,14 @@
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod otlp;
+#[path = "../../../tests/ddl/postgres_server.rs"]
+mod postgres_server;
 #[path = "../../../src/program.rs"]
 #[allow(dead_code, reason = "other test programs use the rest")]
 mod program;
+#[path = "../../../tests/ddl/server.rs"]
+mod server;
+mod troubles;
 
 use std::net::TcpListener;
 use std::process::Command;
@@ -35,7 +40,12 @@ fn start(ip: &str, next: Option<&Node>, variables: &[(&str, &str)]) -> Node {
     ];
     let home = program::home(env!("CARGO_TARGET_TMPDIR"), "requests");
     std::fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/.env"), home.join(".env")).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-guides"));
+    let is_drill = variables.iter().any(|(name, _)| *name == "TROUBLES");
+    let mut command = Command::new(if is_drill {
+        env!("CARGO_BIN_EXE_drill")
+    } else {
+        env!("CARGO_BIN_EXE_doudou-guides")
+    });
     let variables = base.into_iter().chain(variables.iter().copied());
     let mut program = program::start(&mut command, home, variables);
     program.wait_for_address();
@@ -106,6 +116,31 @@ impl Node {
         found
     }
 
+    fn status(&self) -> Value {
+        serde_json::from_str(&self.get("/go-doudou/status.json", &[])).unwrap()
+    }
+
+    /// Returns a problem of this kind that has `text` anywhere.
+    fn problem(&self, kind: &str, text: &str) -> Option<Value> {
+        let is_wanted = |finding: &&Value| {
+            finding["kind"] == kind
+                && finding["note"] == false
+                && finding.to_string().contains(text)
+        };
+        self.status()["findings"].as_array().unwrap().iter().find(is_wanted).cloned()
+    }
+
+    /// Waits for a [`problem`](Self::problem).
+    #[track_caller]
+    fn finding(&self, kind: &str, text: &str) -> Value {
+        let mut found = None;
+        eventually(|| {
+            found = self.problem(kind, text);
+            found.is_some()
+        });
+        found.unwrap()
+    }
+
     /// Opens a management page in the browser, and returns what the steps have read.
     fn browse(&self, page: &str, steps: &[&str]) -> Vec<Value> {
         let tool = concat!(env!("CARGO_MANIFEST_DIR"), "/../tools/browser/open");
@@ -147,8 +182,13 @@ fn one_call_through_three_processes_is_one_waterfall() {
         [4, "ranking", "GET /ranking"]
     ]);
     assert_eq!(json!(places), expected, "{found}");
-    let year = |node: &Node| node.requests("")["requests"][0]["time"].to_string()[..5].to_owned();
-    assert!(year(&ranking) < year(&home), "the clocks agree; apt-get install faketime");
+    let year = |node: &Node, name| {
+        node.requests(&format!("service={name}"))["requests"][0]["time"].to_string()[..5].to_owned()
+    };
+    assert!(
+        year(&ranking, "ranking") < year(&home, "home"),
+        "the clocks agree; apt-get install faketime"
+    );
     let start = |row: &Value| row["start_ms"].as_f64().unwrap();
     let end = |row: &Value| start(row) + row["duration_ms"].as_f64().unwrap();
     for (call, request) in calls.iter().zip(&requests[1..]) {
@@ -235,6 +275,7 @@ fn a_large_cluster_is_searched_along_the_calls() {
     // This request has the same id, but no call connects it with the other.
     others[0].get("/catalog", &["x-request-id: r-1"]);
     nodes[0].get("/home?reader=ada", &["x-request-id: r-1"]);
+    others[1].waterfall_with("request", "GET /home");
     assert_eq!(rows(&nodes[0].waterfall_with("statement", "WITH RECURSIVE"), "request").len(), 3);
     assert_eq!(rows(&nodes[2].waterfall_with("request", "GET /home"), "request").len(), 3);
 }
@@ -249,6 +290,7 @@ fn each_attempt_of_a_call_is_a_span() {
         let is_attempt = |it: &&Value| it["name"] == format!("GET {url}") && it["failed"] == true;
         assert!(rows(&found, "call").iter().any(is_attempt), "{found}");
     }
+    node.finding("callee", "get no answer");
 }
 
 #[test]
@@ -258,6 +300,8 @@ fn without_a_key_a_node_with_a_password_answers_no_member() {
     let found = nodes[0].waterfall_with("missing", "ranking answers only members with a key");
     assert_eq!(rows(&found, "request").len(), 2, "{found}");
     assert_eq!(nodes[2].requests("show=r-1")["status"], 401);
+    assert_eq!(nodes[0].finding("silent", "only members with a key")["subject"], "ranking");
+    assert_eq!(nodes[0].requests("service=ranking")["requests"], json!([]));
 }
 
 /// A node that doesn't record answers as one of the released version does.
@@ -326,6 +370,9 @@ fn the_log_and_the_recording_name_the_tenant() {
     node.get("/tickets/1", &[&format!("authorization: Bearer {token}")]);
     node.program.wait_for_log(r#"tenant="42""#);
     eventually(|| node.requests("").to_string().contains(r#""tenant":"42""#));
+    for (query, count) in [("tenant=42", 1), ("tenant=4", 0)] {
+        assert_eq!(node.requests(query)["requests"].as_array().unwrap().len(), count, "{query}");
+    }
 }
 
 #[test]

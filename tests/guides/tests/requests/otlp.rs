@@ -5,7 +5,9 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use opentelemetry_proto::tonic::collector::trace::v1::{
+    ExportTracePartialSuccess, ExportTraceServiceRequest, ExportTraceServiceResponse,
+};
 use opentelemetry_proto::tonic::common::v1::KeyValue;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message;
@@ -36,7 +38,13 @@ fn receive(mut stream: &TcpStream, spans: &Spans) {
         let received = it.scope_spans.into_iter().flat_map(|scope| scope.spans);
         spans.lock().unwrap().extend(received.map(|span| (service.clone(), span)));
     }
-    stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").unwrap();
+    let rejection =
+        ExportTracePartialSuccess { rejected_spans: 1, error_message: "over quota".into() };
+    let partial_success = head.contains(&"x-plan: free".to_owned()).then_some(rejection);
+    let body = ExportTraceServiceResponse { partial_success }.encode_to_vec();
+    let head =
+        format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n", body.len());
+    stream.write_all(&[head.into_bytes(), body].concat()).unwrap();
 }
 
 fn value(attributes: &[KeyValue], key: &str) -> String {
@@ -85,6 +93,8 @@ fn a_collector_gets_the_spans_with_their_parents() {
     assert!(value(&request.attributes, "http.response.status_code").contains("200"));
     assert!(value(&statement.attributes, "db.query.text").contains("WHERE n<?)"));
     assert!(value(&statement.attributes, "db.system.name").contains("\"sqlite\""));
+    assert!(value(&statement.attributes, "db.query.text").contains("LIMIT ?"));
+    assert!(value(&named("GET").1.attributes, "url.full").contains(&shelf.url));
     // Exporting doesn't turn the page on.
     assert_eq!(home.requests("")["status"], 404);
 }
@@ -105,6 +115,7 @@ fn a_silent_collector_holds_up_neither_requests_nor_the_end() {
     for _ in 0..10 {
         assert!(node.get("/catalog", &[]).contains("items"));
     }
+    node.program.wait_for_log("queue full");
     node.program.signal("TERM");
     assert_eq!(node.program.exit_code(), Some(0));
 }
@@ -135,5 +146,27 @@ fn an_absent_collector_is_reported_once_with_advice() {
     node.program.signal("TERM");
     node.program.wait();
     let log = node.program.log();
-    assert!(log.matches("usually 4318").count() == 1 && !log.contains("opentelemetry"), "{log}");
+    assert!(
+        log.matches("usually 4318").count() == 1 && !log.contains("opentelemetry-otlp"),
+        "{log}"
+    );
+}
+
+#[test]
+fn rejected_spans_and_ineffective_settings_are_reported() {
+    let url = collector(&Spans::default());
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", &*url),
+        ("OTEL_BSP_SCHEDULE_DELAY", "1"),
+        ("OTEL_EXPORTER_OTLP_HEADERS", "x-plan=free"),
+        ("OTEL_TRACES_SAMPLER", "allways_off"),
+        ("OTEL_EXPORTER_OTLP_PROTOCOL", "grcp"),
+        ("OTEL_EXPORTER_OTLP_CERTIFICATE", "ca.pem"),
+    ];
+    let mut node = start(&program::new_ip(), None, &variables);
+    node.get("/catalog", &[]);
+    for text in ["allways_off", "grcp", "CERTIFICATE has no effect", "over quota"] {
+        node.program.wait_for_log(text);
+    }
+    node.finding("export", "over quota");
 }

@@ -152,6 +152,7 @@ async fn the_page_shows_lost_events_and_skips_them(db: Db) {
     until("the loss", async || read("jobs.json").await.contains(r#""eventsAreGone":true"#)).await;
     publish(&db, 1, &["after the restore"]).await;
     assert!(read("jobs").await.contains("Skip the lost events"));
+    until("the problem", async || read("").await.contains(r#""lag" data-note="false""#)).await;
     assert_eq!(filed(&db).await, ["saved", "lost"]);
     assert_eq!(skip().await, 200);
     until("the next job", async || filed(&db).await.len() >= 3).await;

@@ -1,0 +1,80 @@
+//! Finds troubles in the metrics. This works without recording, and costs a request nothing.
+
+use std::collections::BTreeMap;
+
+use super::is_frequent;
+use super::report::Finding;
+use crate::metrics::Reading;
+
+/// Judges the gauges of `now`, and the `growth` of the counters over the last minute.
+pub(super) fn findings(now: &Reading, growth: &Reading, is_recording: bool) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let page = |requests| if is_recording { requests } else { "prometheus" };
+    if !is_recording {
+        let text = "aren't checked one by one, or for their speed; set GDD_RECORD=on";
+        found.push(Finding { note: true, ..Finding::new("unrecorded", "Routes", text, "config") });
+        let failed = growth.sum("response_status{status=\"5");
+        let all = growth.sum("response_status");
+        if is_frequent(failed, all) {
+            let text = format!("fail: {failed} of {all} in the last minute");
+            found.push(Finding::new("failing", "Requests", text, "prometheus"));
+        }
+    }
+    let mut callees = BTreeMap::<&str, (u64, u64)>::new();
+    for (labels, calls) in growth.series("gdd_client_requests_total") {
+        let [outcome, callee, ..] = labels[..] else { continue };
+        let (lost, all) = callees.entry(callee).or_default();
+        *lost += if matches!(outcome, "broken" | "timeout" | "no_node") { calls } else { 0 };
+        *all += calls;
+    }
+    for (callee, (lost, all)) in callees {
+        found.extend(dead_callee(callee, lost, all, page("requests?status=failed")));
+    }
+    let waits = growth.sum("db_pool_wait_seconds_count");
+    let long = waits.saturating_sub(growth.sum("db_pool_wait_seconds_bucket{le=\"0.5\""));
+    // Opening the first connections may be slow too.
+    if long >= 3 && is_frequent(long, waits) {
+        let text = format!(
+            "is full: {long} of {waits} operations waited over 0.5\u{a0}s; shorten transactions, or raise DB_POOL_SIZE"
+        );
+        found.push(Finding::new("pool", "The connection pool", text, page("requests?slow=500ms")));
+    }
+    for (labels, changes) in now.series("db_table_changes").filter(|(_, changes)| *changes > 0) {
+        let (text, note) = match labels[..] {
+            [.., "failed"] => ("are stuck: the last sync failed".to_owned(), false),
+            [.., "left"] => (format!("are left to `doudou ddl sync`: {changes}"), true),
+            _ => continue,
+        };
+        found.push(Finding { note, ..Finding::new("tables", "Table changes", text, "tables") });
+    }
+    found
+}
+
+pub(super) fn dead_callee(callee: &str, lost: u64, all: u64, page: &str) -> Option<Finding> {
+    let subject = format!("Calls to {}", callee.to_ascii_lowercase());
+    let text = format!("get no answer: {lost} of {all} in the last minute");
+    is_frequent(lost, all).then(|| Finding::new("callee", &subject, text, page))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counters_count_only_while_they_grow() {
+        let now = Reading::parse(
+            r#"response_status{status="500"} 9
+gdd_client_requests_total{outcome="no_node",service="mail"} 2
+gdd_client_requests_total{outcome="refused",service="stock"} 2
+db_pool_wait_seconds_bucket{le="0.5"} 10
+db_pool_wait_seconds_count 20
+db_table_changes{service="shop",state="failed"} 1
+db_table_changes{service="shop",state="postponed"} 1"#,
+        );
+        let kinds = |growth: &Reading| {
+            Vec::from_iter(findings(&now, growth, false).into_iter().map(|finding| finding.kind))
+        };
+        assert_eq!(kinds(&now), ["unrecorded", "failing", "callee", "pool", "tables"]);
+        assert_eq!(kinds(&now.clone().since(&now)), ["unrecorded", "tables"]);
+    }
+}

@@ -1,0 +1,144 @@
+//! What is wrong now, in the whole cluster.
+//!
+//! Each node reports on itself when it is asked, and the asking node joins the reports. A member
+//! without a report is a problem, so that silence never looks like health.
+
+mod counters;
+mod html;
+#[cfg(feature = "jobs")]
+mod jobs;
+mod map;
+mod recorded;
+mod report;
+mod routes;
+mod watch;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use doudou_cluster::{EventKind, MemberState};
+use report::{Finding, Report};
+use serde::Serialize;
+pub(crate) use watch::{Sources, Watch};
+
+use crate::recording::{Peers, Question};
+
+/// The time over which failures are counted.
+const MINUTE: Duration = Duration::from_mins(1);
+
+/// The longest time for which a past event is reported.
+const MEMORY: Duration = Duration::from_mins(5);
+
+/// The kinds of findings that follow all others, in this order.
+const MILDER: [&str; 4] = ["slower", "silent", "repeats", "export"];
+
+/// Whether failures are frequent enough for a problem: one in twenty.
+fn is_frequent(failures: u64, all: u64) -> bool {
+    failures > 0 && failures * 20 >= all
+}
+
+/// The state of a cluster.
+#[derive(Default, Serialize)]
+pub(super) struct Status {
+    /// The problems, and then the notes.
+    findings: Vec<Finding>,
+    /// The service and the name of each node that has reported.
+    nodes: Vec<(String, String)>,
+    routes: Vec<routes::Row>,
+    #[serde(skip)]
+    edges: BTreeSet<(String, String)>,
+}
+
+impl Status {
+    pub(super) async fn read(watch: &Watch) -> Self {
+        let mut status = Self::default();
+        let others = async {
+            match &watch.sources.peers {
+                Some(peers) => status.ask(peers, &watch.sources.service).await,
+                None => Vec::new(),
+            }
+        };
+        let (own, mut reports) = tokio::join!(watch.report(), others);
+        reports.insert(0, own);
+        status.routes = routes::judge(&reports, &mut status.findings);
+        for report in reports {
+            report.findings.into_iter().for_each(|finding| status.add(finding));
+            status.edges.extend(report.edges);
+            status.nodes.push((report.service, report.node));
+        }
+        // Services that share a database see each other's jobs.
+        let owned = status.findings.iter().filter(|finding| !finding.service.is_empty());
+        let owned: BTreeSet<String> = owned.map(|finding| finding.subject.clone()).collect();
+        status
+            .findings
+            .retain(|finding| !finding.service.is_empty() || !owned.contains(&finding.subject));
+        status.findings.sort_by_cached_key(|finding| {
+            let rank = MILDER.iter().position(|kind| *kind == finding.kind);
+            (finding.note, rank, finding.service.clone())
+        });
+        status
+    }
+
+    /// Adds a finding, or only its node if another replica has reported the same.
+    fn add(&mut self, new: Finding) {
+        let is_same = |old: &&mut Finding| {
+            (&old.service, &old.kind, &old.subject) == (&new.service, &new.kind, &new.subject)
+        };
+        match self.findings.iter_mut().find(is_same) {
+            Some(old) if old.note && !new.note => *old = new,
+            Some(old) if old.note == new.note => {
+                old.nodes.extend(new.nodes);
+                old.nodes.sort();
+                old.nodes.dedup();
+            }
+            Some(_) => {}
+            None => self.findings.push(new),
+        }
+    }
+
+    /// Returns the reports of the other members, and adds those without one as findings.
+    async fn ask(&mut self, peers: &Peers, own_service: &str) -> Vec<Report> {
+        let members = peers.registry.members();
+        let absent = |kind, name: &str, text: &str| {
+            let record = members.get(name).and_then(|member| member.record.as_ref());
+            let service = record.map_or("cluster", |record| &record.service).to_owned();
+            Finding { service, ..Finding::new(kind, name, text, "registry") }
+        };
+        // The registry soon forgets a dead member, but keeps the event.
+        let mut events = peers.registry.recent_events();
+        events.sort_by_key(|event| event.at);
+        let mut dead = BTreeSet::new();
+        for event in events.iter().filter(|event| event.at.elapsed().unwrap_or_default() < MEMORY) {
+            match event.kind {
+                EventKind::Died => dead.insert(&event.member),
+                _ => dead.remove(&event.member),
+            };
+        }
+        let listed = members.all.iter().filter(|member| member.state == MemberState::Dead);
+        for name in dead.into_iter().chain(listed.map(|member| &member.name)) {
+            self.add(absent("gone", name, "is gone: it crashed, or the network lost it"));
+        }
+        let mut reports = Vec::new();
+        for (name, reply) in peers.ask::<Report>(&Peers::servers(&members), &Question::Status).await
+        {
+            let Ok(mut report) = reply.map_err(|reason| self.add(absent("silent", &name, reason)))
+            else {
+                continue;
+            };
+            let base = members
+                .get(&name)
+                .and_then(|member| member.record.as_ref()?.manage_url(member.address));
+            for Finding { page, nodes, .. } in &mut report.findings {
+                // The reader may be unable to reach other nodes, so links stay here if they can.
+                let is_here = page.starts_with("requests")
+                    || nodes.is_empty() && report.service == own_service;
+                *page = match &base {
+                    Some(base) if !is_here => format!("{base}{}{page}", super::PREFIX),
+                    _ => format!("./{page}"),
+                };
+            }
+            reports.push(report);
+        }
+        reports
+    }
+}

@@ -1,0 +1,186 @@
+//! Makes a waterfall readable, for the page and the terminal alike.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+
+use super::waterfall::Row;
+
+/// The number of runs from which work is folded, and a statement is pointed out.
+pub(crate) const REPEATED: u64 = 5;
+
+/// A sentence about a span, and the span's text.
+#[derive(Debug, Serialize)]
+pub(crate) struct Hint {
+    pub(crate) text: String,
+    pub(crate) name: String,
+}
+
+impl Row {
+    pub(crate) fn label(&self) -> &str {
+        self.short.as_ref().unwrap_or(&self.name)
+    }
+}
+
+/// Splits rows into the first with its descendants, and each of its siblings with theirs.
+fn trees(rows: &[Row]) -> impl Iterator<Item = &[Row]> {
+    rows.chunk_by(|_, next| next.depth > rows[0].depth)
+}
+
+/// Folds the rows, and puts them on one time axis. A long pause, such as that before a retry, is
+/// left out of the axis, because it would shrink all bars to dots.
+pub(super) fn of(rows: &[Row]) -> Vec<Row> {
+    let mut trees: Vec<&[Row]> = trees(rows).collect();
+    // Answers take different times to arrive, so a job may seem older than its request.
+    trees[1..].sort_by(|one, other| other[0].age_ms.total_cmp(&one[0].age_ms));
+    let busy: f64 = trees.iter().map(|tree| tree[0].duration_ms).sum();
+    let mut zero = rows[0].age_ms;
+    let mut end = 0.0_f64;
+    let mut lines = Vec::new();
+    for tree in trees {
+        let pause = zero - tree[0].age_ms - end;
+        if pause > busy {
+            zero -= pause;
+            let name = format!("{} later; the axis leaves this pause out", Millis(pause));
+            lines.push(Row {
+                kind: "pause".into(),
+                name,
+                start_ms: end,
+                end_ms: end,
+                ..Row::default()
+            });
+        }
+        let offset = (zero - tree[0].age_ms).max(0.0);
+        for row in folded(tree) {
+            end = end.max(row.end_ms + offset);
+            lines.push(Row { start_ms: row.start_ms + offset, end_ms: row.end_ms + offset, ..row });
+        }
+    }
+    lines
+}
+
+/// Adds siblings that did the same to the first of them, also if others ran in between.
+fn folded(tree: &[Row]) -> Vec<Row> {
+    let mut children: Vec<Vec<Row>> = trees(&tree[1..]).map(folded).collect();
+    let mut groups = BTreeMap::<Vec<_>, Vec<usize>>::new();
+    for (index, child) in children.iter().enumerate() {
+        let outline = child.iter().map(|row| {
+            let name = if row.kind == "call" { row.label() } else { &row.name };
+            (row.depth, name.to_owned(), row.status, row.failed, row.unfinished)
+        });
+        groups.entry(outline.collect()).or_default().push(index);
+    }
+    for group in groups.values().filter(|group| group.len() as u64 >= REPEATED) {
+        for &index in &group[1..] {
+            let repeat = std::mem::take(&mut children[index]);
+            for (sum, row) in children[group[0]].iter_mut().zip(repeat) {
+                sum.count = sum.count.saturating_add(row.count);
+                sum.duration_ms += row.duration_ms;
+                sum.end_ms = sum.end_ms.max(row.end_ms);
+                sum.longest_ms = sum.longest_ms.max(row.longest_ms);
+                if sum.node != row.node {
+                    sum.node = "several nodes".into();
+                }
+            }
+        }
+    }
+    [tree[0].clone()].into_iter().chain(children.into_iter().flatten()).collect()
+}
+
+/// Names the line of the first tree with the most time that its children don't explain.
+pub(super) fn longest(rows: &[Row]) -> Option<Hint> {
+    let lines = folded(trees(rows).next()?);
+    // Concurrent runs take less time than their sum.
+    let took = |row: &Row| row.duration_ms.min(row.end_ms - row.start_ms);
+    let own_times = lines.iter().enumerate().map(|(index, row)| {
+        let below = lines[index + 1..].iter().take_while(|next| next.depth > row.depth);
+        let children = below.filter(|next| next.depth == row.depth + 1);
+        (row, took(row) - children.map(took).sum::<f64>())
+    });
+    let (row, own) = own_times.max_by(|one, other| one.1.total_cmp(&other.1))?;
+    let what = match (&*row.kind, row.count) {
+        ("request" | "job" | "span", _) => "the code".to_owned(),
+        (kind, 2..) => format!("{} {kind}s", row.count),
+        (kind, _) if row.unfinished => format!("an unfinished {kind}"),
+        (kind, _) => format!("a {kind}"),
+    };
+    let of = if row.kind == "call" { "from" } else { "of" };
+    let share = (own / lines[0].duration_ms * 100.0).min(100.0);
+    let text = format!(
+        "{share:.0}\u{a0}% of the time ({}) is in {what} {of} {}",
+        Millis(own),
+        row.service
+    );
+    Some(Hint { text, name: row.label().to_owned() })
+}
+
+/// Names the innermost logged error of the first tree that failed, or else its failed span.
+pub(super) fn error(rows: &[Row]) -> Option<Hint> {
+    let tree = trees(rows).find(|tree| tree[0].failed)?;
+    let failed = tree[1..].iter().filter(|row| row.failed);
+    let row = failed.max_by_key(|row| (row.kind == "log", row.depth))?;
+    Some(Hint {
+        text: format!("{} failed in {}", tree[0].name, row.service),
+        name: row.label().to_owned(),
+    })
+}
+
+/// Replaces the middle of each long list of columns or placeholders by its length.
+pub(crate) fn short_sql(sql: &str) -> String {
+    let is_plain = |item: &str| !item.contains([' ', '\n', '(', ')', '\'', '…']);
+    let items: Vec<&str> = sql.split(", ").collect();
+    let runs = items.chunk_by(|one, next| is_plain(one) && is_plain(next));
+    let runs =
+        runs.map(|run| if run.len() < 3 { run.join(", ") } else { format!("…{} more", run.len()) });
+    runs.collect::<Vec<_>>().join(", ")
+}
+
+/// Displays milliseconds with about three digits.
+pub(crate) struct Millis(pub(crate) f64);
+
+impl fmt::Display for Millis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            ms if ms < 10.0 => write!(f, "{ms:.2}\u{a0}ms"),
+            ms if ms < 100.0 => write!(f, "{ms:.1}\u{a0}ms"),
+            ms if ms < 1000.0 => write!(f, "{ms:.0}\u{a0}ms"),
+            ms => write!(f, "{:.2}\u{a0}s", ms / 1000.0),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(depth: usize, kind: &str, name: &str, start_ms: f64, duration_ms: f64) -> Row {
+        let row = Row { kind: kind.into(), name: name.into(), count: 1, ..Row::default() };
+        Row { depth, start_ms, duration_ms, end_ms: start_ms + duration_ms, ..row }
+    }
+
+    #[test]
+    fn a_slow_call_is_named_before_alternating_statements() {
+        let mut rows = vec![row(0, "request", "GET /", 0.0, 1000.0)];
+        rows.extend((0..42).map(|at| row(1, "statement", ["a", "b"][at % 2], at as f64, 1.0)));
+        rows.push(Row { failed: true, ..row(1, "statement", "a", 42.0, 1.0) });
+        rows.push(row(1, "call", "GET mail", 50.0, 920.0));
+        assert_eq!(Vec::from_iter(of(&rows).iter().map(|line| line.count)), [1, 21, 21, 1, 1]);
+        let Hint { text, name } = longest(&rows).unwrap();
+        assert!(text.starts_with("92\u{a0}%") && name == "GET mail", "{text}");
+    }
+
+    #[test]
+    fn jobs_follow_their_request_on_one_axis() {
+        let rows = [("request", 9000.0), ("retry", 1000.0), ("job", 8985.0)];
+        let lines = of(&rows.map(|(kind, age_ms)| Row { age_ms, ..row(0, kind, "", 0.0, 10.0) }));
+        let starts: Vec<_> = lines.iter().map(|line| (&*line.kind, line.start_ms)).collect();
+        assert_eq!(starts, [("request", 0.0), ("job", 15.0), ("pause", 25.0), ("retry", 25.0)]);
+    }
+
+    #[test]
+    fn only_long_lists_are_shortened() {
+        let short = short_sql("SELECT a, b, c, d, e FROM t WHERE a IN (?, ?, ?)");
+        assert_eq!(short, "SELECT a, …3 more, e FROM t WHERE a IN (?, ?, ?)");
+    }
+}

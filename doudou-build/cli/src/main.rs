@@ -12,11 +12,13 @@ mod generate;
 mod go_doudou;
 mod import;
 mod link;
+mod monitoring;
 mod name;
 mod new;
 mod origin;
 mod outcome;
 mod output;
+mod pages;
 mod port;
 mod production;
 mod project;
@@ -24,6 +26,7 @@ mod requests;
 mod run;
 mod seed;
 mod source;
+mod status;
 mod template;
 mod tools;
 
@@ -59,6 +62,8 @@ fn execute(command: Command) -> Result<Outcome> {
             Ok(Outcome::Exit(doudou_ddl::cli::run("doudou ddl", arguments)))
         }
         Command::Requests(arguments) => requests::requests(&arguments),
+        Command::Status(arguments) => status::status(&arguments),
+        Command::Monitoring(arguments) => monitoring::monitoring(&arguments),
         Command::Seed => seed::seed(),
         Command::Doctor => Ok(doctor::doctor()),
         Command::Completions { shell } => {

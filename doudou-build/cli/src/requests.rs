@@ -1,79 +1,63 @@
 //! `doudou requests`: the recorded requests of a running service.
 
-use std::env;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use doudou_rt::Config;
-use doudou_rt::client::Client;
-use doudou_rt::http::Method;
-use doudou_text::escape::OneLine;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::arguments::Requests;
-use crate::outcome::{Context, Outcome, Result, failure};
-use crate::{output, port};
+use crate::outcome::{Outcome, Result};
+use crate::output;
+use crate::pages::{self, items, print_json, text};
 
 /// The number of characters for the time axis of a waterfall.
 const AXIS: usize = 20;
 
 pub(crate) fn requests(arguments: &Requests) -> Result<Outcome> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let found = runtime.context("can't read the requests")?.block_on(fetch(arguments))?;
-    match (arguments.json, &arguments.id) {
-        (true, _) => output::line(found),
-        (false, Some(_)) => waterfall(&found),
-        (false, None) => list(items(&found["requests"])),
+    let Requests { id, slow, status, route, service, tenant, caller, limit, pages } = arguments;
+    let query = [
+        ("show", id),
+        ("slow", slow),
+        ("status", status),
+        ("route", route),
+        ("service", service),
+        ("tenant", tenant),
+        ("caller", caller),
+        ("limit", limit),
+    ];
+    let needs = "GDD_MANAGE_ENABLE=on, and in production GDD_RECORD=on";
+    let mut answers = pages::read(pages, "/go-doudou/requests.json", &query, needs)?;
+    for (name, failure) in answers.failures.iter().filter(|(_, failure)| failure.help.is_some()) {
+        output::warning(format_args!("{name}: {}", failure.message));
     }
-    Ok(Outcome::Done)
-}
-
-async fn fetch(arguments: &Requests) -> Result<Value> {
-    let client = client(arguments.url.as_deref())?;
-    let mut request = client.request(Method::GET).literal("/go-doudou/requests.json");
-    let Requests { id, slow, status, route, limit, .. } = arguments;
-    for (name, value) in
-        [("show", id), ("slow", slow), ("status", status), ("route", route), ("limit", limit)]
-    {
-        if let Some(value) = value {
-            request = request.query(name, value);
-        }
-    }
-    request.send::<Value, doudou_rt::Error>().await.map_err(|error| {
-        let failure = failure!("can't read the requests of {}: {error}", client.base_url());
-        match error.status().map(|status| status.as_u16()) {
-            Some(400) => failure,
-            // The message says all that there is to do.
-            Some(404) if error.to_string().contains("remembers") => failure,
-            Some(401 | 403) => {
-                failure.help("export the service's GDD_MANAGE_USER and GDD_MANAGE_PASS")
+    let mut notes = answers.joined("notes", &[]);
+    if id.is_some() {
+        // Services outside a cluster each know their own part.
+        let mut seen = BTreeSet::new();
+        answers.found.sort_by_key(|(_, found)| Reverse(items(&found["spans"]).len()));
+        for (_, found) in &answers.found {
+            if seen.insert(text(&found["request"]["service"])) {
+                if pages.json { print_json(found) } else { waterfall(found) }
             }
-            Some(_) => failure
-                .help("the service needs GDD_MANAGE_ENABLE=on, and in production GDD_RECORD=on"),
-            None => failure.help(
-                "start the service and run this command in its folder, or give its address with --url",
-            ),
         }
-    })
-}
-
-/// Returns a client of `url`, or else of the service that the `.env` files describe. The password
-/// in those files is sent only to that service.
-fn client(url: Option<&str>) -> Result<Client> {
-    let (url, user, password) = match url {
-        Some(url) => {
-            let exported = |name| env::var(name).unwrap_or_default();
-            let scheme = if url.contains("://") { "" } else { "http://" };
-            (format!("{scheme}{url}"), exported("GDD_MANAGE_USER"), exported("GDD_MANAGE_PASS"))
+    } else {
+        let mut requests = answers.joined("requests", &["key", "service", "id"]);
+        if answers.found.len() > 1 {
+            requests.sort_by_key(|request| Reverse(text(&request["time"])));
         }
-        None => {
-            let config = Config::from_env().context("can't read the settings")?;
-            let host = port::specific_host(&config.host).unwrap_or_else(|| "localhost".to_owned());
-            let port = config.manage_port.unwrap_or(config.port);
-            let url = format!("http://{host}:{port}{}", config.route_root_path);
-            (url, config.manage_user.clone(), config.manage_pass.expose().to_owned())
+        let limit = limit.as_ref().and_then(|limit| limit.trim().parse().ok()).unwrap_or(100);
+        if requests.len() > limit {
+            requests.truncate(limit);
+            notes.push("Older requests are left out; see --limit.".into());
         }
-    };
-    let client = Client::new(&url).context("can't use the address")?;
-    Ok(if password.is_empty() { client } else { client.with_basic(&user, &password) })
+        if pages.json {
+            print_json(&json!({ "requests": requests, "notes": notes }));
+        } else {
+            list(&requests);
+        }
+    }
+    notes.iter().filter(|_| !pages.json).for_each(|note| output::note(text(note)));
+    Ok(Outcome::Done)
 }
 
 fn list(requests: &[Value]) {
@@ -86,23 +70,41 @@ fn list(requests: &[Value]) {
         let path = if route.ends_with(&format!(" {path}")) { "" } else { &path };
         let (time, id) = (time.get(11..19).unwrap_or_default(), text(&it["id"]));
         let line = format!("{time}  {}  {:6}  {id:36}  {route}  {path}", took(it), status(it));
-        output::line(line.trim_end());
+        let mut marks = vec![format!("{} on {}", text(&it["service"]), text(&it["node"]))];
+        marks.extend((it["slow"] == true).then(|| "slow".to_owned()));
+        marks.extend(
+            it["repeats"]
+                .as_u64()
+                .filter(|runs| *runs > 0)
+                .map(|runs| format!("one statement {runs} times")),
+        );
+        output::line(format_args!("{}  ({})", line.trim_end(), marks.join("; ")));
     }
 }
 
 fn waterfall(found: &Value) {
     let number = |row: &Value, name| row[name].as_f64().unwrap_or_default();
-    for tree in items(&found["spans"]).chunk_by(|_, next| next["depth"] != 0) {
-        let ends = tree.iter().map(|row| number(row, "start_ms") + number(row, "duration_ms"));
+    for hint in [&found["error"], &found["longest"]].into_iter().filter(|hint| hint.is_object()) {
+        output::line(format_args!("{}: {}\n", text(&hint["text"]), text(&hint["name"])));
+    }
+    // An older service sends only the spans, each tree on an axis of its own.
+    let lines = found.get("lines");
+    let end = |row: &Value| {
+        row["end_ms"].as_f64().unwrap_or(number(row, "start_ms") + number(row, "duration_ms"))
+    };
+    for tree in items(lines.unwrap_or(&found["spans"]))
+        .chunk_by(|_, next| lines.is_some() || next["depth"] != 0)
+    {
+        let ends = tree.iter().map(end);
         let scale = AXIS as f64 / ends.fold(0.001, f64::max);
         for row in tree {
             let start = ((number(row, "start_ms") * scale) as usize).min(AXIS - 1);
-            let length =
-                ((number(row, "duration_ms") * scale).round() as usize).clamp(1, AXIS - start);
+            let length = (((end(row) - number(row, "start_ms")) * scale).round() as usize)
+                .clamp(1, AXIS - start);
             let bar = " ".repeat(start) + &"=".repeat(length);
             let indent = "  ".repeat((number(row, "depth") as usize).min(AXIS));
-            let name = text(&row["name"]);
-            let name = match row["kind"].as_str() {
+            let name = text(row.get("short").unwrap_or(&row["name"]));
+            let mut name = match row["kind"].as_str() {
                 Some("request" | "job") => {
                     let (service, node) = (text(&row["service"]), text(&row["node"]));
                     format!("{service} {name} {} on {node}", status(row))
@@ -110,11 +112,12 @@ fn waterfall(found: &Value) {
                 Some("missing") => format!("missing: {name}"),
                 Some("log") => name,
                 _ if row["failed"] == true => format!("{name} ({})", status(row)),
-                _ if number(row, "count") > 1.0 => {
-                    format!("{name} ({} times)", number(row, "count"))
-                }
+                _ if row["unfinished"] == true => format!("{name} (unfinished)"),
                 _ => name,
             };
+            if number(row, "count") > 1.0 {
+                name += &format!(" ({} times)", number(row, "count"));
+            }
             output::line(format_args!("{}  |{bar:AXIS$}|  {indent}{name}", took(row)));
         }
     }
@@ -127,16 +130,8 @@ fn waterfall(found: &Value) {
     }
     if found["curl"].is_string() {
         output::line(format_args!("\n{}", text(&found["curl"])));
+        output::note("secrets are ***, and neither a body nor an idempotency key is repeated");
     }
-}
-
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// Returns a string with its control characters escaped, because callers chose parts of it.
-fn text(value: &Value) -> String {
-    OneLine(value.as_str().unwrap_or_default()).to_string()
 }
 
 fn took(row: &Value) -> String {
@@ -144,6 +139,9 @@ fn took(row: &Value) -> String {
 }
 
 fn status(row: &Value) -> String {
+    if row["running"] == true || row["unfinished"] == true {
+        return "runs".to_owned();
+    }
     let word = if row["failed"] == true { "failed" } else { "done" };
     row["status"].as_u64().map_or_else(|| word.to_owned(), |status| status.to_string())
 }

@@ -38,6 +38,13 @@ pub(crate) enum Command {
     Run(Run),
     /// Show the last requests of a running service, or what one of them did
     Requests(Requests),
+    /// Show what is wrong now, in the whole cluster
+    #[command(after_help = "Examples:
+  doudou status                           exit code 1 if there is a problem
+  doudou status --url http://shop:6060    another cluster; export GDD_MANAGE_USER and _PASS")]
+    Status(Pages),
+    /// Write alert rules for Prometheus and a dashboard for Grafana
+    Monitoring(Monitoring),
     /// Add missing methods to the implementation; write the document or a client
     Generate(Generate),
     /// Write a Rust client crate from an OpenAPI document
@@ -353,7 +360,7 @@ pub(crate) struct HttpClient {
   doudou requests --url http://shop:6060    another service; export GDD_MANAGE_USER and _PASS")]
 pub(crate) struct Requests {
     /// A request id; shows its waterfall instead of the list
-    #[arg(conflicts_with_all = ["slow", "status", "route", "limit"])]
+    #[arg(conflicts_with_all = ["slow", "status", "route", "service", "tenant", "caller", "limit"])]
     pub(crate) id: Option<String>,
     /// Only requests that took at least this long, like 100ms
     #[arg(long, value_name = "DURATION")]
@@ -364,9 +371,35 @@ pub(crate) struct Requests {
     /// Only requests whose route contains this text
     #[arg(long, value_name = "TEXT")]
     pub(crate) route: Option<String>,
+    /// Only requests of this service or node
+    #[arg(long, value_name = "NAME")]
+    pub(crate) service: Option<String>,
+    /// Only requests for this tenant
+    #[arg(long)]
+    pub(crate) tenant: Option<String>,
+    /// Only requests from this service or address
+    #[arg(long)]
+    pub(crate) caller: Option<String>,
     /// The number of requests, up to 1000 [default: 100]
     #[arg(long, value_name = "NUMBER")]
     pub(crate) limit: Option<String>,
+    #[command(flatten)]
+    pub(crate) pages: Pages,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:\n  doudou monitoring    writes alerts.yml and dashboard.json")]
+pub(crate) struct Monitoring {
+    /// Folder for the files
+    #[arg(default_value = "monitoring")]
+    pub(crate) folder: PathBuf,
+    /// Replace files that differ
+    #[arg(long)]
+    pub(crate) force: bool,
+}
+
+#[derive(Args)]
+pub(crate) struct Pages {
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,

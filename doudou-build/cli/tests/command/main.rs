@@ -21,6 +21,7 @@ mod profiles;
 mod requests;
 mod run;
 mod source;
+mod status;
 mod support;
 mod tables;
 mod web;

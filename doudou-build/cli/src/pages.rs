@@ -1,0 +1,151 @@
+//! Reads the management pages of running services.
+
+use std::env;
+use std::fmt::Write as _;
+
+use doudou_rt::Config;
+use doudou_rt::client::Client;
+use doudou_rt::http::Method;
+use doudou_text::escape::{Escaping, OneLine};
+use serde_json::Value;
+
+use crate::arguments::Pages;
+use crate::outcome::{Context, Failure, Result, failure};
+use crate::project::{Package, Workspace};
+use crate::{files, output, port};
+
+/// The answers of all services that were asked.
+pub(crate) struct Answers {
+    /// The base URL and the JSON of at least one service.
+    pub(crate) found: Vec<(String, Value)>,
+    /// The name and the error of each other service.
+    pub(crate) failures: Vec<(String, Failure)>,
+}
+
+/// Reads a page of each service. It fails if none answers. `needs` is the advice for a 404.
+pub(crate) fn read(
+    pages: &Pages,
+    path: &'static str,
+    query: &[(&'static str, &Option<String>)],
+    needs: &str,
+) -> Result<Answers> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.context("can't start a client")?;
+    let _entered = runtime.enter();
+    let mut answers = Answers { found: Vec::new(), failures: Vec::new() };
+    for (name, client) in clients(pages.url.as_deref())? {
+        let mut request = client.request(Method::GET).literal(path);
+        for (name, value) in query {
+            if let Some(value) = value {
+                request = request.query(name, value);
+            }
+        }
+        let base = client.base_url().to_string().trim_end_matches('/').to_owned();
+        match runtime.block_on(request.send::<Value, doudou_rt::Error>()) {
+            Ok(json) => answers.found.push((base, json)),
+            Err(error) => {
+                let failure = failure!("can't read {base}{path}: {}", OneLine(&error));
+                let failure = match error.status().map(|status| status.as_u16()) {
+                    Some(400) => return Err(failure),
+                    // The message says all that there is to do.
+                    Some(404) if failure.message.contains("remembers") => failure,
+                    Some(401 | 403) => {
+                        failure.help("export the service's GDD_MANAGE_USER and GDD_MANAGE_PASS")
+                    }
+                    Some(_) => failure.help(format!("the service needs {needs}")),
+                    None => failure.help("start the service, or give its address with --url"),
+                };
+                answers.failures.push((name, failure));
+            }
+        }
+    }
+    if answers.found.is_empty()
+        && let Some((_, last)) = answers.failures.pop()
+    {
+        answers.failures.iter().for_each(|(_, failure)| output::failure(failure));
+        return Err(last);
+    }
+    Ok(answers)
+}
+
+/// Returns a client of `url`, or else of each service that the `.env` files describe, with its
+/// package's name. The password in those files is sent only to their service.
+fn clients(url: Option<&str>) -> Result<Vec<(String, Client)>> {
+    if let Some(url) = url {
+        let [user, password] =
+            ["GDD_MANAGE_USER", "GDD_MANAGE_PASS"].map(|name| env::var(name).unwrap_or_default());
+        let scheme = if url.contains("://") { "" } else { "http://" };
+        let url = url.trim_end_matches('/').trim_end_matches("/go-doudou");
+        return Ok(vec![(String::new(), client(&format!("{scheme}{url}"), &user, &password)?)]);
+    }
+    let own = Config::from_env().context("can't read the settings")?;
+    let names_a_port = ["GDD_PORT", "GDD_MANAGE_PORT"]
+        .into_iter()
+        .any(|name| doudou_rt::config::var(name).is_some());
+    let workspace = if names_a_port { None } else { Workspace::load().ok() };
+    let mut services: Vec<&Package> = workspace.iter().flat_map(Workspace::services).collect();
+    let current = files::current_dir()?;
+    if let Some(around) = services
+        .iter()
+        .filter(|package| current.starts_with(package.folder()))
+        .max_by_key(|package| package.folder())
+    {
+        services = vec![*around];
+    }
+    if services.is_empty() {
+        return Ok(vec![(String::new(), configured(&own)?)]);
+    }
+    services
+        .iter()
+        .map(|package| Ok((package.name.clone(), configured(&package.settings()?)?)))
+        .collect()
+}
+
+fn configured(config: &Config) -> Result<Client> {
+    let host = port::specific_host(&config.host).unwrap_or_else(|| "localhost".to_owned());
+    let port = config.manage_port.unwrap_or(config.port);
+    let url = format!("http://{host}:{port}{}", config.route_root_path);
+    client(&url, &config.manage_user, config.manage_pass.expose())
+}
+
+fn client(url: &str, user: &str, password: &str) -> Result<Client> {
+    let client = Client::new(url).context("can't use the address")?;
+    Ok(if password.is_empty() { client } else { client.with_basic(user, password) })
+}
+
+impl Answers {
+    /// Joins a list of all answers. Members of one cluster return the same items, so an item is
+    /// left out if an earlier answer has one with equal `keys`, or without keys an equal one.
+    pub(crate) fn joined(&self, list: &str, keys: &[&str]) -> Vec<Value> {
+        let mut all: Vec<Value> = Vec::new();
+        for (_, json) in &self.found {
+            let earlier = all.len();
+            for item in items(&json[list]) {
+                let is_same = |old: &Value| match keys {
+                    [] => old == item,
+                    _ => keys.iter().all(|key| old[key] == item[key]),
+                };
+                if !all[..earlier].iter().any(is_same) {
+                    all.push(item.clone());
+                }
+            }
+        }
+        all
+    }
+}
+
+pub(crate) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns a string with its control characters escaped, because callers chose parts of it.
+pub(crate) fn text(value: &Value) -> String {
+    OneLine(value.as_str().unwrap_or_default()).to_string()
+}
+
+/// Prints JSON with its control characters escaped.
+pub(crate) fn print_json(json: &Value) {
+    let mut line = String::new();
+    let _ = write!(Escaping::json_lines(&mut line), "{json}");
+    output::line(line);
+}

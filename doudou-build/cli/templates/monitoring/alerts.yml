@@ -1,0 +1,95 @@
+# Alerts for doudou services. They expect one Prometheus job per service.
+# When one fires, `doudou status` or the page /go-doudou/ shows its cause.
+groups:
+  - name: doudou
+    rules:
+      - alert: DoudouNodeDown
+        expr: |
+          up == 0 and on (job, instance) last_over_time(go_doudou_app_info[1d])
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} doesn't answer"
+
+      - alert: DoudouRequestsFail
+        expr: |
+          sum by (job, instance) (rate(response_status{status=~"5.."}[5m]))
+          / sum by (job, instance) (rate(response_status[5m])) > 0.05
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Over 5% of the requests of {{ $labels.job }} fail on {{ $labels.instance }}"
+
+      - alert: DoudouRouteSlower
+        expr: |
+          histogram_quantile(0.5, sum by (job, method, path, le) (rate(http_response_time_seconds_bucket{path!~".*/go-doudou/.*"}[5m])))
+          > 0.05 + 2 * histogram_quantile(0.75, sum by (job, method, path, le) (rate(http_response_time_seconds_bucket[6h] offset 30m)))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.method }} {{ $labels.path }} of {{ $labels.job }} has become slower"
+
+      - alert: DoudouCalleeDead
+        expr: |
+          sum by (job, service, exported_service) (rate(gdd_client_requests_total{outcome=~"broken|timeout|no_node"}[5m]))
+          / sum by (job, service, exported_service) (rate(gdd_client_requests_total[5m])) > 0.05
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Calls from {{ $labels.job }} to {{ or $labels.exported_service $labels.service }} get no answer"
+
+      - alert: DoudouJobsFailed
+        expr: |
+          max by (job, kind) (job_stored{state="failed"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.kind }} have failed for good; retry or cancel them"
+
+      - alert: DoudouJobsRetried
+        expr: |
+          max by (job, kind) (job_oldest_retried_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.kind }} keep failing"
+
+      - alert: DoudouJobsLate
+        expr: |
+          max by (job, kind) (job_oldest_due_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.kind }} are late"
+
+      - alert: DoudouSubscriptionLags
+        expr: |
+          max by (job, name) (subscription_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The subscription {{ $labels.name }} lags"
+
+      - alert: DoudouTableChangeStuck
+        expr: |
+          max by (job) (db_table_changes{state="failed"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A table change of {{ $labels.job }} has failed; see /go-doudou/tables"
+
+      - alert: DoudouPoolFull
+        expr: |
+          histogram_quantile(0.95, sum by (job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Requests of {{ $labels.job }} wait for database connections on {{ $labels.instance }}"
+
+      - alert: DoudouMemberGone
+        expr: |
+          max(increase(gdd_mem_deaths_total[10m])) > 0
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "A member has crashed, or the network lost it; see /go-doudou/registry"

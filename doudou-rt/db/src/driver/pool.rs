@@ -267,6 +267,11 @@ impl Pool {
         }
     }
 
+    /// Whether all connections are in use.
+    pub(crate) fn is_full(&self) -> bool {
+        self.permits.available_permits() == 0
+    }
+
     /// Returns the numbers of open and of idle connections.
     pub(crate) fn size(&self) -> (usize, usize) {
         let idle = self.idle().len();

@@ -5,7 +5,7 @@ use std::sync::{LazyLock, Mutex, PoisonError, Weak};
 use prometheus::core::Collector;
 use prometheus::proto::MetricFamily;
 use prometheus::{
-    Histogram, HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry,
+    Histogram, HistogramOpts, HistogramVec, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
 };
 
 use crate::driver::Pool;
@@ -17,6 +17,7 @@ pub(crate) struct Metrics {
     pub(crate) waits: Histogram,
     pub(crate) table_changes: IntGaugeVec,
     connections: IntGaugeVec,
+    full: IntGauge,
     pools: Mutex<Vec<Weak<Pool>>>,
 }
 
@@ -42,8 +43,10 @@ impl Metrics {
             Opts::new("db_table_changes", "Unfinished changes of tables."),
             &["service", "state"],
         )?;
+        let full = IntGauge::new("db_pools_full", "Pools whose connections are all in use.")?;
         let registry = Registry::new();
-        let all: [Box<dyn Collector>; 5] = [
+        let all: [Box<dyn Collector>; 6] = [
+            Box::new(full.clone()),
             Box::new(table_changes.clone()),
             Box::new(statements.clone()),
             Box::new(errors.clone()),
@@ -58,6 +61,7 @@ impl Metrics {
             waits,
             table_changes,
             connections,
+            full,
             pools: Mutex::default(),
         })
     }
@@ -77,5 +81,7 @@ pub fn gather() -> Vec<MetricFamily> {
     let (open, idle) = sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1));
     metrics.connections.with_label_values(&["idle"]).set(idle as i64);
     metrics.connections.with_label_values(&["busy"]).set(open.saturating_sub(idle) as i64);
+    let full = pools.iter().filter_map(Weak::upgrade).filter(|pool| pool.is_full());
+    metrics.full.set(full.count() as i64);
     metrics.registry.gather()
 }

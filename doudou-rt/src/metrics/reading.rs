@@ -10,8 +10,8 @@ use prometheus::core::Collector as _;
 
 use super::{Metrics, shared};
 
-const FAMILIES: [&str; 3] =
-    ["gdd_client_requests_total", "db_pool_wait_seconds", "db_table_changes"];
+const FAMILIES: [&str; 4] =
+    ["gdd_client_requests_total", "db_pool_wait_seconds", "db_pools_full", "db_table_changes"];
 
 /// The value of each series, by its name with its labels.
 #[derive(Clone)]

@@ -104,7 +104,7 @@ impl Records {
     }
 
     /// Returns the route of a request, or the kind of a job.
-    fn title(&self, entry: &Entry) -> String {
+    pub(crate) fn title(&self, entry: &Entry) -> String {
         match entry.origin {
             Origin::Request { route, .. } => self.route(route).to_owned(),
             Origin::Job { .. } => format!("job {}", entry.text(entry.name)),

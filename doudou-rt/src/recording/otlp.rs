@@ -269,14 +269,20 @@ fn method(name: &str) -> KeyValue {
 
 /// Replaces the strings in a statement, which handwritten SQL may have. The dialects differ in
 /// their escapes, so all from the first string to the last goes.
-fn without_texts(sql: &str) -> String {
-    let Some(start) = sql.find('\'').into_iter().chain(sql.find("$$")).min() else {
+fn without_texts(sql: &str, system: &str) -> String {
+    // `$tag$` begins a string, and so does `"` in the systems that quote names with backticks.
+    let quotes_texts = matches!(system, "MySQL" | "MariaDB");
+    let other = sql.match_indices(['$', '"']).find_map(|(at, mark)| match mark {
+        "$" => (!sql[at + 1..].starts_with(char::is_numeric)).then_some(at),
+        _ => quotes_texts.then_some(at),
+    });
+    let Some(start) = sql.find('\'').into_iter().chain(other).min() else {
         return sql.to_owned();
     };
     // The statement may be cut off within a string.
     let is_closed = sql.matches('\'').count().is_multiple_of(2)
         && !sql.contains(['\\', '…'])
-        && !sql.contains("$$");
+        && other.is_none();
     let rest = sql.rsplit_once('\'').filter(|_| is_closed).map_or("", |(_, rest)| rest);
     format!("{}?{rest}", &sql[..start])
 }
@@ -317,8 +323,10 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
         }
         "statement" => {
             attributes.push(KeyValue::new("db.system.name", system.to_ascii_lowercase()));
-            attributes
-                .push(KeyValue::new("db.query.text", without_numbers(&without_texts(&span.name))));
+            attributes.push(KeyValue::new(
+                "db.query.text",
+                without_numbers(&without_texts(&span.name, system)),
+            ));
             (first_word, SpanKind::Client, attributes)
         }
         _ => (&span.name, SpanKind::Internal, attributes),
@@ -335,9 +343,11 @@ mod tests {
             ("SELECT a FROM t WHERE b = $1", "SELECT a FROM t WHERE b = $1"),
             ("SELECT a FROM t WHERE b = 'o''hara' LIMIT 1", "SELECT a FROM t WHERE b = ? LIMIT 1"),
             ("SELECT 'a', 'cut off", "SELECT ?"),
+            ("SELECT $pw$secret$pw$", "SELECT ?"),
+            ("SELECT 'a', \"secret\"", "SELECT ?"),
             ("SELECT $$secret$$", "SELECT ?"),
         ] {
-            assert_eq!(without_texts(sql), exported);
+            assert_eq!(without_texts(sql, "MySQL"), exported);
         }
         assert_eq!(
             without_numbers("t1.a = $1 AND pin IN (4711,-1.5e3)"),

@@ -40,6 +40,7 @@ pub(crate) struct Peers {
     questions: Arc<Questions>,
     /// Whether the management pages have a password.
     has_password: bool,
+    pub(crate) has_seeds: bool,
     /// Members that have stopped, from the latest. Recorded calls still have their addresses.
     former: Mutex<VecDeque<Member>>,
 }
@@ -47,7 +48,13 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn new(config: &Config, registry: Registry, questions: Arc<Questions>) -> Arc<Self> {
         let has_password = !config.manage_pass.expose().is_empty();
-        Arc::new(Self { registry, questions, has_password, former: Mutex::default() })
+        Arc::new(Self {
+            registry,
+            questions,
+            has_password,
+            has_seeds: !config.mem_seed.is_empty(),
+            former: Mutex::default(),
+        })
     }
 
     /// Sets the function that answers members with the right to read. It may block.
@@ -128,6 +135,21 @@ impl Peers {
             }
         }
         former.truncate(MAX_MEMBERS);
+    }
+
+    /// Returns each service without a running member, and the member that stopped last.
+    pub(crate) fn vanished(&self) -> BTreeMap<String, Member> {
+        self.remember_former();
+        let former = self.former.lock().unwrap_or_else(PoisonError::into_inner);
+        let services = former.iter().rev().filter_map(|member| {
+            let record = member.record.as_ref().filter(|record| record.port != 0)?;
+            Some((record.service.clone(), member.clone()))
+        });
+        let mut services: BTreeMap<_, _> = services.collect();
+        for record in self.registry.members().active().filter_map(|member| member.record.as_ref()) {
+            services.remove(&record.service);
+        }
+        services
     }
 
     /// Returns the service of the member that listens at an origin, or did so last.

@@ -11,6 +11,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} doesn't answer"
 
+      - alert: DoudouServiceGone
+        expr: |
+          max by (job) (last_over_time(go_doudou_app_info[1d])) unless max by (job) (up)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no node any more"
+      - alert: DoudouJobsUnreadable
+        expr: |
+          max by (job, instance) (last_over_time(job_stored[1d])) and on (job, instance) up == 1
+          unless on (job, instance) job_stored
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} can't count its jobs; its database is down or slow"
       - alert: DoudouRequestsFail
         expr: |
           sum by (job, instance) (rate(response_status{status=~"5.."}[5m]))
@@ -31,7 +46,7 @@ groups:
 
       - alert: DoudouCalleeDead
         expr: |
-          sum by (job, service, exported_service) (rate(gdd_client_requests_total{outcome=~"broken|timeout|no_node"}[5m]))
+          sum by (job, service, exported_service) (rate(gdd_client_requests_total{outcome=~"broken|timeout|no_node|busy"}[5m]))
           / sum by (job, service, exported_service) (rate(gdd_client_requests_total[5m])) > 0.05
         for: 2m
         labels: { severity: critical }
@@ -40,7 +55,7 @@ groups:
 
       - alert: DoudouJobsFailed
         expr: |
-          max by (job, kind) (job_stored{state="failed"}) > 0
+          max by (job, kind) (last_over_time(job_stored{state="failed"}[10m])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -48,7 +63,7 @@ groups:
 
       - alert: DoudouJobsRetried
         expr: |
-          max by (job, kind) (job_oldest_retried_seconds) > 300
+          max by (job, kind) (last_over_time(job_oldest_retried_seconds[10m])) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -56,7 +71,7 @@ groups:
 
       - alert: DoudouJobsLate
         expr: |
-          max by (job, kind) (job_oldest_due_seconds) > 60
+          max by (job, kind) (last_over_time(job_oldest_due_seconds[10m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -64,7 +79,7 @@ groups:
 
       - alert: DoudouSubscriptionLags
         expr: |
-          max by (job, name) (subscription_lag_seconds) > 60
+          max by (job, name) (last_over_time(subscription_lag_seconds[10m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -81,6 +96,7 @@ groups:
       - alert: DoudouPoolFull
         expr: |
           histogram_quantile(0.95, sum by (job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
+          or max by (job, instance) (db_pools_full) > 0
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -57,7 +57,7 @@ fn promtool_accepts_the_queries_and_each_alert_fires() {
 
     let manual = std::fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
     for metric in
-        regex::Regex::new(r"(\w+_\w+?)(_bucket)?[\[{]").unwrap().captures_iter(&(alerts + &panels))
+        regex::Regex::new(r"(\w+?_\w+?)(_bucket)?[\[{]").unwrap().captures_iter(&(alerts + &panels))
     {
         assert!(manual.contains(&format!("`{}`", &metric[1])), "there is no metric {}", &metric[1]);
     }

@@ -118,3 +118,34 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: '{alertname="DoudouMemberGone"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'up{job="shop",instance="a"}'
+        values: 1x60 stale
+      - series: 'go_doudou_app_info{job="shop",instance="a"}'
+        values: 1x60 stale
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouServiceGone"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'up{job="shop",instance="a"}'
+        values: 1x90
+      - series: 'job_stored{job="shop",instance="a"}'
+        values: 0x60 stale
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouJobsUnreadable"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'db_pools_full{job="shop",instance="a"}'
+        values: 0x60 1x30
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouPoolFull"}', value: 1 }]

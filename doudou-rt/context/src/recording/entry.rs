@@ -286,6 +286,11 @@ impl Entry {
         self.duration.unwrap_or_else(|| self.start.elapsed())
     }
 
+    /// Returns the time since the end, or zero if the work still runs.
+    pub fn ended_ago(&self) -> Duration {
+        self.start.elapsed().saturating_sub(self.took())
+    }
+
     /// Whether the work has ended with a failure.
     pub fn has_failed(&self) -> bool {
         self.duration.is_some() && self.outcome.is_failure()

@@ -57,6 +57,7 @@ struct Kept {
 struct Queue {
     entries: VecDeque<(Arc<Recording>, usize)>,
     bytes: usize,
+    has_displaced: bool,
 }
 
 impl Recorder {
@@ -162,6 +163,7 @@ impl Recorder {
             let queue = if has_too_many { &mut *notable } else { &mut *ordinary };
             let Some((mut oldest, size)) = queue.entries.pop_front() else { break };
             queue.bytes -= size;
+            queue.has_displaced = true;
             // A reader, or a task that outlives its request, may still use it.
             if size <= LARGEST_SPARE && Arc::get_mut(&mut oldest).is_some() {
                 let _ = SPARE.try_with(|spare| spare.set(Some(oldest)));
@@ -183,6 +185,18 @@ impl Recorder {
         all.extend(running.into_iter().filter(|recording| recording.entry().took() >= STUCK));
         all.sort_by_cached_key(|recording| std::cmp::Reverse(recording.entry().start));
         all
+    }
+
+    /// Returns the time back to which no entry has been displaced. Before it, failures are kept
+    /// in preference, so their share means nothing.
+    pub fn complete_for(&self) -> Duration {
+        let kept = self.kept();
+        let queues =
+            [&kept.ordinary, &kept.notable].into_iter().filter(|queue| queue.has_displaced);
+        let oldest: Vec<_> =
+            queues.filter_map(|queue| Some(queue.entries.front()?.0.clone())).collect();
+        drop(kept);
+        oldest.iter().map(|recording| recording.entry().ended_ago()).min().unwrap_or(Duration::MAX)
     }
 
     /// Returns the history of the route with this index, if it has had a request.
@@ -272,6 +286,8 @@ mod tests {
         let all = recorder.recordings();
         assert!(all.len() < 10_000 && (LIMIT / 2..=LIMIT).contains(&size(&recorder)));
         assert_eq!(all[all.len() - 1].entry().outcome, Outcome::Status(500));
+        let complete = recorder.complete_for();
+        assert!(complete <= all[all.len() - 1].entry().ended_ago());
     }
 
     #[test]

@@ -17,6 +17,11 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
                       img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
                       form-action 'self'; frame-ancestors 'none'";
 
+/// The same for the overview, which has no form.
+const FORMLESS: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+                        img-src 'self' data:; connect-src 'self'; base-uri 'none'; \
+                        form-action 'none'; frame-ancestors 'none'";
+
 const OFF: &str = "this node doesn't record requests; set GDD_RECORD=on";
 const UNKNOWN: &str = "no node remembers a request with this id; newer ones may have displaced it";
 
@@ -67,8 +72,9 @@ pub(super) fn page(frame: &Frame, path: &str, content: &Html) -> Response {
     let mut main = Html::title(title(path));
     main.push(content);
     let html = frame.html(path, "", &main, "<script src=\"requests/live.js\"></script>\n");
+    let policy = if path == "requests" { POLICY } else { FORMLESS };
     with_headers(
-        [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)],
+        [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, policy)],
         html,
     )
 }

@@ -6,8 +6,9 @@ use super::is_frequent;
 use super::report::Finding;
 use crate::metrics::Reading;
 
-/// Judges the gauges of `now`, and the `growth` of the counters over the last minute.
-pub(super) fn findings(now: &Reading, growth: &Reading, is_recording: bool) -> Vec<Finding> {
+/// Judges the metrics by the `earlier` readings of the last minute, which begin with the newest.
+pub(super) fn findings(now: &Reading, earlier: &[Reading], is_recording: bool) -> Vec<Finding> {
+    let growth = now.clone().since(earlier.last().unwrap_or(now));
     let mut found = Vec::new();
     let page = |requests| if is_recording { requests } else { "prometheus" };
     if !is_recording {
@@ -24,7 +25,8 @@ pub(super) fn findings(now: &Reading, growth: &Reading, is_recording: bool) -> V
     for (labels, calls) in growth.series("gdd_client_requests_total") {
         let [outcome, callee, ..] = labels[..] else { continue };
         let (lost, all) = callees.entry(callee).or_default();
-        *lost += if matches!(outcome, "broken" | "timeout" | "no_node") { calls } else { 0 };
+        *lost +=
+            if matches!(outcome, "broken" | "timeout" | "no_node" | "busy") { calls } else { 0 };
         *all += calls;
     }
     for (callee, (lost, all)) in callees {
@@ -32,11 +34,18 @@ pub(super) fn findings(now: &Reading, growth: &Reading, is_recording: bool) -> V
     }
     let waits = growth.sum("db_pool_wait_seconds_count");
     let long = waits.saturating_sub(growth.sum("db_pool_wait_seconds_bucket{le=\"0.5\""));
+    // A wait is counted only when it ends.
+    let stays_full =
+        earlier.iter().take(2).chain([now]).all(|reading| reading.sum("db_pools_full") > 0);
     // Opening the first connections may be slow too.
-    if long >= 3 && is_frequent(long, waits) {
-        let text = format!(
-            "is full: {long} of {waits} operations waited over 0.5\u{a0}s; shorten transactions, or raise DB_POOL_SIZE"
-        );
+    if stays_full || long >= 3 && is_frequent(long, waits) {
+        let sign = if stays_full {
+            "all connections stay in use".into()
+        } else {
+            format!("{long} of {waits} operations waited over 0.5\u{a0}s")
+        };
+        let text =
+            format!("is full: {sign}; look for locks and long transactions, or raise DB_POOL_SIZE");
         found.push(Finding::new("pool", "The connection pool", text, page("requests?slow=500ms")));
     }
     for (labels, changes) in now.series("db_table_changes").filter(|(_, changes)| *changes > 0) {
@@ -52,7 +61,7 @@ pub(super) fn findings(now: &Reading, growth: &Reading, is_recording: bool) -> V
 
 pub(super) fn dead_callee(callee: &str, lost: u64, all: u64, page: &str) -> Option<Finding> {
     let subject = format!("Calls to {}", callee.to_ascii_lowercase());
-    let text = format!("get no answer: {lost} of {all} in the last minute");
+    let text = format!("get no answer: {lost} of the last {all}");
     is_frequent(lost, all).then(|| Finding::new("callee", &subject, text, page))
 }
 
@@ -71,10 +80,15 @@ db_pool_wait_seconds_count 20
 db_table_changes{service="shop",state="failed"} 1
 db_table_changes{service="shop",state="postponed"} 1"#,
         );
-        let kinds = |growth: &Reading| {
-            Vec::from_iter(findings(&now, growth, false).into_iter().map(|finding| finding.kind))
+        let kinds = |earlier: Reading| {
+            Vec::from_iter(
+                findings(&now, &[earlier], false).into_iter().map(|finding| finding.kind),
+            )
         };
-        assert_eq!(kinds(&now), ["unrecorded", "failing", "callee", "pool", "tables"]);
-        assert_eq!(kinds(&now.clone().since(&now)), ["unrecorded", "tables"]);
+        assert_eq!(
+            kinds(Reading::parse("")),
+            ["unrecorded", "failing", "callee", "pool", "tables"]
+        );
+        assert_eq!(kinds(now.clone()), ["unrecorded", "tables"]);
     }
 }

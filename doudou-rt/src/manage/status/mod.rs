@@ -118,6 +118,19 @@ impl Status {
         for name in dead.into_iter().chain(listed.map(|member| &member.name)) {
             self.add(absent("gone", name, "is gone: it crashed, or the network lost it"));
         }
+        for (service, last) in peers.vanished() {
+            let time = last.since.elapsed().unwrap_or_default();
+            if time < Duration::from_hours(24) {
+                let text = format!("has had no node for {}", super::times::Span(time));
+                let finding = Finding::new("absent", "The service", text, "registry");
+                self.add(Finding { service, note: last.state == MemberState::Left, ..finding });
+            }
+        }
+        // The only seed may be this node itself, so this is no problem for certain.
+        if peers.has_seeds && members.active().count() == 1 {
+            let text = "is alone; if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY";
+            self.add(Finding { note: true, ..absent("alone", &members.this, text) });
+        }
         let mut reports = Vec::new();
         for (name, reply) in peers.ask::<Report>(&Peers::servers(&members), &Question::Status).await
         {

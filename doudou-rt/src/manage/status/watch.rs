@@ -92,8 +92,11 @@ impl Watch {
             recorded::add(records, &mut report);
         }
         let now = Reading::take(metrics.as_deref());
-        let growth = now.clone().since(self.readings().back().unwrap_or(&now));
-        report.findings.extend(counters::findings(&now, &growth, records.is_some()));
+        report.findings.extend(counters::findings(
+            &now,
+            self.readings().make_contiguous(),
+            records.is_some(),
+        ));
         for (name, error) in health.failures().await {
             let finding = Finding::new("check", name, "fails as a readiness check", "health/ready");
             report.findings.push(Finding { cause: Some(error), ..finding });

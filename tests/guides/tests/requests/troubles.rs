@@ -45,6 +45,7 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
             ("DATABASE_URL", &database.url),
             ("GDD_SERVICE_NAME", name.split_once('-').unwrap().0),
             ("BUILD", build),
+            ("DB_WAIT_MS", "600000"),
         ];
         let ip = if name == "shop-1" { seed.clone() } else { program::new_ip() };
         member(name, &ip, &seed, None, &variables)
@@ -86,9 +87,9 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
         stream
     });
     is_found(&mut nodes, "stuck", "FROM item", "is in an unfinished statement of stock", || {});
+    shop.finding("pool", "stay in use");
     locker.execute("ROLLBACK").await.unwrap();
     eventually(|| shop.problem("stuck", "").is_none());
-    shop.finding("pool", "stock-1");
 
     // The delay stands out on a loaded machine too.
     plant(
@@ -108,6 +109,9 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
     drop(spare);
     shop.finding("gone", "stock-2");
     assert_eq!(shop.problem("gone", "shop-2"), None);
+    assert_eq!(shop.problem("absent", ""), None);
+    drop(stock);
+    shop.finding("absent", "stock");
 }
 
 /// A node without pages answers as one of a version without the status does.
@@ -125,5 +129,5 @@ fn failures_and_dead_callees_are_found_without_recording() {
     let nodes = cluster(&[KEY], &[("GDD_ENV", "prod"), ("SHELVES", &closed)]);
     nodes[2].get("/home?reader=ada", &[]);
     assert_eq!(nodes[0].finding("failing", "in the last minute")["service"], "ranking");
-    nodes[0].finding("callee", "1 of 1");
+    nodes[0].finding("callee", "1 of the last 1");
 }

@@ -55,7 +55,7 @@ groups:
 
       - alert: DoudouJobsFailed
         expr: |
-          max by (job, kind) (last_over_time(job_stored{state="failed"}[10m])) > 0
+          max by (job, kind) (last_over_time(job_stored{state="failed"}[3m])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -63,7 +63,7 @@ groups:
 
       - alert: DoudouJobsRetried
         expr: |
-          max by (job, kind) (last_over_time(job_oldest_retried_seconds[10m])) > 300
+          max by (job, kind) (last_over_time(job_oldest_retried_seconds[3m])) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -71,7 +71,7 @@ groups:
 
       - alert: DoudouJobsLate
         expr: |
-          max by (job, kind) (last_over_time(job_oldest_due_seconds[10m])) > 60
+          max by (job, kind) (last_over_time(job_oldest_due_seconds[3m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -79,7 +79,7 @@ groups:
 
       - alert: DoudouSubscriptionLags
         expr: |
-          max by (job, name) (last_over_time(subscription_lag_seconds[10m])) > 60
+          max by (job, name) (last_over_time(subscription_lag_seconds[3m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -96,7 +96,7 @@ groups:
       - alert: DoudouPoolFull
         expr: |
           histogram_quantile(0.95, sum by (job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
-          or max by (job, instance) (db_pools_full) > 0
+          or max by (job, instance) (db_pools_full > 0 unless rate(db_pool_wait_seconds_count[2m]) >= 1)
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -143,7 +143,9 @@ tests:
   - interval: 1m
     input_series:
       - series: 'db_pools_full{job="shop",instance="a"}'
-        values: 0x60 1x30
+        values: 1x90
+      - series: 'db_pool_wait_seconds_count{job="shop",instance="a"}'
+        values: 0+600x60 36000x30
     promql_expr_test:
       - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: DoudouNodeDown
         expr: |
-          up == 0 and on (job, instance) last_over_time(go_doudou_app_info[1d])
+          up == 0 and on (cluster, namespace, job, instance) last_over_time(go_doudou_app_info[1d])
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -13,23 +13,23 @@ groups:
 
       - alert: DoudouServiceGone
         expr: |
-          max by (job) (last_over_time(go_doudou_app_info[1d])) unless max by (job) (up)
+          max by (cluster, namespace, job) (last_over_time(go_doudou_app_info[1d])) unless max by (cluster, namespace, job) (up)
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no node any more"
       - alert: DoudouJobsUnreadable
         expr: |
-          max by (job, instance) (last_over_time(job_stored[1d])) and on (job, instance) up == 1
-          unless on (job, instance) job_stored
+          max by (cluster, namespace, job, instance) (last_over_time(job_stored[1d])) and on (cluster, namespace, job, instance) up == 1
+          unless on (cluster, namespace, job, instance) job_stored
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} can't count its jobs; its database is down or slow"
       - alert: DoudouRequestsFail
         expr: |
-          sum by (job, instance) (rate(response_status{status=~"5.."}[5m]))
-          / sum by (job, instance) (rate(response_status[5m])) > 0.05
+          sum by (cluster, namespace, job, instance) (rate(response_status{status=~"5.."}[5m]))
+          / sum by (cluster, namespace, job, instance) (rate(response_status[5m])) > 0.05
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -37,8 +37,8 @@ groups:
 
       - alert: DoudouRouteSlower
         expr: |
-          histogram_quantile(0.5, sum by (job, method, path, le) (rate(http_response_time_seconds_bucket{path!~".*/go-doudou/.*"}[5m])))
-          > 0.05 + 2 * histogram_quantile(0.75, sum by (job, method, path, le) (rate(http_response_time_seconds_bucket[6h] offset 30m)))
+          histogram_quantile(0.5, sum by (cluster, namespace, job, method, path, le) (rate(http_response_time_seconds_bucket{path!~".*/go-doudou/.*"}[5m])))
+          > 0.05 + 2 * histogram_quantile(0.75, sum by (cluster, namespace, job, method, path, le) (rate(http_response_time_seconds_bucket[6h] offset 30m)))
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -46,8 +46,8 @@ groups:
 
       - alert: DoudouCalleeDead
         expr: |
-          sum by (job, service, exported_service) (rate(gdd_client_requests_total{outcome=~"broken|timeout|no_node|busy"}[5m]))
-          / sum by (job, service, exported_service) (rate(gdd_client_requests_total[5m])) > 0.05
+          sum by (cluster, namespace, job, service, exported_service) (rate(gdd_client_requests_total{outcome=~"broken|timeout|no_node|busy"}[5m]))
+          / sum by (cluster, namespace, job, service, exported_service) (rate(gdd_client_requests_total[5m])) > 0.05
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -55,7 +55,7 @@ groups:
 
       - alert: DoudouJobsFailed
         expr: |
-          max by (job, kind) (last_over_time(job_stored{state="failed"}[3m])) > 0
+          max by (cluster, namespace, job, kind) (last_over_time(job_stored{state="failed"}[3m])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -63,7 +63,7 @@ groups:
 
       - alert: DoudouJobsRetried
         expr: |
-          max by (job, kind) (last_over_time(job_oldest_retried_seconds[3m])) > 300
+          max by (cluster, namespace, job, kind) (last_over_time(job_oldest_retried_seconds[3m])) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -71,7 +71,7 @@ groups:
 
       - alert: DoudouJobsLate
         expr: |
-          max by (job, kind) (last_over_time(job_oldest_due_seconds[3m])) > 60
+          max by (cluster, namespace, job, kind) (last_over_time(job_oldest_due_seconds[3m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -79,7 +79,7 @@ groups:
 
       - alert: DoudouSubscriptionLags
         expr: |
-          max by (job, name) (last_over_time(subscription_lag_seconds[3m])) > 60
+          max by (cluster, namespace, job, name) (last_over_time(subscription_lag_seconds[3m])) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -87,7 +87,7 @@ groups:
 
       - alert: DoudouTableChangeStuck
         expr: |
-          max by (job) (db_table_changes{state="failed"}) > 0
+          max by (cluster, namespace, job) (db_table_changes{state="failed"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -95,8 +95,8 @@ groups:
 
       - alert: DoudouPoolFull
         expr: |
-          histogram_quantile(0.95, sum by (job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
-          or max by (job, instance) (db_pools_full > 0 unless rate(db_pool_wait_seconds_count[2m]) >= 1)
+          histogram_quantile(0.95, sum by (cluster, namespace, job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
+          or max by (cluster, namespace, job, instance) (db_pools_full > 0 unless rate(db_pool_wait_seconds_count[2m]) >= 1)
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -104,8 +104,15 @@ groups:
 
       - alert: DoudouMemberGone
         expr: |
-          max(increase(gdd_mem_deaths_total[10m])) > 0
+          max by (cluster, namespace) (increase(gdd_mem_deaths_total[10m])) > 0
         for: 0m
         labels: { severity: warning }
         annotations:
           summary: "A member has crashed, or the network lost it; see /go-doudou/registry"
+      - alert: DoudouNodeRestarts
+        expr: |
+          changes(process_start_time_seconds[15m]) > 2
+          and on (cluster, namespace, job, instance) last_over_time(go_doudou_app_info[15m])
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} keeps restarting"

@@ -120,6 +120,8 @@ tests:
         exp_samples: [{ labels: '{alertname="DoudouMemberGone"}', value: 1 }]
   - interval: 1m
     input_series:
+      - series: 'up{job="shop",instance="a",namespace="staging"}'
+        values: 1x90
       - series: 'up{job="shop",instance="a"}'
         values: 1x60 stale
       - series: 'go_doudou_app_info{job="shop",instance="a"}'
@@ -151,3 +153,16 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: '{alertname="DoudouPoolFull"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'go_doudou_app_info{job="shop",instance="a"}'
+        values: 1x90
+      - series: 'up{job="shop",instance="a"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="shop",instance="a"}'
+        values: 1x50 2x10 3+1x30
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouNodeRestarts"}', value: 1 }]

@@ -16,7 +16,9 @@ const BATCH: usize = 100;
 pub struct Cause {
     /// The number of jobs.
     pub jobs: usize,
-    /// The last error of the newest job.
+    /// The id of the newest job.
+    pub id: String,
+    /// The last error of that job.
     pub note: Note,
     /// The id of the request that stored that job.
     pub request_id: Option<String>,
@@ -42,12 +44,12 @@ impl Store {
                 [kind].into_iter().chain(last.as_deref()).map(Into::into).collect();
             let rows: Vec<(String, Text, Option<Text>)> = self.db.query(&sql, values).await?;
             last = rows.get(BATCH - 1).map(|(id, ..)| id.clone());
-            for (_, context, errors) in rows {
+            for (id, context, errors) in rows {
                 let Some(note) = Note::read(errors).pop() else { continue };
                 let request_id = Context::read(&context.0).request_id;
                 causes
                     .entry(outline(&note.error))
-                    .or_insert(Cause { jobs: 0, note, request_id })
+                    .or_insert(Cause { jobs: 0, id, note, request_id })
                     .jobs += 1;
             }
             if last.is_none() {

@@ -138,16 +138,30 @@ impl Store {
 
     /// Returns some jobs in a state: the newest ended ones, or the others that are due first.
     pub async fn list(&self, state: State, kind: Option<&str>, limit: u32) -> Result<Vec<Listed>> {
+        self.list_from(state, kind, None, limit).await
+    }
+
+    /// Like [`list`](Self::list). With an id in `from`, it returns that job and older ones.
+    pub async fn list_from(
+        &self,
+        state: State,
+        kind: Option<&str>,
+        from: Option<&str>,
+        limit: u32,
+    ) -> Result<Vec<Listed>> {
+        let is_by_id = from.is_some() || matches!(state, State::Failed | State::Done);
         type Row = (String, Text, Text, Text, i64, Option<i64>, i64, Option<Text>);
         let sql = format!(
             "SELECT id, kind, substr(payload, 1, {EXCERPT}), context, created_at, due_at, attempts, \
-             errors FROM {} WHERE {}{} ORDER BY {} LIMIT {limit}",
+             errors FROM {} WHERE {}{}{} ORDER BY {} LIMIT {limit}",
             self.jobs(),
             state.condition(&self.now()),
             if kind.is_some() { " AND kind = ?" } else { "" },
-            if matches!(state, State::Failed | State::Done) { "id DESC" } else { "due_at, id" },
+            if from.is_some() { " AND id <= ?" } else { "" },
+            if is_by_id { "id DESC" } else { "due_at, id" },
         );
-        let arguments: Vec<doudou_db::Bound> = kind.into_iter().map(Into::into).collect();
+        let arguments: Vec<doudou_db::Bound> =
+            kind.into_iter().chain(from).map(Into::into).collect();
         let listed = |(id, kind, payload, context, created_at, due_at, attempts, errors): Row| {
             let context = Context::read(&context.0);
             Listed {

@@ -302,6 +302,7 @@ async fn member_metadata_cannot_inject_html_or_scripts() {
                 .any(|ours| link.starts_with(ours));
             let is_ours = is_ours
                 || link.starts_with('#')
+                || link == "status.json"
                 || ["data:,", "prometheus", "requests", "requests.json", "tables", "tables.json"]
                     .contains(&link);
             assert!(is_ours, "{link}");
@@ -444,10 +445,8 @@ async fn the_first_page_tells_whether_there_is_a_cluster() {
     };
     let micro = overview(Some(registry(vec![alive("a")], vec![]))).await;
     assert!(micro.contains("<a href=\"registry\">1 alive</a>"), "{micro}");
-    assert!(micro.contains("cluster nodes"), "{micro}");
     let mono = overview(None).await;
     assert!(mono.contains("<dt>Cluster</dt><dd><span class=\"faint\">none"), "{mono}");
-    assert!(mono.contains("this standalone node"), "{mono}");
 }
 
 #[tokio::test]

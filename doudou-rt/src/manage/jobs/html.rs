@@ -59,13 +59,19 @@ impl View<'_> {
         let mut html = Html::table(columns, self.counts.iter().map(|count| self.kind(count)));
         if !self.causes.is_empty() {
             let rows = self.causes.iter().map(|(kind, state, cause)| {
+                let job = Html::link(
+                    &url(&url("jobs", "kind", kind), "from", &cause.id),
+                    &Html::text("Job"),
+                );
                 let class = if *state == "failed" { "bad" } else { "warn" };
                 [
                     Html::code(kind),
                     Html::badge(class, format_args!("{} {state}", cause.jobs)),
                     Html::code(&cause.note.error),
                     self.time(cause.note.at),
-                    cause.request_id.as_deref().map(request_link).unwrap_or_default(),
+                    Html::words(
+                        [job].into_iter().chain(cause.request_id.as_deref().map(request_link)),
+                    ),
                 ]
             });
             html.push(&Html::heading("Errors"));
@@ -92,11 +98,17 @@ impl View<'_> {
             let columns = ["Job", "Arguments", time, "Attempts", "Errors", "Actions"];
             let table = Html::table(columns, jobs.iter().map(|job| self.job(job, *state)));
             html.push(&match jobs.len() {
-                ..=5 => table,
+                count if count <= 5 || self.has_start => table,
                 count => Html::folded(&Html::text(format_args!("Show {count} jobs")), &table),
             });
             if jobs.len() == LISTED as usize {
                 html.push(&Html::paragraph(&Html::text(format_args!("Only {LISTED} are listed."))));
+                if matches!(state, State::Failed | State::Done) {
+                    html.push(&Html::link(
+                        &url(&self.url, "from", &jobs[jobs.len() - 1].id),
+                        &Html::text("Older jobs"),
+                    ));
+                }
             }
         }
         html

@@ -39,6 +39,10 @@ pub(super) struct View<'a> {
     /// The database's time.
     now: i64,
     counts: Vec<Count>,
+    /// The URL of the page, without `from`.
+    url: String,
+    /// Whether the lists begin at a chosen job.
+    has_start: bool,
     /// The groups of jobs with errors, each with its kind and `failed` or `retried`.
     causes: Vec<(String, &'static str, Cause)>,
     /// A sentence for each kind whose groups lack jobs.
@@ -62,7 +66,7 @@ pub(super) async fn read<'a>(queues: &'a [Queue], head: &Parts) -> Views<'a> {
     let kind = parameter(head, "kind");
     let mut views = Vec::new();
     for queue in queues {
-        views.push(View::read(queue, kind.as_deref()).await);
+        views.push(View::read(queue, kind.as_deref(), parameter(head, "from").as_deref()).await);
     }
     views
 }
@@ -88,10 +92,14 @@ fn utc(millis: i64) -> Utc {
 }
 
 impl<'a> View<'a> {
-    async fn read(queue: &'a Queue, kind: Option<&str>) -> doudou_db::Result<Self> {
+    async fn read(
+        queue: &'a Queue,
+        kind: Option<&str>,
+        from: Option<&str>,
+    ) -> doudou_db::Result<Self> {
         let mut lists = Vec::new();
         for (state, _) in STATES {
-            lists.push(queue.store.list(state, kind, LISTED).await?);
+            lists.push(queue.store.list_from(state, kind, from, LISTED).await?);
         }
         let counts = queue.counts().await?;
         let mut causes = Vec::new();
@@ -114,6 +122,9 @@ impl<'a> View<'a> {
             queue,
             now: queue.store.time().await?,
             counts,
+            url: kind
+                .map_or_else(|| "jobs".into(), |kind| super::requests::url("jobs", "kind", kind)),
+            has_start: from.is_some(),
             causes,
             notes,
             lists,
@@ -154,7 +165,7 @@ impl<'a> View<'a> {
         });
         let mut all =
             json!({ "kinds": Value::from_iter(kinds), "schedules": Value::from_iter(schedules) });
-        let causes = self.causes.iter().map(|(kind, state, Cause { jobs, note, request_id })| {
+        let causes = self.causes.iter().map(|(kind, state, Cause { jobs, note, request_id, .. })| {
             json!({ "kind": kind, "state": state, "jobs": jobs, "error": note.error, "requestId": request_id })
         });
         all["errors"] = causes.collect();

@@ -10,6 +10,7 @@ mod jobs;
 mod map;
 mod recorded;
 mod report;
+mod restarts;
 mod routes;
 mod watch;
 
@@ -144,6 +145,7 @@ impl Status {
             for Finding { page, nodes, .. } in &mut report.findings {
                 // The reader may be unable to reach other nodes, so links stay here if they can.
                 let is_here = page.starts_with("requests")
+                    || page == "registry"
                     || nodes.is_empty() && report.service == own_service;
                 *page = match &base {
                     Some(base) if !is_here => format!("{base}{}{page}", super::PREFIX),

@@ -3,9 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 
+use doudou_cluster::Members;
 use doudou_context::recording::INTERVAL;
+use tokio::sync::watch::Receiver;
 
 use super::report::{Finding, Report};
+use super::restarts::Restarts;
 use super::{MINUTE, counters, recorded};
 use crate::config::host_name;
 use crate::manage::Health;
@@ -29,6 +32,7 @@ pub(crate) struct Watch {
     pub(crate) sources: Sources,
     /// The metrics at each interval of the last minute, from the newest.
     readings: Mutex<VecDeque<Reading>>,
+    restarts: Mutex<Restarts>,
     #[cfg(feature = "jobs")]
     jobs: super::jobs::Cache,
 }
@@ -39,6 +43,7 @@ impl Watch {
         let watch = Arc::new(Self {
             readings: Mutex::new([Reading::take(sources.metrics.as_deref())].into()),
             sources,
+            restarts: Mutex::default(),
             #[cfg(feature = "jobs")]
             jobs: super::jobs::Cache::default(),
         });
@@ -46,6 +51,7 @@ impl Watch {
         let runtime = tokio::runtime::Handle::current();
         runtime.spawn(Self::follow(weak.clone()));
         if let Some(peers) = &watch.sources.peers {
+            runtime.spawn(Self::follow_members(weak.clone(), peers.registry.watch_members()));
             peers.answer_with(move |question| {
                 let watch = weak.upgrade()?;
                 if !matches!(question, Question::Status) {
@@ -64,10 +70,18 @@ impl Watch {
         loop {
             tokio::time::sleep(INTERVAL).await;
             let Some(watch) = watch.upgrade() else { return };
-            watch.sources.peers.iter().for_each(|peers| peers.remember_former());
             let mut readings = watch.readings();
             readings.truncate((MINUTE.as_secs() / INTERVAL.as_secs()) as usize);
             readings.push_front(Reading::take(watch.sources.metrics.as_deref()));
+        }
+    }
+
+    async fn follow_members(watch: Weak<Self>, mut changes: Receiver<Arc<Members>>) {
+        while changes.changed().await.is_ok() {
+            let Some(watch) = watch.upgrade() else { return };
+            let members = changes.borrow_and_update().clone();
+            watch.restarts.lock().unwrap_or_else(PoisonError::into_inner).observe(&members);
+            watch.sources.peers.iter().for_each(|peers| peers.remember_former());
         }
     }
 
@@ -110,6 +124,9 @@ impl Watch {
             finding.service.clone_from(service);
             finding.nodes.push(report.node.clone());
         }
+        report
+            .findings
+            .extend(self.restarts.lock().unwrap_or_else(PoisonError::into_inner).findings());
         #[cfg(feature = "jobs")]
         report.findings.extend(self.jobs.findings(&self.sources.queues, service).await);
         report

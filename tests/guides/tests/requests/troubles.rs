@@ -131,3 +131,21 @@ fn failures_and_dead_callees_are_found_without_recording() {
     assert_eq!(nodes[0].finding("failing", "in the last minute")["service"], "ranking");
     nodes[0].finding("callee", "1 of the last 1");
 }
+
+#[test]
+fn a_crash_is_reported_although_the_node_is_back() {
+    let [seed, ip] = [(); 2].map(|()| program::new_ip());
+    let home = member("home", &seed, &seed, None, &[KEY]);
+    let start = || {
+        let node = member("shelf", &ip, &seed, None, &[KEY]);
+        eventually(|| home.knows(&node));
+        node
+    };
+    let mut first = start();
+    first.program.signal("TERM");
+    first.program.wait();
+    let second = start();
+    assert_eq!(home.problem("restarted", ""), None);
+    drop(second);
+    start().finding("restarted", "once");
+}

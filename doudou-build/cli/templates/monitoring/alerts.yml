@@ -96,7 +96,7 @@ groups:
       - alert: DoudouPoolFull
         expr: |
           histogram_quantile(0.95, sum by (cluster, namespace, job, instance, le) (rate(db_pool_wait_seconds_bucket[5m]))) > 0.5
-          or max by (cluster, namespace, job, instance) (db_pools_full > 0 unless rate(db_pool_wait_seconds_count[2m]) >= 1)
+          or max by (cluster, namespace, job, instance) (db_pools_full > 0 unless rate(db_pool_wait_seconds_count[2m]) >= 10)
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -56,8 +56,9 @@ fn promtool_accepts_the_queries_and_each_alert_fires() {
     folder.run(0, &format!("{promtool} test rules tests.yml"));
 
     let manual = std::fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
-    for metric in
-        regex::Regex::new(r"(\w+?_\w+?)(_bucket)?[\[{]").unwrap().captures_iter(&(alerts + &panels))
+    for metric in regex::Regex::new(r"(\w+?_\w+?)(_bucket|_count)?[\[{]")
+        .unwrap()
+        .captures_iter(&(alerts + &panels))
     {
         assert!(manual.contains(&format!("`{}`", &metric[1])), "there is no metric {}", &metric[1]);
     }

@@ -147,7 +147,7 @@ tests:
       - series: 'db_pools_full{job="shop",instance="a"}'
         values: 1x90
       - series: 'db_pool_wait_seconds_count{job="shop",instance="a"}'
-        values: 0+600x60 36000x30
+        values: 0+6000x60 360000+120x30
     promql_expr_test:
       - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

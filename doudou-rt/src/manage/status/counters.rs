@@ -34,10 +34,11 @@ pub(super) fn findings(now: &Reading, earlier: &[Reading], is_recording: bool) -
     }
     let waits = growth.sum("db_pool_wait_seconds_count");
     let long = waits.saturating_sub(growth.sum("db_pool_wait_seconds_bucket{le=\"0.5\""));
-    // A wait is counted only when it ends. A pool that is merely busy ends many.
+    // A wait is counted only when it ends. A pool that is merely busy ends many, and the own
+    // connections of a job worker end a few.
     let stays_full = earlier.iter().take(2).chain([now]).all(|reading| {
         let [then, now] = [reading, now].map(|reading| reading.sum("db_pool_wait_seconds_count"));
-        reading.sum("db_pools_full") > 0 && now < then + 10
+        reading.sum("db_pools_full") > 0 && now < then + 200
     });
     // Opening the first connections may be slow too.
     if stays_full || long >= 3 && is_frequent(long, waits) {

@@ -2,6 +2,7 @@
 //! `postgres://user:password@host:port/` URLs in `DOUDOU_TEST_URLS`, whose roles are superusers.
 //!
 //! `DOUDOU_POSTGRES` names another folder with the programs of the private server.
+//! `DOUDOU_CURRENT_POOLER` makes every pooler the one that `tests/run` unpacks.
 //! It needs `server.rs` as the module `server` beside it.
 #![allow(dead_code, reason = "each test program uses only part of this module")]
 
@@ -119,7 +120,10 @@ impl Process {
         }
         let mut command = Command::new("sh");
         // The servers refuse to run as root.
-        if home.metadata().unwrap().uid() == 0 {
+        let is_root = home.metadata().unwrap().uid() == 0;
+        // Only root may reach a pooler in its home, so that one changes the user itself.
+        let serve = &serve.replace("$AS_USER", if is_root { "-u postgres" } else { "" });
+        if is_root && !serve.contains("-u postgres") {
             let [user, group] = ["-u", "-g"].map(|flag| {
                 let id = Command::new("id").args([flag, "postgres"]).output().unwrap().stdout;
                 String::from_utf8_lossy(&id).trim().parse().expect(MISSING)
@@ -214,6 +218,22 @@ impl TestServer {
     /// Starts a `PgBouncer` in transaction mode in front of this private server, with further lines
     /// for its settings. It admits the superuser and every other role with a password.
     pub(crate) fn pooler(&self, settings: &str) -> Process {
+        if std::env::var_os("DOUDOU_CURRENT_POOLER").is_some() {
+            return self.current_pooler(settings).expect("`tests/run` unpacks a current PgBouncer");
+        }
+        self.start_pooler("pgbouncer ini", settings)
+    }
+
+    /// Like [`Self::pooler`], with a version that keeps prepared statements, if that is unpacked.
+    pub(crate) fn current_pooler(&self, settings: &str) -> Option<Process> {
+        let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
+        let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache")))?;
+        let program = cache.join("doudou/pgbouncer/bin/pgbouncer");
+        let command = format!("'{}' $AS_USER ini", program.display());
+        program.exists().then(|| self.start_pooler(&command, settings))
+    }
+
+    fn start_pooler(&self, command: &str, settings: &str) -> Process {
         let port = self.process.as_ref().unwrap().port;
         let settings = format!(
             "[databases]\n* = host=127.0.0.1 port={port} auth_user=doudou\n[pgbouncer]\n\
@@ -222,7 +242,7 @@ impl TestServer {
         );
         let files =
             [("ini".to_owned(), &*settings), ("users".to_owned(), "\"doudou\" \"secret\"\n")];
-        Process::start("true", "pgbouncer ini", &files)
+        Process::start("true", command, &files)
     }
 }
 
@@ -257,6 +277,11 @@ impl Drop for Database {
 }
 
 impl Database {
+    /// Returns the URL that leads to it through a pooler.
+    pub(crate) fn url_behind(&self, pooler: &Process) -> String {
+        self.url.replace(self.server.address(), &format!("127.0.0.1:{}", pooler.port))
+    }
+
     /// Connects as the superuser, with times in UTC.
     pub(crate) async fn connect(&self) -> PgConnection {
         connect(&self.url).await.unwrap()

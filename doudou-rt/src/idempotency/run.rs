@@ -108,6 +108,7 @@ impl Keyed {
     /// Claims the key, runs the method and records its answer, all in the transaction `db`.
     async fn attempt(&self, db: Db, work: &mut Work<'_>) -> Result<Response, Undo> {
         if let Some(key) = &self.key {
+            db.await_session().await?;
             match tokio::time::timeout(WAIT, key.claim(&db)).await {
                 Ok(Err(db::Error::Duplicate(_))) => return Err(Undo::Taken),
                 // On MySQL, two that wait deadlock if the first request rolls back.

@@ -75,7 +75,7 @@ pub(super) fn books(names: &Names) -> Application {
     Application {
         files: fill_all(BOOKS, &values),
         dependencies: String::new(),
-        features: vec!["db-sqlite"],
+        features: vec!["db-pipeline", "db-sqlite"],
         settings: fill(template!("books/env"), &values),
         sync: sync_statement(names),
     }

@@ -50,7 +50,7 @@ const OWN: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
 /// The variables of the data layer.
-const DATABASE: [&str; 19] = [
+const DATABASE: [&str; 20] = [
     "DATABASE_URL",
     "DB_BLOCKING_ROWS",
     "DB_CHARSET",
@@ -58,6 +58,7 @@ const DATABASE: [&str; 19] = [
     "DB_HOST",
     "DB_KEEPALIVES",
     "DB_PASSWD",
+    "DB_PIPELINE",
     "DB_POOL_SIZE",
     "DB_PORT",
     "DB_PREFIX",

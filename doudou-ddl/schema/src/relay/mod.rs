@@ -21,6 +21,8 @@ use tokio_rustls::rustls::crypto::ring;
 
 pub(crate) use keepalives::Keepalives;
 pub(crate) use trust::encrypt;
+#[cfg(feature = "postgres")]
+pub(crate) use trust::{Trust, encrypt_with};
 
 /// The length of a relay's token, in bytes.
 pub(crate) const TOKEN_LENGTH: usize = 32;
@@ -47,7 +49,7 @@ pub(crate) struct Route {
     pub(crate) port: u16,
     /// A Unix socket, which takes precedence over the address.
     pub(crate) socket: Option<PathBuf>,
-    /// A PEM file with the trusted CAs.
+    /// A PEM file with the trusted CAs, for `Trust::File`.
     pub(crate) ca: PathBuf,
     /// PEM files with the client's certificate and its key.
     pub(crate) identity: Option<(PathBuf, PathBuf)>,
@@ -101,17 +103,22 @@ impl Relay {
         Ok(relay)
     }
 
-    /// Fails unless `given` is the token. The time of the comparison doesn't depend on the token.
+    /// Fails unless `given` is the token.
     pub(crate) fn admit(&self, given: &[u8]) -> io::Result<()> {
-        let pairs = given.iter().zip(self.token.bytes());
-        if pairs.fold(0, |bits, (a, b)| bits | (a ^ b)) != 0 || given.len() != TOKEN_LENGTH {
-            return Err(io::Error::other("this port serves only the process that opened it"));
-        }
-        Ok(())
+        check_token(given, &self.token)
     }
 }
 
-fn random_token() -> io::Result<String> {
+/// Fails unless `given` is the token. The time of the comparison doesn't depend on the token.
+pub(crate) fn check_token(given: &[u8], token: &str) -> io::Result<()> {
+    let pairs = given.iter().zip(token.bytes());
+    if pairs.fold(0, |bits, (a, b)| bits | (a ^ b)) != 0 || given.len() != TOKEN_LENGTH {
+        return Err(io::Error::other("this port serves only the process that opened it"));
+    }
+    Ok(())
+}
+
+pub(crate) fn random_token() -> io::Result<String> {
     let mut random = [0; 16];
     #[allow(deprecated, reason = "the driver and the server use ring")]
     let filled = ring::default_provider().secure_random.fill(&mut random);

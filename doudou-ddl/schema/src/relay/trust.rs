@@ -1,4 +1,4 @@
-//! Verifies a server's certificate against the CA file alone.
+//! Verifies a server's certificate against one source of trust.
 
 use std::io;
 use std::path::Path;
@@ -22,16 +22,37 @@ use tokio_rustls::rustls::{
 
 use super::{Route, Stream};
 
-/// Runs the TLS handshake. The files are read each time, so that they can be renewed.
-pub(crate) async fn encrypt<S: Stream>(stream: S, route: &Route) -> io::Result<TlsStream<S>> {
-    let name = ServerName::try_from(route.host.clone()).map_err(io::Error::other)?;
-    TlsConnector::from(Arc::new(configuration(route)?)).connect(name, stream).await
+/// The certificates that a server may present.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "postgres"), allow(dead_code))]
+pub(crate) enum Trust {
+    /// Those from the route's CA file.
+    File,
+    /// Those from the system's CAs that name the host.
+    System,
+    Any,
 }
 
-fn configuration(route: &Route) -> io::Result<ClientConfig> {
+/// Runs the TLS handshake with [`Trust::File`].
+pub(crate) async fn encrypt<S: Stream>(stream: S, route: &Route) -> io::Result<TlsStream<S>> {
+    encrypt_with(stream, route, Trust::File).await
+}
+
+/// Runs the TLS handshake. The files are read each time, so that they can be renewed.
+pub(crate) async fn encrypt_with<S: Stream>(
+    stream: S,
+    route: &Route,
+    trust: Trust,
+) -> io::Result<TlsStream<S>> {
+    let name = ServerName::try_from(route.host.clone())
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+    TlsConnector::from(Arc::new(configuration(route, trust)?)).connect(name, stream).await
+}
+
+fn configuration(route: &Route, trust: Trust) -> io::Result<ClientConfig> {
     #[allow(deprecated, reason = "the driver and the server use ring")]
     let provider = Arc::new(ring::default_provider());
-    let verifier = Verifier::new(&route.ca, route.checks_name)?;
+    let verifier = Verifier::new(trust, &route.ca, route.checks_name)?;
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
@@ -56,6 +77,7 @@ fn invalid(file: &Path, error: &dyn std::error::Error) -> io::Error {
 /// rustls' own verifier always checks the name, which the certificates that servers generate lack.
 #[derive(Debug)]
 struct Verifier {
+    trust: Trust,
     /// The certificates of the CA file, and the same as trust anchors.
     trusted: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
@@ -64,14 +86,18 @@ struct Verifier {
 }
 
 impl Verifier {
-    fn new(ca: &Path, checks_name: bool) -> io::Result<Self> {
-        let (trusted, mut roots) = (certificates(ca)?, RootCertStore::empty());
+    fn new(trust: Trust, ca: &Path, checks_name: bool) -> io::Result<Self> {
+        let trusted = if trust == Trust::File { certificates(ca)? } else { Vec::new() };
+        let mut roots = RootCertStore::empty();
+        if trust == Trust::System {
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        }
         for certificate in &trusted {
             roots.add(certificate.clone()).map_err(|error| invalid(ca, &error))?;
         }
         #[allow(deprecated, reason = "the driver and the server use ring")]
         let algorithms = ring::default_provider().signature_verification_algorithms;
-        Ok(Self { trusted, roots, algorithms, checks_name })
+        Ok(Self { trust, trusted, roots, algorithms, checks_name })
     }
 }
 
@@ -84,6 +110,9 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        if self.trust == Trust::Any {
+            return Ok(ServerCertVerified::assertion());
+        }
         let (parsed, algorithms) = (ParsedCertificate::try_from(certificate)?, self.algorithms.all);
         let chain = verify_server_cert_signed_by_trust_anchor(
             &parsed,
@@ -99,7 +128,7 @@ impl ServerCertVerifier for Verifier {
                 if self.trusted.contains(certificate) => {}
             chain => chain?,
         }
-        if self.checks_name {
+        if self.checks_name || self.trust == Trust::System {
             verify_server_name(&parsed, name)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -139,7 +168,7 @@ mod tests {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../doudou-rt/tests/tls");
         let own = &certificates(&folder.join("authority.pem")).unwrap()[0];
         let accepts = |file: &str, checks_name, now| {
-            let verifier = Verifier::new(&folder.join(file), checks_name).unwrap();
+            let verifier = Verifier::new(Trust::File, &folder.join(file), checks_name).unwrap();
             verifier.verify_server_cert(own, &[], &"db".try_into().unwrap(), &[], now).is_ok()
         };
         let (now, never) = (UnixTime::now(), UnixTime::since_unix_epoch(Duration::MAX));

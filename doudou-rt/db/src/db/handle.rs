@@ -9,9 +9,11 @@ use std::time::Instant;
 use doudou_context::recording::{self, Kind};
 
 use super::lease::{Lease, Slot};
+use super::merged::Unmergeable;
 use super::queue::Queue;
 use super::running::Started;
 use super::session::Session;
+use super::sharing::Lanes;
 use super::tenancy::{NoTenant, Tenancy};
 use crate::backend::{self, Backend};
 use crate::driver::Pool;
@@ -50,6 +52,8 @@ pub(super) struct Shared {
     pub(super) options: Options,
     pub(super) uses_returning: bool,
     pub(super) queue: Queue,
+    pub(super) lanes: Lanes,
+    pub(super) unmergeable: Unmergeable,
     pub(super) tenant_tables: Arc<TenantTables>,
     /// The versions that stay recorded until the pool is closed.
     pub(super) started: Mutex<Vec<Arc<Started>>>,
@@ -87,6 +91,8 @@ impl Db {
             options,
             uses_returning: true,
             queue: Queue::default(),
+            lanes: Lanes::default(),
+            unmergeable: Unmergeable::default(),
             tenant_tables: Arc::default(),
             started: Mutex::default(),
             cleanup: OnceLock::new(),
@@ -124,11 +130,18 @@ impl Db {
     ///
     /// It fails if the database does not answer, and with [`Error::ReadOnly`] if a server that
     /// accepted writes no longer does. A replica that never accepted any passes.
+    ///
+    /// On a server, this call starts to open the pool's connections, up to 10, and the check waits
+    /// for them. If a login is refused or slow, they are opened on demand instead.
     pub fn ready(&self) -> impl Fn() -> Check + Clone + Send + Sync + use<> {
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn(Arc::clone(&self.0.shared.pool).warm());
+        }
         let db = self.clone();
         move || {
             let db = db.clone();
             Box::pin(async move {
+                Arc::clone(&db.0.shared.pool).warm().await;
                 let check = async || db.session("").await?.lease.connection()?.check().await;
                 match check().await {
                     // A new connection may reach the new primary.
@@ -242,7 +255,11 @@ impl Shared {
 
 /// Records a wait for a connection, which has lasted from `start` until now.
 pub(super) fn record_wait(start: Instant, is_ok: bool) {
-    let waited = start.elapsed();
+    record_wait_until(start, Instant::now(), is_ok);
+}
+
+pub(super) fn record_wait_until(start: Instant, end: Instant, is_ok: bool) {
+    let waited = end.saturating_duration_since(start);
     METRICS.waits.observe(waited.as_secs_f64());
     // Taking an idle connection is no wait.
     if waited.as_millis() > 0 {

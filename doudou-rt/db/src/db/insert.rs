@@ -181,7 +181,7 @@ impl Session<'_> {
     }
 
     /// Fails if a row would get a literal default that its field cannot read.
-    fn check_defaults(
+    pub(super) fn check_defaults(
         &self,
         shape: &'static Shape,
         columns: &[Column],

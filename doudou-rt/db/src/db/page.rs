@@ -103,9 +103,7 @@ impl Db {
         let before =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
         (select.limit, select.offset) = (Some(size.into()), u64::from(before) * u64::from(size));
-        let mut session = self.session("page").await?;
-        let rows = session.run(session.builder.page(&select)?, true).await?.rows;
-        drop(session);
+        let rows = self.read("page", &|builder| builder.page(&select)).await?;
         let total = match rows.len() {
             1.. => rows.read(0, width)?,
             0 if before == 0 => 0,
@@ -122,10 +120,9 @@ impl Db {
         size: u32,
     ) -> Result<Slice<T>> {
         let (select, ranges) = continue_at(select, cursor, size)?;
-        let mut session = self.session(operation).await?;
-        let rows = session.run(session.builder.select_ranges(&select, ranges)?, true).await?.rows;
-        let sorted_bytes = session.builder.can.sorted_bytes;
-        drop(session);
+        let rows =
+            self.read(operation, &|builder| builder.select_ranges(&select, ranges.clone())).await?;
+        let sorted_bytes = self.0.shared.pool.source.builder().can.sorted_bytes;
         let mut items: Vec<T> = rows.all()?;
         let following = if items.len() > size as usize { items.pop() } else { None };
         let Some((last, following)) = items.last().zip(following) else {

@@ -1,6 +1,7 @@
 //! Operations that read rows.
 
 use super::handle::Db;
+use super::sharing::Build;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use crate::driver::errors::warn_once;
@@ -79,12 +80,19 @@ impl Db {
     }
 
     pub(super) async fn select(&self, operation: &'static str, select: &Select) -> Result<Fetched> {
-        self.session(operation).await?.select(select).await
+        self.read(operation, &|builder| builder.select(select)).await
     }
 
     pub(super) async fn count_rows(&self, operation: &'static str, select: &Select) -> Result<u64> {
+        Ok(self.read(operation, &|builder| builder.count(select)).await?.first()?.unwrap_or(0))
+    }
+
+    /// Runs a query. If it would wait for a connection, it may share a round trip with others.
+    pub(super) async fn read(&self, operation: &'static str, build: Build<'_>) -> Result<Fetched> {
+        if let Some(waiting) = self.join_lane(build)? {
+            return Box::pin(self.read_in_lane(operation, build, waiting)).await;
+        }
         let mut session = self.session(operation).await?;
-        let outcome = session.run(session.builder.count(select)?, true).await?;
-        Ok(outcome.rows.first()?.unwrap_or(0))
+        Ok(session.run(build(&session.builder)?, true).await?.rows)
     }
 }

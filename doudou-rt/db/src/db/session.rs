@@ -48,23 +48,7 @@ impl Session<'_> {
     }
 
     pub(super) fn record(&self, table: &str, sql: &str, start: Instant, is_ok: bool) {
-        let (operation, elapsed) = (self.operation, start.elapsed());
-        METRICS.statements.with_label_values(&[table, operation]).observe(elapsed.as_secs_f64());
-        if !is_ok {
-            METRICS.errors.with_label_values(&[table, operation]).inc();
-        }
-        recording::add_statement(self.builder.can.name, sql, start, elapsed, is_ok);
-        tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
-        if elapsed >= self.shared.options.slow {
-            let mark = sql.chars().nth(2000).map_or("", |_| "…");
-            let message = format!("slow statement: {sql:.2000}{mark}");
-            match doudou_context::Current::get().request_id() {
-                Some(request_id) => {
-                    doudou_text::log!(WARN, table, operation, request_id, ?elapsed, "{message}");
-                }
-                None => doudou_text::log!(WARN, table, operation, ?elapsed, "{message}"),
-            }
-        }
+        self.shared.record(&self.builder, [table, self.operation], sql, start, is_ok);
     }
 
     pub(super) async fn select(&mut self, select: &Select) -> Result<Fetched> {
@@ -122,5 +106,35 @@ impl Session<'_> {
         let table = rows.shape.name();
         let found = self.select(&self.latest(Select::new(rows))).await?;
         if found.is_empty() { Err(Error::NotFound { table }) } else { Ok(found) }
+    }
+}
+
+impl Shared {
+    /// Records a statement that has run from `start` until now.
+    pub(super) fn record(
+        &self,
+        builder: &Builder,
+        [table, operation]: [&str; 2],
+        sql: &str,
+        start: Instant,
+        is_ok: bool,
+    ) {
+        let elapsed = start.elapsed();
+        METRICS.statements.with_label_values(&[table, operation]).observe(elapsed.as_secs_f64());
+        if !is_ok {
+            METRICS.errors.with_label_values(&[table, operation]).inc();
+        }
+        recording::add_statement(builder.can.name, sql, start, elapsed, is_ok);
+        tracing::debug!(target: "doudou_db::statements", table, operation, ?elapsed, "{sql:.2000}");
+        if elapsed >= self.options.slow {
+            let mark = sql.chars().nth(2000).map_or("", |_| "…");
+            let message = format!("slow statement: {sql:.2000}{mark}");
+            match doudou_context::Current::get().request_id() {
+                Some(request_id) => {
+                    doudou_text::log!(WARN, table, operation, request_id, ?elapsed, "{message}");
+                }
+                None => doudou_text::log!(WARN, table, operation, ?elapsed, "{message}"),
+            }
+        }
     }
 }

@@ -145,6 +145,14 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
+    /// Waits until a pooler has given this transaction a session, so that the time of its next
+    /// statement doesn't include that wait.
+    #[doc(hidden)]
+    pub async fn await_session(&self) -> Result<()> {
+        let lacks_session = self.session("").await?.lease.connection()?.link()?.lacks_session();
+        if lacks_session { self.internal().ping().await } else { Ok(()) }
+    }
+
     async fn open(&self, settings: Transaction) -> Result<Open> {
         let mut session = self.reserve("", true).await?;
         if session.depth > 0 && settings.isolation.is_some() {

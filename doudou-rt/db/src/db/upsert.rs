@@ -236,7 +236,7 @@ impl Session<'_> {
 
     async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {
         if self.builder.can.locks_rows || upsert.is_partial {
-            return self.upsert_with_row_locks(upsert).await;
+            return Box::pin(self.upsert_with_row_locks(upsert)).await;
         }
         self.begin().await?;
         let Upsert { shape, among, columns, values, changes, .. } = upsert;
@@ -261,13 +261,17 @@ impl Session<'_> {
 
     /// The upserts of SQL would use up an id each time. Some also react to every unique index, and
     /// could change a wrong row.
-    async fn upsert_with_row_locks(&mut self, upsert: &Upsert) -> Result<Fetched> {
+    pub(super) async fn upsert_separately(
+        &mut self,
+        upsert: &Upsert,
+        is_missing: bool,
+    ) -> Result<Fetched> {
         let Upsert {
             shape, index, among, is_partial, columns, values, row, changes, key_of, ..
         } = upsert;
         // A failed insert uses up an id and locks gaps, which blocks other keys. So look for the
         // row first, unless that read would itself take a shared lock.
-        if !is_partial && !self.lease.connection()?.link()?.reads_lock() {
+        if !is_missing && !is_partial && !self.lease.connection()?.link()?.reads_lock() {
             let rows = among.having(columns, values.clone());
             let found = self.select(&Select::new(rows)).await?;
             if !found.is_empty() {

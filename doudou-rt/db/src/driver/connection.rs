@@ -144,6 +144,11 @@ impl Connection {
         self.attempt(statement.effect == Effect::Lasting, |link| link.run(statement, fetch)).await
     }
 
+    /// See [`Link::run_together`].
+    pub(crate) async fn run_together(&mut self, reads: Vec<Statement>) -> Result<Vec<Outcome>> {
+        self.attempt(false, |link| link.run_together(reads)).await
+    }
+
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let writes = !self.link()?.only_reads(&script.text);
         // These statements can commit a part of their work. The server may have a limit of its own.
@@ -225,6 +230,7 @@ impl Connection {
         if self.depth > 0 {
             self.begin(None).await?;
         }
+        self.attempt(false, |link| link.lend()).await?;
         self.is_lent = true;
         Ok(())
     }

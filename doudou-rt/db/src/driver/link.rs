@@ -34,6 +34,11 @@ pub(crate) trait Source: Any + Send + Sync {
     /// Ends the source after its connections were closed.
     fn close(&self) -> BoxFuture<'_, ()>;
 
+    /// Returns whether its connections implement [`Link::run_together`].
+    fn shares_reads(&self) -> bool {
+        false
+    }
+
     /// Returns whether the writers of a pool take turns, because the database has one write lock.
     fn queues_writers(&self) -> bool {
         false
@@ -83,6 +88,12 @@ pub(crate) trait Link: Any + Send {
     /// Runs a statement, and returns its rows if `fetch` is set.
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome>;
 
+    /// Runs reads with one text and without settings in one round trip, outside a transaction.
+    /// Returns an outcome for each, or none if they must run separately.
+    fn run_together(&mut self, _reads: Vec<Statement>) -> Attempt<'_, Vec<Outcome>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Runs handwritten SQL. It fails if the SQL would end a transaction or leaves one open.
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome>;
 
@@ -92,9 +103,19 @@ pub(crate) trait Link: Any + Send {
     /// Returns sqlx's connection.
     fn driver(&mut self) -> &mut dyn Any;
 
+    /// Brings the session up to date before other code uses [`Link::driver`].
+    fn lend(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Returns whether the next statement runs in the same session of the server as the last one.
     fn keeps_session(&self) -> bool {
         true
+    }
+
+    /// Returns whether the next statement may have to wait until a pooler has a free session.
+    fn lacks_session(&self) -> bool {
+        false
     }
 
     /// Whether a statement of the open transaction has had settings.

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
+use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
 
 use super::connection::Connection;
 use super::errors::closed;
@@ -24,6 +24,10 @@ use crate::options::Options;
 const SWEEP: Duration = Duration::from_secs(30);
 /// The time that opening a connection gets even if the limit for statements is shorter.
 const MIN_CONNECT: Duration = Duration::from_secs(2);
+/// The time after which a login gives way to a connection that becomes free.
+pub(super) const SLOW_LOGIN: Duration = Duration::from_secs(1);
+/// The most connections that are opened before they are needed.
+const MAX_WARM: u32 = 10;
 
 tokio::task_local! {
     /// Set during [`in_background`].
@@ -57,6 +61,7 @@ pub(crate) struct Pool {
     idle: Mutex<Vec<Idle>>,
     /// The callers whose login is refused or slow, oldest first. It is locked after `idle`.
     stalled: Mutex<VecDeque<oneshot::Sender<Idle>>>,
+    warmed: OnceCell<()>,
     is_swept: AtomicBool,
     is_closed: AtomicBool,
 }
@@ -85,7 +90,7 @@ impl Idle {
 }
 
 /// The right to hold one connection. Dropping it wakes the next waiting caller.
-pub(super) struct Place(pub(super) Arc<Pool>, Extras);
+pub(crate) struct Place(pub(super) Arc<Pool>, Extras);
 
 /// The further permits that the user of a connection holds.
 #[derive(Default)]
@@ -146,6 +151,7 @@ impl Pool {
             timeout: options.timeout,
             idle: Mutex::default(),
             stalled: Mutex::default(),
+            warmed: OnceCell::new(),
             is_swept: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
         })
@@ -167,6 +173,11 @@ impl Pool {
     /// Returns the number of connections that background work may use.
     pub(crate) fn share(&self) -> u32 {
         share_of(self.size)
+    }
+
+    /// Returns whether several statements of one caller finish sooner at the same time.
+    pub(crate) fn can_overlap(&self) -> bool {
+        self.source.size().is_none() && self.permits.available_permits() > 1
     }
 
     pub(crate) fn queues_writers(&self) -> bool {
@@ -203,16 +214,29 @@ impl Pool {
             let waited = Box::pin(tokio::time::timeout(left, Arc::clone(turn).acquire_owned()));
             extras._turn = waited.await.map_err(|_| Error::LockTimeout)?.ok();
         }
-        let mut place = match self.permits.try_acquire() {
+        let mut place = self.wait_for_place(self.wait).await?;
+        place.1 = extras;
+        self.occupy(place, start).await
+    }
+
+    /// Returns whether the caller would wait for a connection, and is no background work.
+    pub(crate) fn is_contended(&self) -> bool {
+        self.is_full() && BACKGROUND.try_with(|()| ()).is_err()
+    }
+
+    pub(crate) async fn wait_for_place(self: &Arc<Self>, limit: Duration) -> Result<Place> {
+        Ok(match self.permits.try_acquire() {
             Ok(permit) => self.place(permit),
             Err(_) => {
                 // Boxed, since this future would make that of every operation larger.
-                let waited =
-                    Box::pin(tokio::time::timeout(self.wait, self.permits.acquire())).await;
+                let waited = Box::pin(tokio::time::timeout(limit, self.permits.acquire())).await;
                 self.place(waited.map_err(|_| Error::PoolTimeout)?.map_err(|_| closed())?)
             }
-        };
-        place.1 = extras;
+        })
+    }
+
+    /// Returns the connection for a place, to a caller that has waited since `start`.
+    pub(crate) async fn occupy(&self, place: Place, start: Instant) -> Result<Connection> {
         loop {
             let Some(idle) = self.idle().pop() else { break };
             if let Some(link) = idle.revive(start).await {
@@ -255,6 +279,43 @@ impl Pool {
             stalled.push_back(sender);
         }
         receiver
+    }
+
+    /// Opens connections ahead of their use, once. Later calls wait for the first.
+    pub(crate) async fn warm(self: Arc<Self>) {
+        if self.source.size().is_none() {
+            self.warmed.get_or_init(|| self.fill()).await;
+        }
+    }
+
+    async fn fill(self: &Arc<Self>) {
+        let wanted = self.size.min(MAX_WARM) as usize;
+        for _ in 0..wanted {
+            let Ok(permit) = self.permits.try_acquire() else { return };
+            let place = self.place(permit);
+            // The count includes this place.
+            if self.size().0 > wanted || self.is_closed() {
+                return;
+            }
+            let start = Instant::now();
+            let stalled = Notify::new();
+            tokio::select! {
+                Ok(link) = self.source.connect(MIN_CONNECT, &stalled) => {
+                    place.release(link, Handle::current());
+                    continue;
+                }
+                () = stalled.notified() => {}
+            }
+            if start.elapsed() >= SLOW_LOGIN {
+                return;
+            }
+            // The server may be full, and other processes need their first connection.
+            let spare = std::mem::take(&mut *self.idle());
+            for Idle { link, .. } in spare {
+                link.close().await;
+            }
+            return;
+        }
     }
 
     /// Closes the idle connections that cannot be used again.

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::link::{Cancel, Failure, Link, Search, Source, StoredCode};
+use super::pool::SLOW_LOGIN;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
 use crate::sql::tokens::Token;
@@ -22,8 +23,6 @@ use crate::value::Bound;
 const TEST_AFTER: Duration = Duration::from_millis(500);
 /// The time that the server has to answer that test, or to accept a goodbye.
 const TEST_LIMIT: Duration = Duration::from_secs(1);
-/// The time after which a login gives way to a connection that becomes free.
-const SLOW_LOGIN: Duration = Duration::from_secs(1);
 const MAX_IDLE: Duration = Duration::from_mins(10);
 const MAX_AGE: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
@@ -39,6 +38,11 @@ pub(crate) trait Server: Send + Sync + 'static {
     type Link: Link;
     /// Identifies a session, also among those of other servers.
     type Identity: Clone + Send + Sync;
+
+    /// See [`Source::shares_reads`].
+    fn shares_reads(&self) -> bool {
+        false
+    }
 
     fn remote(&self) -> &Remote;
 
@@ -244,6 +248,10 @@ impl<S: Server> Source for Arc<S> {
 
     fn search(&self, code: StoredCode<'_>) -> Option<Search> {
         S::search(code)
+    }
+
+    fn shares_reads(&self) -> bool {
+        S::shares_reads(self)
     }
 
     fn size(&self) -> Option<(usize, usize)> {

@@ -71,8 +71,11 @@ pub struct Options {
     /// [`Error::Timeout`]. Default: no limit, also written as 0.
     pub timeout: Option<Duration>,
     /// `DB_KEEPALIVES`: whether the pool sends TCP keepalives to a server on another machine. That
-    /// needs Linux, and copies all traffic once more. Default: `false`.
+    /// needs Linux, and copies all traffic once more. A pipeline always sends them. Default: `false`.
     pub keepalives: bool,
+    /// `DB_PIPELINE`: whether statements to PostgreSQL share round trips. It needs the feature
+    /// `db-pipeline`. Default: `true` with that, unless the process has `DB_PIPELINE=false`.
+    pub pipeline: bool,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
@@ -118,6 +121,8 @@ impl Options {
             wait: Duration::from_secs(30),
             timeout: None,
             keepalives: false,
+            pipeline: cfg!(feature = "pipeline")
+                && !matches!(pipeline(&|name| std::env::var(name).ok()), Ok(Some(false))),
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
             is_sync_unset: false,
@@ -174,6 +179,7 @@ impl Options {
             wait: number(get, "DB_WAIT_MS")?.map(NonZeroU32::get).map_or(base.wait, millis),
             timeout: number(get, "DB_TIMEOUT_MS")?.filter(|limit| *limit > 0).map(millis),
             keepalives: switch(get, "DB_KEEPALIVES")?,
+            pipeline: pipeline(get)?.unwrap_or(base.pipeline),
             slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
             sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
                 None => base.sync,
@@ -229,6 +235,10 @@ fn number<N: FromStr>(get: impl Fn(&str) -> Option<String>, name: &str) -> Resul
     let invalid =
         |_| Error::Config(format!("{name} is `{text}`; expected a positive whole number"));
     text.trim().parse().map(Some).map_err(invalid)
+}
+
+fn pipeline(get: &impl Fn(&str) -> Option<String>) -> Result<Option<bool>> {
+    get("DB_PIPELINE").map(|_| switch(get, "DB_PIPELINE")).transpose()
 }
 
 /// Reads a variable that is `true` or `false`. An unset one is `false`.

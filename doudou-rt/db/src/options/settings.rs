@@ -150,5 +150,12 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             "`true` or `false`",
             "whether the pool sends TCP keepalives",
         ),
+        setting(
+            "DB_PIPELINE",
+            options.pipeline.to_string(),
+            if cfg!(feature = "pipeline") { "true" } else { "false" },
+            "`true` or `false`",
+            "whether statements to PostgreSQL share round trips",
+        ),
     ]
 }

@@ -197,6 +197,9 @@ pub(crate) struct Statement {
     pub(crate) conflict: Option<Index>,
     pub(crate) effect: Effect,
     pub(crate) settings: Settings,
+    /// Whether other statements can do its work. If the database refuses it, the error is
+    /// `Unsupported`, and its transaction can continue.
+    pub(crate) is_tentative: bool,
 }
 
 /// The effect of a statement on its transaction.
@@ -221,6 +224,7 @@ impl Statement {
             conflict: None,
             effect: Effect::Lasting,
             settings: Settings::new(),
+            is_tentative: false,
         }
     }
 

@@ -124,6 +124,7 @@ impl Outline {
                     outline.key.extend(columns);
                     outline.relation(*relation);
                 }
+                Fold::Key(column) => outline.key.extend([2, *column]),
                 Fold::Count(relation, rows) => {
                     outline.key.push(1);
                     outline.relation(*relation);

@@ -9,6 +9,7 @@ use sea_query::{
 };
 
 use super::arithmetic::Scaled;
+use super::builder::Statement;
 use super::coerce::Purpose;
 use super::search::{Found, Lookup, Search};
 use super::tree::{Elements, Pattern};
@@ -279,6 +280,13 @@ pub(crate) trait Dialect: Send + Sync {
     /// Makes the insert of an upsert fail as a duplicate in a way that lets its transaction update
     /// the conflicting row, or else repeat. `column` is one that the insert sets.
     fn lock_conflict(&self, insert: &mut InsertStatement, table: &declared::Table, column: &str);
+
+    /// Joins a query for a row, its update, and its insert for the case that it is missing. The one
+    /// result has the stored row and two values: the first is `NULL` if no row was returned, and the
+    /// second if the row was missing.
+    fn merge(&self, _parts: [&Statement; 3]) -> Option<String> {
+        None
+    }
 
     /// Returns a clause that makes an insert report the row with which it conflicts in `index`: as
     /// its returned row where updates return rows, and otherwise as its id. `id` is the primary

@@ -7,13 +7,12 @@
 
 use sea_query::{Expr, ExprTrait as _, JoinType, Query, QueryStatement};
 
-use super::builder::{Builder, Statement};
+use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
 use super::related::equal;
 use super::select::{Content, reading};
-use super::tree::{Fold, Select};
+use super::tree::{Fold, Projection, Select, Term};
 use crate::error::Result;
-use crate::table::Shape;
 
 const LIST: &str = "doudou_list";
 const ROW: &str = "doudou_row";
@@ -24,19 +23,31 @@ pub(super) fn sort_name(at: usize) -> String {
 }
 
 impl Builder {
-    /// Selects whole rows, each followed by the columns of `folds`. The table must have a key.
+    /// Selects plain columns, followed by those of `folds`. The table must have a key.
     pub(crate) fn folded(&self, select: &Select, folds: &[Fold]) -> Result<Statement> {
-        self.cached(Outline::folded(self, select, folds), || self.build_folded(select, folds))
-            .map(|statement| reading(statement, select))
+        let statement =
+            self.cached(Outline::folded(self, select, folds), || self.build_folded(select, folds))?;
+        if folds.iter().any(|fold| matches!(fold, Fold::Count(_, rows) if rows.node.may_call())) {
+            return Ok(Statement { effect: Effect::Locking, ..statement });
+        }
+        Ok(reading(statement, select))
     }
 
-    /// Returns the columns that the subquery returns.
-    pub(super) fn listed_columns(&self, shape: &Shape) -> Vec<usize> {
+    /// Returns the subquery, with the columns that the rest of the statement needs.
+    fn listed(&self, select: &Select, folds: &[Fold]) -> Select {
+        let shape = select.rows.shape;
+        let mut columns = shape.key().to_vec();
         if self.can.nests_wide_rows {
-            (0..shape.columns().len()).collect()
-        } else {
-            shape.key().to_vec()
+            columns.extend(select.plain_columns().into_iter().flatten().chain(shape.tenant()));
+            columns.extend(folds.iter().flat_map(|fold| match fold {
+                Fold::Parent { relation, .. } | Fold::Count(relation, _) => relation.columns,
+                Fold::Key(column) => std::slice::from_ref(column),
+            }));
+            columns.sort_unstable();
+            columns.dedup();
         }
+        let projection = Projection::Terms(columns.into_iter().map(Term::column).collect());
+        Select { projection, ..select.clone() }
     }
 
     fn build_folded(&self, select: &Select, folds: &[Fold]) -> Result<Statement> {
@@ -49,7 +60,7 @@ impl Builder {
             clauses.join_as(JoinType::InnerJoin, self.table_ref(shape), ROW, on);
             own = whole;
         }
-        columns.exprs(own.row());
+        columns.exprs(select.plain_columns().into_iter().flatten().map(|column| own.read(column)));
         // The related column is on the left, where SQLite looks first for a collation.
         for (at, fold) in folds.iter().enumerate() {
             match fold {
@@ -65,6 +76,7 @@ impl Builder {
                     clauses.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
                     columns.exprs(wanted.iter().map(|&column| parent.read(column)));
                 }
+                Fold::Key(column) => _ = columns.expr(own.read(*column)),
                 Fold::Count(relation, rows) => {
                     let (key, mut count) = own.related(*relation, rows)?;
                     count
@@ -79,7 +91,8 @@ impl Builder {
             self.add_sort(&mut clauses, (&own, value), select, sort)?;
         }
         let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
-        let writer = self.write_select(writer, select, self.source(select, Content::Listed)?);
+        let listed = self.source(&self.listed(select, folds), Content::Listed)?;
+        let writer = self.write_select(writer, select, listed);
         Ok(writer.text(") AS ").text(LIST).clauses(clauses).finish(shape))
     }
 }

@@ -268,7 +268,8 @@ impl Builder {
                 return Ok(query);
             }
             (Content::Listed, _) => {
-                query.exprs(self.listed_columns(shape).into_iter().map(|at| scope.column(at)));
+                query
+                    .exprs(select.plain_columns().into_iter().flatten().map(|at| scope.column(at)));
             }
             (Content::Operand, Projection::Terms(terms)) => {
                 query.expr_as(scope.operand(terms[0], groups.is_some())?, "k");

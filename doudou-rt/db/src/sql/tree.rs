@@ -382,6 +382,8 @@ pub(crate) enum Fold {
     Parent { relation: Relation, columns: Vec<usize>, with_deleted: bool },
     /// The number of matching children.
     Count(Relation, Rows),
+    /// A column of the row itself, at which a relation with its own statement starts.
+    Key(usize),
 }
 
 impl Fold {
@@ -389,7 +391,7 @@ impl Fold {
     pub(crate) fn width(&self) -> usize {
         match self {
             Self::Parent { columns, .. } => columns.len(),
-            Self::Count(..) => 1,
+            Self::Count(..) | Self::Key(_) => 1,
         }
     }
 }
@@ -470,6 +472,15 @@ impl Select {
             Projection::Terms(terms) => terms.push(term),
             other => *other = Projection::Terms(vec![term]),
         }
+    }
+
+    /// Returns the columns of the result, unless it has computed values.
+    pub(crate) fn plain_columns(&self) -> Option<Vec<usize>> {
+        let width = self.rows.shape.columns().len();
+        let Projection::Terms(terms) = &self.projection else { return Some((0..width).collect()) };
+        let plain =
+            |term: &Term| (term.function.is_none() && term.column < width).then_some(term.column);
+        terms.iter().map(plain).collect()
     }
 
     /// See [`Node::may_call`].

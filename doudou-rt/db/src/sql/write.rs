@@ -156,6 +156,14 @@ impl Builder {
         Some(Statement { values: insert.values, ..writer.finish(shape) })
     }
 
+    /// See `Dialect::merge`.
+    pub(crate) fn merge(&self, parts: [Statement; 3]) -> Option<Statement> {
+        let text = self.dialect.merge(parts.each_ref())?;
+        let merged = self.writer().text(&text).finish(parts[0].shape);
+        let values = parts.into_iter().flat_map(|part| part.values).collect();
+        Some(Statement { values, is_tentative: true, ..merged })
+    }
+
     /// Selects the id that the session last generated for a column.
     pub(crate) fn last_id(&self, shape: &'static Shape, column: usize) -> Option<Statement> {
         let (text, values) =

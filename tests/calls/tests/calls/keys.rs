@@ -30,8 +30,8 @@ on_each!(
 );
 
 #[derive(Debug, PartialEq)]
-struct Seen {
-    status: u16,
+pub(crate) struct Seen {
+    pub(crate) status: u16,
     headers: HeaderMap,
     body: Vec<u8>,
 }
@@ -59,7 +59,7 @@ async fn send(desk: &Desk, line: &str, headers: &[&str], body: &str) -> Seen {
 
 const KEY: &str = "idempotency-key: k";
 
-async fn post(desk: &Desk, headers: &[&str]) -> Seen {
+pub(crate) async fn post(desk: &Desk, headers: &[&str]) -> Seen {
     send(desk, "POST /orders", headers, r#"{"name": "a"}"#).await
 }
 

@@ -6,7 +6,7 @@ macro_rules! on_each {
     ($($name:ident),* $(,)?) => {
         on_each!(@ sqlite, ["sqlite::memory:"], $($name)*);
         on_each!(@ mysql, crate::server::servers().iter().map(|it| &it.url), $($name)*);
-        on_each!(@ postgres, crate::postgres_server::servers().iter().map(|it| &it.url), $($name)*);
+        on_each!(@ postgres, crate::production::servers().iter().map(|it| &it.url), $($name)*);
     };
     (@ $module:ident, $urls:expr, $($name:ident)*) => {
         mod $module {$(
@@ -21,9 +21,14 @@ macro_rules! on_each {
     };
 }
 
+#[path = "../../../data/tests/data/counter.rs"]
+mod counter;
 mod keys;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;
+#[allow(dead_code, reason = "the data tests use the rest")]
+#[path = "../../../data/tests/data/production.rs"]
+mod production;
 mod proof;
 mod proxy;
 mod retries;
@@ -33,6 +38,7 @@ mod server;
 mod skip;
 mod stored;
 mod topics;
+mod trips;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

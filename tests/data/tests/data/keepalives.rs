@@ -32,8 +32,10 @@ fn remote(url: &str) -> String {
     url.replace("127.0.0.1", "0.0.0.0")
 }
 
-async fn next_probe_of_pool(url: &str, setting: &str) -> Option<u32> {
-    let options = options(&[("DATABASE_URL", url), ("DB_KEEPALIVES", setting)]).unwrap();
+async fn next_probe_of_pool(url: &str, setting: &str, pipeline: &str) -> Option<u32> {
+    let options =
+        options(&[("DATABASE_URL", url), ("DB_KEEPALIVES", setting), ("DB_PIPELINE", pipeline)])
+            .unwrap();
     let db = Db::connect_with(options).await.unwrap();
     let long = "x".repeat(1 << 20);
     assert!(db.query::<String>("SELECT ?", (&long,)).await.unwrap() == [long]);
@@ -42,13 +44,14 @@ async fn next_probe_of_pool(url: &str, setting: &str) -> Option<u32> {
 }
 
 #[tokio::test]
-async fn a_pool_sends_them_if_asked() {
+async fn a_pool_sends_them_if_asked_or_pipelined() {
     let mysql = server::servers()[0].database("keepalives").await;
     let postgres = postgres_server::servers()[0].database("keepalives").await;
     for url in [remote(&mysql.url), remote(&postgres.url)] {
-        assert!(next_probe_of_pool(&url, "true").await.unwrap() <= 60);
-        assert_eq!(next_probe_of_pool(&url, "false").await, None);
+        assert!(next_probe_of_pool(&url, "true", "false").await.unwrap() <= 60);
+        assert_eq!(next_probe_of_pool(&url, "false", "false").await, None);
     }
+    assert!(next_probe_of_pool(&remote(&postgres.url), "false", "true").await.unwrap() <= 60);
 }
 
 #[tokio::test]

@@ -44,6 +44,7 @@ macro_rules! fails {
 }
 
 mod conversions;
+mod counter;
 mod differential;
 mod faults;
 mod foreign;
@@ -76,6 +77,7 @@ mod skip;
 mod tenants;
 mod transactions;
 mod triggers;
+mod trips;
 mod upserts;
 mod values;
 mod views;

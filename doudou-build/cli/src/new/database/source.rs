@@ -30,8 +30,8 @@ impl Source {
         let fits_sqlite = || Kind::Sqlite.check(tables).iter().all(|found| found.is_warning);
         match self.kind {
             Kind::MySql => vec!["db-mysql", "db-sqlite"],
-            Kind::Postgres if fits_sqlite() => vec!["db-postgres", "db-sqlite"],
-            Kind::Postgres => vec!["db-postgres"],
+            Kind::Postgres if fits_sqlite() => vec!["db-pipeline", "db-postgres", "db-sqlite"],
+            Kind::Postgres => vec!["db-pipeline", "db-postgres"],
             Kind::Sqlite => vec!["db-sqlite"],
         }
     }

@@ -6,14 +6,16 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
 
+use super::line::Line;
 use super::options::{Host, Options};
 use super::tls::Mode;
-use super::{error, passfile, relay};
+use super::{dial, error, passfile, relay};
 use crate::network;
 use crate::postgres::names::identifier;
-use crate::relay::Route;
 
-/// The driver's options with which a login has succeeded.
+type Login = (PgConnection, Driver, Option<Line>);
+
+/// The driver's options with which a login has succeeded. They omit the CA file of a [`Line`].
 pub struct Driver(pub Box<PgConnectOptions>);
 
 /// Omits the options, which include the password.
@@ -29,11 +31,11 @@ fn is_local(host: &Host) -> bool {
 }
 
 /// Connects without the relay. A server on this machine can't vanish unnoticed, and needs no tunnel.
-async fn connect(
-    driver: PgConnectOptions,
-    options: &Options,
-    host: &Host,
-) -> sqlx::Result<(PgConnection, Driver)> {
+async fn connect(driver: PgConnectOptions, options: &Options, host: &Host) -> sqlx::Result<Login> {
+    if options.wants_line {
+        let (connection, line) = Box::pin(dial::connect(driver.clone(), options, host)).await?;
+        return Ok((connection, Driver(Box::new(driver)), Some(line)));
+    }
     let mut tunnel = None;
     if let Some(keepalives) = options.keepalives.filter(|_| options.may_tunnel && !is_local(host)) {
         let name = host.address.map_or_else(|| host.name.clone(), |address| address.to_string());
@@ -41,7 +43,7 @@ async fn connect(
         tunnel = keepalives.tunnel(name.trim_matches(['[', ']']), host.port, &suffix).await?;
     }
     let connection = tunnel.iter().fold(driver.clone(), PgConnectOptions::socket).connect().await?;
-    Ok((connection, Driver(Box::new(driver))))
+    Ok((connection, Driver(Box::new(driver)), None))
 }
 
 /// Logs in. If `prefer` ends up without TLS on a network, that is added to `warnings`.
@@ -49,7 +51,7 @@ pub(super) async fn log_in(
     options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<(PgConnection, Driver)> {
+) -> sqlx::Result<Login> {
     let account = account(options, host)?;
     let Some(schema) = options.schema.as_ref().filter(|_| !options.is_pooled) else {
         return negotiate(account, options, host, warnings).await;
@@ -104,7 +106,7 @@ async fn negotiate(
     options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<(PgConnection, Driver)> {
+) -> sqlx::Result<Login> {
     let tls = &options.tls;
     let identity = tls.certificate.clone().zip(tls.key.clone());
     if let Some((certificate, key)) = &identity {
@@ -113,20 +115,10 @@ async fn negotiate(
     let mode = match tls.mode {
         // As in libpq, a Unix socket has no TLS.
         _ if host.is_socket() => PgSslMode::Disable,
-        _ if let Some(ca) = &tls.ca => {
-            let route = Route {
-                host: host.name.clone(),
-                address: host.address,
-                port: host.port,
-                socket: None,
-                ca: ca.clone(),
-                identity,
-                checks_name: tls.mode == Mode::VerifyFull,
-                timeout: options.connect_timeout,
-                keepalives: options.keepalives,
-            };
-            let driver = relay::route(driver, route)?;
-            return Ok((driver.connect().await?, Driver(Box::new(driver))));
+        _ if tls.ca.is_some() && options.wants_line => PgSslMode::VerifyFull,
+        _ if tls.ca.is_some() => {
+            let driver = relay::route(driver, relay::route_to(options, host))?;
+            return Ok((driver.connect().await?, Driver(Box::new(driver)), None));
         }
         Mode::Disable => PgSslMode::Disable,
         Mode::Prefer => return prefer_tls(driver, options, host, warnings).await,
@@ -142,7 +134,7 @@ async fn prefer_tls(
     options: &Options,
     host: &Host,
     warnings: &mut Vec<String>,
-) -> sqlx::Result<(PgConnection, Driver)> {
+) -> sqlx::Result<Login> {
     let is_local = is_local(host);
     let mode = if is_local { PgSslMode::Prefer } else { PgSslMode::Require };
     let is_refused = |error: &sqlx::Error| error::has_state(error, error::NOT_AUTHORIZED);

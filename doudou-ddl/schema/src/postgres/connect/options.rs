@@ -39,6 +39,8 @@ pub struct Options {
     pub(super) keepalives: Option<Keepalives>,
     /// Whether the client sends keepalives also where that needs a tunnel. Default: `true`.
     pub may_tunnel: bool,
+    /// Whether a connection comes with its [`Line`](super::Line). Default: `false`.
+    pub wants_line: bool,
     /// The time limit for connecting to each host. Default: 10 s.
     pub connect_timeout: Duration,
     /// The number of prepared statements that a connection keeps. Default: 100.
@@ -139,6 +141,7 @@ impl Options {
             keepalives: (keywords.take("keepalives").as_deref() != Some("0"))
                 .then_some(Keepalives(keepalives)),
             may_tunnel: true,
+            wants_line: false,
             // In libpq, 0 means no limit.
             connect_timeout: Duration::from_secs(
                 if timeout == 0 { u32::MAX } else { timeout }.into(),

@@ -11,14 +11,31 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::error;
+use super::options::{Host, Options};
+use super::tls::Mode;
 use crate::relay::{self, Handshake, Relay, Route, Stream, TOKEN_LENGTH};
 
 /// The SQL state of the relay's own errors.
 pub(super) const FAILURE_STATE: &str = "08R01";
 
-const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
+pub(super) const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// The longest startup message that a server accepts, in bytes.
 const LONGEST: u32 = 10_000;
+
+pub(super) fn route_to(options: &Options, host: &Host) -> Route {
+    let tls = &options.tls;
+    Route {
+        host: host.name.trim_matches(['[', ']']).to_owned(),
+        address: host.address,
+        port: host.port,
+        socket: host.is_socket().then(|| format!("{}/.s.PGSQL.{}", host.name, host.port).into()),
+        ca: tls.ca.clone().unwrap_or_default(),
+        identity: tls.certificate.clone().zip(tls.key.clone()),
+        checks_name: tls.mode == Mode::VerifyFull,
+        timeout: options.connect_timeout,
+        keepalives: options.keepalives,
+    }
+}
 
 /// Returns `driver`, changed to connect through the relay for `route`.
 pub(super) fn route(driver: PgConnectOptions, route: Route) -> io::Result<PgConnectOptions> {
@@ -44,13 +61,19 @@ impl Handshake for Startup {
     }
 }
 
-async fn start(client: &mut TcpStream, relay: &Relay) -> sqlx::Result<Box<dyn Stream>> {
+/// Returns the driver's startup message without the token, and the token.
+pub(super) async fn read_startup(client: &mut impl Stream) -> io::Result<(Vec<u8>, Vec<u8>)> {
     let length = client.read_u32().await?.clamp(8, LONGEST);
     let mut startup = vec![0; length as usize - 4];
     client.read_exact(&mut startup).await?;
     let token = token_position(&startup).unwrap_or(startup.len());
-    let token = startup.drain(token..startup.len().min(token + TOKEN_LENGTH));
-    relay.admit(&token.collect::<Vec<u8>>())?;
+    let token = startup.drain(token..startup.len().min(token + TOKEN_LENGTH)).collect();
+    Ok((framed(&startup), token))
+}
+
+async fn start(client: &mut TcpStream, relay: &Relay) -> sqlx::Result<Box<dyn Stream>> {
+    let (startup, token) = read_startup(client).await?;
+    relay.admit(&token)?;
 
     let mut server = relay.route.connect().await?;
     server.write_all(&SSL_REQUEST).await?;
@@ -58,7 +81,7 @@ async fn start(client: &mut TcpStream, relay: &Relay) -> sqlx::Result<Box<dyn St
         return Err(sqlx::Error::Tls(error::NO_TLS.into()));
     }
     let mut server = relay::encrypt(server, &relay.route).await?;
-    server.write_all(&framed(&startup)).await?;
+    server.write_all(&startup).await?;
     server.flush().await?;
     Ok(Box::new(server))
 }

@@ -30,6 +30,8 @@ const PROBE: &str = "\
 pub struct Opened {
     /// The connection. Its time zone is UTC.
     pub connection: PgConnection,
+    /// Its socket, if the options ask for that. It must live as long as the connection.
+    pub line: Option<super::Line>,
     /// The server's version, as in `server_version_num`: 150004 is 15.4.
     pub version: u32,
     /// Whether a pooler such as `PgBouncer` is in between. Each transaction may then run in another
@@ -123,7 +125,7 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Ou
     let failed = |error| (error::of_login(&error, options), Outlook::of(&error));
     let lasting = |cause| (cause, Outlook::Lasting);
     let mut warnings = Vec::new();
-    let (mut connection, driver) =
+    let (mut connection, driver, line) =
         login::log_in(options, host, &mut warnings).await.map_err(failed)?;
     // Text without arguments is a single message, so it is safe behind a pooler.
     let row = connection.fetch_one(PROBE).await.map_err(failed)?;
@@ -164,6 +166,7 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Ou
         Options { hosts: vec![host.clone()], wanted: Wanted::Any, is_pooled, ..options.clone() };
     Ok(Opened {
         connection,
+        line,
         version,
         is_pooled,
         is_read_only,

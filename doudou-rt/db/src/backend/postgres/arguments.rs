@@ -7,11 +7,11 @@
 use std::borrow::Cow;
 
 use sea_query::Value;
-use sqlx::postgres::PgTypeInfo;
-use sqlx::{AssertSqlSafe, Executor as _, SqlSafeStr as _, SqlStr};
+use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::handwritten::{NUMBERED, replace_marks};
 use super::link::PostgresLink;
+use super::types::Type;
 use super::wire::Wire;
 
 /// The number of `text` in `pg_type`.
@@ -32,7 +32,7 @@ pub(super) fn as_flag(value: &Value) -> Option<bool> {
 }
 
 /// Converts each [`flag`] for the type of its parameter.
-pub(super) fn spell_flags<'a>(values: &'a [Value], types: &[PgTypeInfo]) -> Cow<'a, [Value]> {
+pub(super) fn spell_flags<'a>(values: &'a [Value], types: &[Type]) -> Cow<'a, [Value]> {
     let mut spelled = Cow::Borrowed(values);
     for (at, (value, ty)) in values.iter().zip(types).enumerate() {
         if let Some(flag) = as_flag(value) {
@@ -44,13 +44,12 @@ pub(super) fn spell_flags<'a>(values: &'a [Value], types: &[PgTypeInfo]) -> Cow<
 }
 
 /// Returns the casts for the integers and booleans whose parameters are text.
-pub(super) fn mistyped(values: &[Value], types: &[PgTypeInfo]) -> Vec<Cast> {
+pub(super) fn mistyped(values: &[Value], types: &[Type]) -> Vec<Cast> {
     let own_type = |value: &Value| match value {
         Value::BigInt(Some(number)) => Some(i32::try_from(*number).map_or("int8", |_| "int4")),
         _ => as_flag(value).map(|_| "bool"),
     };
-    let texts =
-        types.iter().enumerate().filter(|(_, ty)| ty.oid().is_some_and(|oid| oid.0 == TEXT));
+    let texts = types.iter().enumerate().filter(|(_, ty)| ty.oid == TEXT);
     texts.filter_map(|(at, _)| Some((at, own_type(values.get(at)?)?))).collect()
 }
 
@@ -90,20 +89,22 @@ impl PostgresLink {
 
     /// Returns whether a statement can be prepared. A refusal leaves the transaction intact.
     async fn accepts(&mut self, text: SqlStr, arguments: usize) -> sqlx::Result<bool> {
-        let needs_savepoint = self.is_pooled || self.is_in_transaction();
+        let needs_savepoint = self.is_wrapping || self.is_in_transaction();
         if needs_savepoint {
-            self.inner.execute("SAVEPOINT doudou_trial").await?;
+            self.defer("SAVEPOINT doudou_trial");
         }
-        let is_accepted = match self.prepare(text, arguments).await {
+        let is_accepted = match self.describe(&text, arguments).await {
             Err(sqlx::Error::Database(error))
-                if error.code().is_some_and(|code| ["22", "42"].contains(&&code[..2])) =>
+                if !self.trip.has_failed_early()
+                    && error.code().is_some_and(|code| ["22", "42"].contains(&&code[..2])) =>
             {
                 false
             }
             result => result.map(|_| true)?,
         };
         if needs_savepoint {
-            self.inner.execute("ROLLBACK TO doudou_trial; RELEASE doudou_trial").await?;
+            self.defer("ROLLBACK TO doudou_trial");
+            self.defer("RELEASE doudou_trial");
         }
         Ok(is_accepted)
     }

@@ -6,11 +6,10 @@
 use std::collections::HashSet;
 
 use doudou_schema::postgres::names::identifier;
-use sqlx::postgres::{PgColumn, PgTypeInfo, PgTypeKind};
-use sqlx::{Column as _, TypeInfo as _};
 
 use super::handwritten::{NUMBERED, replace_marks};
-use super::wire::{Wire, kind};
+use super::types::{Column, Kind, Type};
+use super::wire::Wire;
 use crate::sql::tokens::{self, Token, is_at};
 
 const STATEMENTS: &str = "SELECT VALUES TABLE INSERT UPDATE DELETE MERGE";
@@ -19,10 +18,10 @@ const STATEMENTS: &str = "SELECT VALUES TABLE INSERT UPDATE DELETE MERGE";
 /// the `columns` that have no known form. Returns `None` if that changes nothing.
 pub(super) fn through_text(
     sql: &str,
-    (parameters, misfits): (&[PgTypeInfo], &[usize]),
-    columns: &[PgColumn],
+    (parameters, misfits): (&[Type], &[usize]),
+    columns: &[Column],
 ) -> Option<String> {
-    let is_opaque = |column: &PgColumn| Wire::of(column.type_info()).is_none();
+    let is_opaque = |column: &Column| Wire::of(&column.ty).is_none();
     let casts_columns = columns.iter().any(is_opaque);
     if misfits.is_empty() && !casts_columns {
         return None;
@@ -39,12 +38,12 @@ pub(super) fn through_text(
     if !casts_columns {
         return Some(sql);
     }
-    let cast = |column: &PgColumn| match (is_opaque(column), is_array(column.type_info())) {
+    let cast = |column: &Column| match (is_opaque(column), is_array(&column.ty)) {
         (false, _) => "",
         (true, false) => "::text",
         (true, true) => "::text[]",
     };
-    let columns: Vec<_> = columns.iter().map(|column| (column.name(), cast(column))).collect();
+    let columns: Vec<_> = columns.iter().map(|column| (&*column.name, cast(column))).collect();
     Some(select(&sql, &columns).unwrap_or(sql))
 }
 
@@ -93,25 +92,22 @@ fn main_statement(tokens: &[Token<'_>]) -> Option<usize> {
     pair.map(|pair| pair[1].start)
 }
 
-fn is_array(ty: &PgTypeInfo) -> bool {
-    matches!(kind(ty), Some(PgTypeKind::Array(_)))
+fn is_array(ty: &Type) -> bool {
+    matches!(ty.kind, Kind::Array(_))
 }
 
 /// Returns the type below all domains. A cast to a domain would cut a value that is too long.
-fn base(ty: &PgTypeInfo) -> &PgTypeInfo {
-    match kind(ty) {
-        Some(PgTypeKind::Domain(inner)) => base(inner),
+fn base(ty: &Type) -> &Type {
+    match &ty.kind {
+        Kind::Domain(inner) => base(inner),
         _ => ty,
     }
 }
 
 /// Returns a name that implies no length.
-fn name(ty: &PgTypeInfo) -> String {
-    match (kind(ty), ty.name()) {
-        (Some(PgTypeKind::Array(element)), _) => name(base(element)) + "[]",
-        (_, "BIT") => "varbit".to_owned(),
-        (_, "CHAR") => "bpchar".to_owned(),
-        (_, "\"CHAR\"") => "\"char\"".to_owned(),
-        (_, name) => name.to_owned(),
+fn name(ty: &Type) -> String {
+    match &ty.kind {
+        Kind::Array(element) => name(base(element)) + "[]",
+        _ => ty.name.clone(),
     }
 }

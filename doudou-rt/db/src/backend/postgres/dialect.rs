@@ -19,13 +19,13 @@ use sea_query::{
 };
 
 use super::forms::{self, EXACT_TEXT};
-use super::handwritten;
 use super::syntax::Syntax;
+use super::{handwritten, merge};
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Form, Found, Lookup, Purpose, Search, coerce_now, fill, like, wildcards,
-    write_query,
+    Capabilities, Dialect, Form, Found, Lookup, Purpose, Search, Statement, coerce_now, fill, like,
+    wildcards, write_query,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -257,6 +257,10 @@ impl Dialect for PostgresDialect {
         if !defers && table.exclusions.is_empty() {
             insert.on_conflict(OnConflict::new().do_nothing().to_owned());
         }
+    }
+
+    fn merge(&self, parts: [&Statement; 3]) -> Option<String> {
+        merge::merge(parts)
     }
 
     fn report_conflict(

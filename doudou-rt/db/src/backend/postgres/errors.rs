@@ -10,6 +10,24 @@ use crate::error::Error;
 use crate::sql::Builder;
 use crate::table::{PRIMARY, Shape};
 
+/// The message for a statement whose remembered description is outdated.
+pub(super) const CHANGED: &str = "a table of the statement has just changed; run it again";
+
+pub(super) fn code(error: &sqlx::Error) -> Option<&str> {
+    of_server(error).map(PgDatabaseError::code)
+}
+
+/// Returns whether the connection has ended. The errors of a pooler have no routine.
+pub(super) fn is_lost(error: &sqlx::Error) -> bool {
+    matches!(error, sqlx::Error::Io(_) | sqlx::Error::Tls(_))
+        || of_server(error)
+            .is_some_and(|error| error.severity() != PgSeverity::Error || error.routine().is_none())
+}
+
+fn is_changed(error: &sqlx::Error) -> bool {
+    matches!(error, sqlx::Error::InvalidArgument(message) if message == CHANGED)
+}
+
 fn of_server(error: &sqlx::Error) -> Option<&PgDatabaseError> {
     error.as_database_error()?.try_downcast_ref()
 }
@@ -17,12 +35,13 @@ fn of_server(error: &sqlx::Error) -> Option<&PgDatabaseError> {
 /// Returns whether a statement may have failed because its tables or types changed after it was
 /// prepared. An error within a procedure never counts, since that may have committed.
 pub(super) fn may_be_stale(error: &sqlx::Error) -> bool {
-    of_server(error).is_some_and(|error| {
-        let codes = ["0A000", "26000", "42703", "42704", "42804", "42883", "XX000"];
-        // The type of an argument may be gone.
-        let is_binding = error.routine() == Some("getTypeBinaryInputInfo");
-        is_binding || error.r#where().is_none() && codes.contains(&error.code())
-    })
+    is_changed(error)
+        || of_server(error).is_some_and(|error| {
+            let codes = ["0A000", "26000", "42703", "42704", "42804", "42883", "XX000"];
+            // The type of an argument may be gone.
+            let is_binding = error.routine() == Some("getTypeBinaryInputInfo");
+            is_binding || error.r#where().is_none() && codes.contains(&error.code())
+        })
 }
 
 /// Returns whether a statement failed because it commits, or cannot run in a transaction.
@@ -36,6 +55,7 @@ pub(super) fn classify(
     builder: &Builder,
 ) -> Failure {
     let refusal = match (&error, of_server(&error)) {
+        _ if is_changed(&error) => Error::Schema(CHANGED.into()),
         (sqlx::Error::InvalidArgument(message), _) => Error::invalid(message),
         (cause, Some(error)) if refuses_transaction(cause) => Error::Unsupported(format!(
             "{}; run it outside `Db::transaction`, and without arguments",

@@ -1,23 +1,23 @@
 //! Prepares a statement, fits its arguments to the server's description, and runs it.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use doudou_schema::declared::TableName;
 use doudou_schema::postgres::names::{identifier, qualified, string};
-use futures_util::TryStreamExt as _;
-use sqlx::postgres::{PgStatement, PgTypeInfo};
-use sqlx::{
-    AssertSqlSafe, Connection as _, Either, Execute, Executor as _, Postgres, SqlSafeStr as _,
-    SqlStr, Statement as _,
-};
+use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
+use super::exchange::{Results, Work};
 use super::link::{PostgresLink, Request};
-use super::rows::Rows;
+use super::messages::malformed;
+use super::statements::{Described, Preparation};
+use super::types::{Column, Type, Types};
 use super::wire::Wire;
-use super::{arguments, casts, multiranges, wire};
-use crate::driver::{Outcome, Prepared};
+use super::{arguments, casts, errors, wire};
+use crate::driver::Outcome;
+use crate::sql::Effect;
 use crate::table::Shape;
-use crate::value::Fetched;
 
 /// The size of the remembered statements from which they are forgotten, in bytes.
 const MAX_BYTES: usize = 256 << 10;
@@ -25,20 +25,24 @@ const MAX_BYTES: usize = 256 << 10;
 /// The facts that a connection has learned about statements and tables.
 #[derive(Default)]
 pub(super) struct Memory {
-    prepared: Prepared,
+    pub(super) types: Types,
+    /// Whether the next statement is prepared anew, because a pooler may keep an outdated one.
+    distrusts_pooler: bool,
     /// The results of [`PostgresLink::retyped`].
     pub(super) retyped: HashMap<String, SqlStr>,
-    /// The statements with multiranges. Each failure to prepare one would leave it on the server.
-    multiranges: HashSet<String>,
     /// The results of [`PostgresLink::diverts_inserts`].
     diverting: HashMap<String, bool>,
+    /// The statements with multiranges. Each failure of sqlx to prepare one leaves it on the server.
+    pub(super) multiranges: HashSet<String>,
     bytes: usize,
 }
 
 impl Memory {
     pub(super) fn make_room(&mut self, sql: &str) {
         if self.bytes > MAX_BYTES {
-            *self = Self { prepared: std::mem::take(&mut self.prepared), ..Self::default() };
+            self.retyped.clear();
+            self.multiranges.clear();
+            self.bytes = 0;
         }
         self.bytes += sql.len();
     }
@@ -46,25 +50,60 @@ impl Memory {
 
 impl PostgresLink {
     /// Closes all prepared statements, whose tables may have changed.
-    pub(super) async fn forget(&mut self) -> sqlx::Result<()> {
-        self.memory = Memory::default();
-        Box::pin(self.inner.clear_cached_statements()).await
+    pub(super) fn forget(&mut self) {
+        self.memory = Memory { distrusts_pooler: self.is_pooled, ..Memory::default() };
+        self.statements.forget();
     }
 
     pub(super) async fn execute(&mut self, request: &Request) -> sqlx::Result<Outcome> {
-        let Request { text, values, fetch, shape, .. } = request;
         if request.is_simple {
-            return self.collect(text.clone(), false).await;
+            let results = self.exchange(Work::Simple(request.text.as_str())).await?;
+            return Ok(results.last()?.into_outcome(Arc::default()));
         }
-        let mut may_be_stale = self.inner.cached_statements_size() > 0;
+        let (statement, arguments) = self.fit(request).await?;
+        let (results, columns) = if let Some(prepared) = &statement.driver {
+            let sql = statement.text.as_str();
+            let plans = request.shape.is_some_and(|shape| needs_own_plan(shape, sql));
+            self.run_plainly((&statement, prepared), &arguments, request.fetch, plans).await?
+        } else {
+            self.run_fitted(request, &statement, &[arguments]).await?
+        };
+        Ok(results.last()?.into_outcome(columns))
+    }
+
+    /// Runs requests with the same text in one round trip. Returns no outcomes if their arguments
+    /// need different statements.
+    pub(super) async fn execute_all(&mut self, requests: &[Request]) -> sqlx::Result<Vec<Outcome>> {
+        let mut common = None;
+        let mut lists = Vec::with_capacity(requests.len());
+        for request in requests {
+            let (statement, arguments) = self.fit(request).await?;
+            if !Arc::ptr_eq(common.get_or_insert_with(|| Arc::clone(&statement)), &statement) {
+                return Ok(Vec::new());
+            }
+            lists.push(arguments);
+        }
+        let Some(statement) = common else { return Ok(Vec::new()) };
+        let (results, columns) = self.run_fitted(&requests[0], &statement, &lists).await?;
+        Ok(results.0.into_iter().map(|rows| rows.into_outcome(Arc::clone(&columns))).collect())
+    }
+
+    /// Returns the form of a statement that takes the request's arguments, and these encoded.
+    async fn fit(&mut self, request: &Request) -> sqlx::Result<(Arc<Described>, Vec<u8>)> {
+        let Request { text, values, fetch, .. } = request;
+        // Their text doesn't decide their columns, and no rollback moves a cursor back.
+        if request.shape.is_none() && request.starts_with(["FETCH", "EXECUTE"]) {
+            self.statements.forget_one(text);
+        }
+        let mut may_be_stale = !self.statements.is_empty();
         let (mut statement, values, mut bound) = loop {
             let mut statement = self.describe(text, values.len()).await?;
-            let casts = arguments::mistyped(values, parameters(&statement));
+            let casts = arguments::mistyped(values, &statement.parameters);
             if !casts.is_empty() {
-                let text = Box::pin(self.retyped(statement.sql().as_str(), &casts)).await?;
-                statement = self.prepare(text, values.len()).await?;
+                let text = Box::pin(self.retyped(statement.text.as_str(), &casts)).await?;
+                statement = self.describe(&text, values.len()).await?;
             }
-            let types = parameters(&statement);
+            let types = &statement.parameters;
             let values = arguments::spell_flags(values, types);
             let bound = wire::bind(&values, types);
             let is_outgrown = bound
@@ -73,17 +112,15 @@ impl PostgresLink {
             if !(is_outgrown && std::mem::take(&mut may_be_stale)) {
                 break (statement, values, bound);
             }
-            self.forget().await?;
+            self.forget();
         };
         let misfits = bound.as_ref().err().map_or(&[][..], Vec::as_slice);
-        let columns = if *fetch { statement.columns() } else { &[] };
-        if let Some(text) = casts::through_text(
-            statement.sql().as_str(),
-            (parameters(&statement), misfits),
-            columns,
-        ) {
-            statement = self.prepare(AssertSqlSafe(text).into_sql_str(), values.len()).await?;
-            bound = wire::bind(&values, parameters(&statement));
+        let columns = if *fetch { &*statement.columns } else { &[] };
+        if let Some(text) =
+            casts::through_text(statement.text.as_str(), (&statement.parameters, misfits), columns)
+        {
+            statement = self.describe(&AssertSqlSafe(text).into_sql_str(), values.len()).await?;
+            bound = wire::bind(&values, &statement.parameters);
         }
         let arguments = bound.map_err(|misfits| {
             sqlx::Error::InvalidArgument(format!(
@@ -91,58 +128,50 @@ impl PostgresLink {
                 misfits[0] + 1
             ))
         })?;
-        let mut text = statement.into_sql();
-        let mut is_kept = self.inner.cached_statements_size() > 0;
-        if is_kept && shape.is_some_and(|shape| needs_own_plan(shape, text.as_str())) {
-            // The driver would find the kept statement by its text.
-            text = AssertSqlSafe(format!("{} ", text.as_str())).into_sql_str();
-            is_kept = false;
-        }
-        self.collect(sqlx::query_with(text, arguments).persistent(is_kept), *fetch).await
+        Ok((statement, arguments))
     }
 
-    /// Prepares a statement, or a form of it without multiranges.
-    async fn describe(&mut self, text: &SqlStr, arguments: usize) -> sqlx::Result<PgStatement> {
-        if let Some(statement) = self.prepare_unless_multirange(text, arguments).await? {
-            return Ok(statement);
-        }
-        let text = Box::pin(multiranges::through_text(&mut self.inner, text.as_str())).await?;
-        let text = AssertSqlSafe(text).into_sql_str();
-        self.prepare_unless_multirange(&text, arguments).await?.ok_or_else(|| {
-            sqlx::Error::InvalidArgument(
-                "a write cannot return a multirange; cast it to `text`".into(),
-            )
-        })
-    }
-
-    async fn prepare_unless_multirange(
+    /// Returns one result for each list of arguments, and their columns.
+    async fn run_fitted(
         &mut self,
-        text: &SqlStr,
-        arguments: usize,
-    ) -> sqlx::Result<Option<PgStatement>> {
-        if self.memory.multiranges.contains(text.as_str()) {
-            return Ok(None);
-        }
-        match self.prepare(text.clone(), arguments).await {
-            Err(error) if multiranges::is_cause(&error) => {
-                self.memory.make_room(text.as_str());
-                self.memory.multiranges.insert(text.as_str().to_owned());
-                Ok(None)
+        request: &Request,
+        statement: &Described,
+        lists: &[Vec<u8>],
+    ) -> sqlx::Result<(Results, Arc<[Column]>)> {
+        let is_kept = !std::mem::take(&mut self.memory.distrusts_pooler)
+            && self.statements.are_kept
+            && !request.shape.is_some_and(|shape| needs_own_plan(shape, statement.text.as_str()));
+        let can_undo =
+            request.effect == Effect::None || self.is_wrapping || self.is_in_transaction();
+        let preparation = match (is_kept, can_undo) {
+            (true, _) => Preparation::Kept,
+            (false, true) => Preparation::Inferred,
+            (false, false) => Preparation::Typed,
+        };
+        let work = Work::Run { statement, preparation, lists, fetch: request.fetch };
+        let results = self.exchange(work).await;
+        let mut columns = Arc::clone(&statement.columns);
+        match self.trip.description.take() {
+            Some(actual) if actual == statement.description => {
+                statement.is_prepared.fetch_or(is_kept, Ordering::Relaxed);
             }
-            result => result.map(Some),
+            // The description of a kept statement stops halfway if its columns have changed.
+            Some(_) if results.is_err() && (is_kept || self.tenure.is_spoiled) => {}
+            Some(_) if can_undo => {
+                return Err(sqlx::Error::InvalidArgument(errors::CHANGED.into()));
+            }
+            Some(actual) => {
+                columns = self.memory.types.columns(&actual).collect();
+                self.forget();
+            }
+            None => {}
         }
-    }
-
-    /// Prepares a statement unless it is kept already.
-    pub(super) async fn prepare(
-        &mut self,
-        text: SqlStr,
-        arguments: usize,
-    ) -> sqlx::Result<PgStatement> {
-        if self.memory.prepared.make_room(text.as_str(), arguments) {
-            Box::pin(self.inner.clear_cached_statements()).await?;
+        let results = results?;
+        if results.0.len() == lists.len() {
+            Ok((results, columns))
+        } else {
+            Err(malformed().into())
         }
-        self.inner.prepare(text).await
     }
 
     /// Returns whether a table has child tables and a trigger before each inserted row. An insert
@@ -157,42 +186,15 @@ impl PostgresLink {
              WHERE c.oid = {}::regclass AND relkind = 'r' AND relhassubclass AND tgtype & 7 = 7",
             string(&name)
         );
-        let diverts = !self.inner.fetch_all(AssertSqlSafe(sql)).await?.is_empty();
+        let diverts = self.exchange(Work::Query(&sql)).await?.last()?.count > 0;
         self.memory.diverting.insert(name, diverts);
         Ok(diverts)
     }
-
-    async fn collect<'q>(
-        &mut self,
-        query: impl Execute<'q, Postgres> + 'q,
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let (mut rows, mut affected) = (Vec::new(), 0);
-        let mut results = self.inner.fetch_many(query);
-        while let Some(result) = results.try_next().await? {
-            match result {
-                Either::Left(done) => affected += done.rows_affected(),
-                Either::Right(row) if fetch => rows.push(row),
-                Either::Right(_) => {}
-            }
-        }
-        Ok(Outcome {
-            rows: Fetched(Box::new(Rows::new(rows))),
-            affected,
-            id: 0,
-            has_star: false,
-            writes: false,
-        })
-    }
-}
-
-fn parameters(statement: &PgStatement) -> &[PgTypeInfo] {
-    statement.parameters().and_then(Either::left).unwrap_or_default()
 }
 
 /// Returns whether a value that doesn't fit this type suggests that its column was widened. The
 /// server keeps the parameter types of a prepared statement.
-fn is_narrow(ty: &PgTypeInfo) -> bool {
+fn is_narrow(ty: &Type) -> bool {
     match Wire::of(ty) {
         Some(Wire::Array(element)) => is_narrow(element),
         wire => matches!(

@@ -112,11 +112,14 @@ pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
 /// Returns the error for a statement that must not run on this connection now.
 fn refusal(link: &PostgresLink, sql: &str, tokens: &[Token<'_>]) -> Option<Error> {
     let is = |at, list| is_at(tokens, at, list);
+    let is_client = |at| is(at - 1, "FROM TO") && is(at, "STDIN STDOUT");
     let is_control = is(0, CONTROL) || is(0, "PREPARE") && is(1, "TRANSACTION");
     if link.is_in_transaction() && is_control && !tokens::is_own_savepoint(tokens) {
         Some(tokens::would_end_transaction(sql))
     } else if is(0, "BEGIN START") {
         Some(tokens::left_transaction_open(sql))
+    } else if is(0, "COPY") && (1..tokens.len()).any(is_client) {
+        Some(Error::Unsupported("`COPY` from or to the client needs `Db::sqlx`".into()))
     } else {
         None
     }
@@ -187,7 +190,7 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
         link.perform(&request).await?
     };
     if is(0, "SAVEPOINT ROLLBACK") {
-        link.cover_savepoint().await?;
+        link.cover_savepoint();
     }
     Ok(outcome.of_script(&tokens))
 }

@@ -2,8 +2,8 @@
 
 use doudou_schema::postgres::names::string;
 use doudou_schema::postgres::policies::KEEP_PATH;
-use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
+use super::exchange::Command;
 use crate::sql::Settings;
 
 /// The settings that statements have changed in the open transaction.
@@ -15,12 +15,9 @@ pub(super) struct Local {
     current: Option<Settings>,
 }
 
-fn set(name: &str, value: Option<&str>) -> String {
-    format!(
-        "SELECT set_config({}, {}, true);",
-        string(name),
-        value.map_or("NULL".to_owned(), string)
-    )
+fn set(name: &str, value: Option<&str>) -> Command {
+    let value = value.map_or("NULL".to_owned(), string);
+    Command::Plain(format!("SELECT set_config({}, {value}, true)", string(name)).into())
 }
 
 impl Local {
@@ -37,31 +34,22 @@ impl Local {
         self.current = None;
     }
 
-    /// Changes the settings in one round trip. `before` has statements without a result to send first.
-    pub(super) async fn change(
-        &mut self,
-        link: &mut PgConnection,
-        before: &str,
-        wanted: &Settings,
-    ) -> sqlx::Result<()> {
-        let mut sql = before.to_owned();
-        sql.extend(self.originals.iter().rev().map(|(name, value)| set(name, value.as_deref())));
+    pub(super) fn note_original(&mut self, name: String, value: Option<&[u8]>) {
+        self.originals.push((name, value.map(|bytes| String::from_utf8_lossy(bytes).into_owned())));
+    }
+
+    /// Returns the commands that change the settings. They must run before the next call.
+    pub(super) fn change(&mut self, wanted: &Settings) -> Vec<Command> {
+        let resets = self.originals.iter().rev().map(|(name, value)| set(name, value.as_deref()));
+        let mut commands = Vec::from_iter(resets);
         let names = wanted.iter().map(|(name, _)| name);
-        let new = Vec::from_iter(
-            names.filter(|name| self.originals.iter().all(|(known, _)| known != *name)),
-        );
-        sql.extend(
-            new.iter().map(|name| format!("SELECT current_setting({}, true);", string(name))),
-        );
+        let new = names.filter(|name| self.originals.iter().all(|(known, _)| known != *name));
+        commands.extend(new.cloned().map(Command::Original));
         if wanted.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
-            sql.extend([KEEP_PATH, ";"]);
+            commands.push(Command::Plain(KEEP_PATH.into()));
         }
-        sql.extend(wanted.iter().map(|(name, value)| set(name, Some(value))));
-        let rows = link.fetch_all(AssertSqlSafe(sql)).await?;
-        for (name, row) in new.into_iter().zip(&rows[self.originals.len()..]) {
-            self.originals.push((name.clone(), row.try_get(0)?));
-        }
+        commands.extend(wanted.iter().map(|(name, value)| set(name, Some(value))));
         self.current = Some(wanted.clone());
-        Ok(())
+        commands
     }
 }

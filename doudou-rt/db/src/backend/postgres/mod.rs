@@ -5,27 +5,32 @@ mod arguments;
 mod casts;
 mod dialect;
 mod errors;
+mod exchange;
 mod execute;
 mod forms;
 mod handwritten;
 mod link;
 mod listen;
 mod local;
+mod merge;
+mod messages;
 mod multiranges;
+mod plain;
 mod rows;
 mod search;
 mod server;
 mod settings;
 mod state;
+mod statements;
 mod stored;
 mod syntax;
 mod tenant_role;
+mod types;
 mod wire;
 
 use std::sync::Arc;
 
 use doudou_schema::postgres::connect;
-use sqlx::Connection as _;
 
 use self::dialect::PostgresDialect;
 use self::server::Server;
@@ -41,18 +46,23 @@ pub(super) fn offline_builder() -> Arc<Builder> {
 
 /// Opens a pool. A first connection shows whether the server is reachable, and its role.
 pub(super) async fn open(target: &connect::Options, options: &Options) -> Result<Arc<Pool>> {
+    if options.pipeline && !cfg!(feature = "pipeline") {
+        let cure = "DB_PIPELINE needs a feature; run `cargo add doudou-rt --features db-pipeline`";
+        return Err(Error::Config(cure.into()));
+    }
+    let mut target = target.clone();
+    target.wants_line = options.pipeline;
+    target.may_tunnel = options.keepalives;
     let mut first =
-        connect::open(target).await.map_err(|error| Error::Connection(error.to_string()))?;
-    let doubts = settings::check(&mut first.connection, target).await;
+        connect::open(&target).await.map_err(|error| Error::Connection(error.to_string()))?;
+    let doubts = settings::check(&mut first.connection, &target).await;
     let doubts = doubts.map_err(|error| Error::Connection(connect::describe(&error)))?;
     for warning in first.warnings.iter().chain(&doubts) {
         doudou_text::log!(WARN, "{warning}");
     }
-    let _ = first.connection.close().await;
+    link::close(first.connection, first.line).await;
     let builder = Builder::new(PostgresDialect, &options.prefix);
     let remote = Remote::new(target.to_string(), builder, !first.is_read_only);
-    let mut target = target.clone();
-    target.may_tunnel = options.keepalives;
     let server = Server::new(remote, target, first.is_pooled, options.wait);
     Ok(Pool::new(Box::new(Arc::new(server)), options.pool_size, options))
 }

@@ -8,6 +8,7 @@ use sqlx::{AssertSqlSafe, Column as _, Executor as _, PgConnection, Row as _};
 
 use super::casts;
 use super::handwritten::{NUMBERED, replace_marks};
+use super::plain::type_of;
 use super::wire::Wire;
 use crate::sql::tokens;
 
@@ -53,7 +54,7 @@ pub(super) async fn through_text(link: &mut PgConnection, sql: &str) -> sqlx::Re
 
 async fn column_cast(link: &mut PgConnection, column: &PgColumn) -> sqlx::Result<&'static str> {
     let ty = column.type_info();
-    let Some(oid) = ty.oid().filter(|_| Wire::of(ty).is_none()) else { return Ok("") };
+    let Some(oid) = ty.oid().filter(|_| Wire::of(&type_of(ty)).is_none()) else { return Ok("") };
     let sql = format!("SELECT typcategory = 'A' FROM pg_type WHERE oid = {}", oid.0);
     let is_array = link.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
     Ok(if is_array { "::text[]" } else { "::text" })

@@ -1,55 +1,115 @@
 //! Reads result rows.
 
-use std::sync::OnceLock;
+use std::io;
+use std::sync::{Arc, OnceLock};
 
+use sqlx::Row as _;
+use sqlx::ValueRef as _;
 use sqlx::postgres::PgRow;
-use sqlx::{Column as _, Row as _, TypeInfo as _, ValueRef as _};
 
+use super::messages::{Fields, malformed};
+use super::types::Column;
 use super::wire::{Decoded, Wire, decode};
+use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, NULL, ResultRows};
+use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
 
-pub(super) struct Rows {
-    rows: Vec<PgRow>,
+/// The result of a statement, as the server sent it.
+#[derive(Default)]
+pub(super) struct RawRows {
+    bytes: Vec<u8>,
+    /// The offset of each value's length, row after row.
+    starts: Vec<usize>,
+    width: usize,
+    pub(super) count: usize,
+    pub(super) affected: u64,
+}
+
+impl RawRows {
+    pub(super) fn add(&mut self, mut row: Fields<'_>) -> io::Result<()> {
+        self.width = row.count()?;
+        self.bytes.extend_from_slice(row.0);
+        self.starts.reserve(self.width);
+        for _ in 0..self.width {
+            self.starts.push(self.bytes.len() - row.0.len());
+            row.value()?;
+        }
+        self.count += 1;
+        Ok(())
+    }
+
+    pub(super) fn add_from_driver(&mut self, row: &PgRow) -> sqlx::Result<()> {
+        self.width = row.len();
+        self.starts.reserve(self.width);
+        self.bytes.reserve(self.width * 32);
+        for column in 0..self.width {
+            let value = row.try_get_raw(column)?;
+            let bytes = if value.is_null() { None } else { value.as_bytes().ok() };
+            self.starts.push(self.bytes.len());
+            self.bytes.extend(bytes.map_or(-1, |bytes| bytes.len() as i32).to_be_bytes());
+            self.bytes.extend_from_slice(bytes.unwrap_or_default());
+        }
+        self.count += 1;
+        Ok(())
+    }
+
+    /// Returns `None` for `NULL`, and for a value that doesn't exist.
+    #[inline]
+    pub(super) fn value(&self, row: usize, column: usize) -> Option<&[u8]> {
+        let start = self.starts.get(row * self.width + column).filter(|_| column < self.width)?;
+        Fields(&self.bytes[*start..]).value().ok()?
+    }
+
+    pub(super) fn fixed<const N: usize>(&self, row: usize, column: usize) -> io::Result<[u8; N]> {
+        self.value(row, column).and_then(|value| value.try_into().ok()).ok_or_else(malformed)
+    }
+
+    pub(super) fn into_outcome(self, columns: Arc<[Column]>) -> Outcome {
+        Outcome {
+            affected: self.affected,
+            rows: Fetched(Box::new(Rows { raw: self, columns, texts: OnceLock::new() })),
+            id: 0,
+            has_star: false,
+            writes: false,
+        }
+    }
+}
+
+struct Rows {
+    raw: RawRows,
+    columns: Arc<[Column]>,
     /// The values that are read through a text, such as decimals. A [`Cell`] borrows that.
     texts: OnceLock<Vec<OnceLock<String>>>,
 }
 
-impl Rows {
-    pub(super) fn new(rows: Vec<PgRow>) -> Self {
-        Self { rows, texts: OnceLock::new() }
-    }
-}
-
 impl ResultRows for Rows {
     fn len(&self) -> usize {
-        self.rows.len()
+        self.raw.count
     }
 
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
-        let (value, columns) = (self.rows[row].try_get_raw(column)?, self.rows[row].columns());
-        if value.is_null() {
-            return Err(NULL.into());
-        }
-        let ty = columns[column].type_info();
+        let width = self.columns.len();
+        let Some(Column { ty, .. }) = self.columns.get(column) else {
+            return Err(sqlx::Error::ColumnIndexOutOfBounds { index: column, len: width }.into());
+        };
+        let value = self.raw.value(row, column).ok_or(NULL)?;
         let wire = Wire::of(ty)
-            .ok_or_else(|| format!("it has the type {}; cast it to `text`", ty.name()))?;
-        Ok(Cell(match decode(value.as_bytes()?, wire)? {
+            .ok_or_else(|| format!("it has the type {}; cast it to `text`", ty.name))?;
+        Ok(Cell(match decode(value, wire)? {
             Decoded::Content(content) => content,
             Decoded::Text(text) => {
-                let all =
-                    self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * columns.len()]);
-                Content::Bytes(all[row * columns.len() + column].get_or_init(|| text).as_bytes())
+                let all = self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * width]);
+                Content::Bytes(all[row * width + column].get_or_init(|| text).as_bytes())
             }
         }))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {
-        self.rows[row].try_get_raw(column).is_ok_and(|value| value.is_null())
+        column < self.columns.len() && self.raw.value(row, column).is_none()
     }
 
-    fn names(&self, row: usize) -> Vec<String> {
-        self.rows[row].columns().iter().map(|column| column.name().to_owned()).collect()
+    fn names(&self, _: usize) -> Vec<String> {
+        self.columns.iter().map(|column| column.name.clone()).collect()
     }
 
     /// A statement has one result.

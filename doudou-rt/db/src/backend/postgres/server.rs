@@ -7,15 +7,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use doudou_schema::postgres::connect::{self, Opened, Outlook};
+use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 use super::link::PostgresLink;
+use super::rows::RawRows;
 use super::{settings, stored};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Tenure};
 use crate::driver::{Search, StoredCode};
 
 /// Lets the rest of a message see the sessions of the login role, whatever role is set.
 const AS_LOGIN_ROLE: &str = "SET LOCAL ROLE NONE";
+
+/// Identifies the open transaction, for [`Identity::read`].
+pub(super) const IDENTIFY: &str = "SELECT pg_backend_pid(), now()";
 
 pub(super) struct Server {
     pub(super) remote: Remote,
@@ -24,6 +29,8 @@ pub(super) struct Server {
     pub(super) wait: Duration,
     /// Whether the last login met a pooler.
     expects_pooler: AtomicBool,
+    /// Whether the last login found that even a read needs a transaction.
+    has_prelude: AtomicBool,
 }
 
 /// A process of the server, with the start of its session or transaction in microseconds. Another
@@ -34,23 +41,31 @@ pub(super) struct Identity {
     start: i64,
 }
 
+impl Identity {
+    /// Returns a query that identifies the open transaction, for [`Self::of_row`].
+    pub(super) fn query() -> String {
+        format!("SELECT pg_backend_pid(), {}", microseconds("now()"))
+    }
+
+    pub(super) fn of_row(row: &PgRow) -> Option<Self> {
+        Some(Self { process: row.try_get(0).ok()?, start: row.try_get(1).ok()? })
+    }
+
+    pub(super) fn read(rows: &RawRows) -> std::io::Result<Self> {
+        /// The microseconds from 1970 to 2000, where a binary time starts.
+        const EPOCH: i64 = 946_684_800_000_000;
+        let start = i64::from_be_bytes(rows.fixed(0, 1)?).saturating_add(EPOCH);
+        Ok(Self { process: i32::from_be_bytes(rows.fixed(0, 0)?), start })
+    }
+}
+
 fn microseconds(time: &str) -> String {
     format!("(extract(epoch FROM {time}) * 1000000)::int8")
 }
 
 async fn identify(link: &mut PgConnection, sql: String) -> sqlx::Result<Option<Identity>> {
     let row = link.fetch_all(AssertSqlSafe(sql)).await?.pop();
-    Ok(row.and_then(|row| {
-        Some(Identity { process: row.try_get(0).ok()?, start: row.try_get(1).ok()? })
-    }))
-}
-
-/// Runs statements and identifies the transaction that is open then.
-pub(super) async fn identify_after(
-    link: &mut PgConnection,
-    sql: &str,
-) -> sqlx::Result<Option<Identity>> {
-    identify(link, format!("{sql}; SELECT pg_backend_pid(), {}", microseconds("now()"))).await
+    Ok(row.as_ref().and_then(Identity::of_row))
 }
 
 pub(super) async fn is_read_only(link: &mut PgConnection) -> sqlx::Result<bool> {
@@ -64,10 +79,10 @@ impl Server {
         is_pooled: bool,
         wait: Duration,
     ) -> Self {
-        Self { remote, target, wait, expects_pooler: is_pooled.into() }
+        Self { remote, target, wait, expects_pooler: is_pooled.into(), has_prelude: false.into() }
     }
 
-    /// Opens a connection. One that leads to a pooler gives its statements no names.
+    /// Opens a connection. Behind a pooler, the driver gives its statements no names.
     async fn open(&self) -> Result<Opened, Refusal> {
         loop {
             let (mut target, is_expected) =
@@ -92,19 +107,24 @@ impl remote::Server for Server {
     type Link = PostgresLink;
     type Identity = Identity;
 
+    fn shares_reads(&self) -> bool {
+        self.target.wants_line && !self.has_prelude.load(Ordering::Relaxed)
+    }
+
     fn remote(&self) -> &Remote {
         &self.remote
     }
 
     async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<PostgresLink, Refusal> {
-        let Opened { mut connection, is_pooled, is_read_only, .. } = self.open().await?;
+        let Opened { mut connection, line, is_pooled, is_read_only, .. } = self.open().await?;
         self.remote.note_role(is_read_only);
-        let prelude = settings::apply(&mut connection, &self.target, is_pooled).await;
-        let prelude = prelude.map_err(|error| Refusal {
+        let failed = |error: sqlx::Error| Refusal {
             message: connect::describe(&error),
             is_full: false,
             may_pass: true,
-        })?;
+        };
+        let prelude =
+            settings::apply(&mut connection, &self.target, is_pooled).await.map_err(failed)?;
         let mut identity = None;
         if !is_pooled {
             let start = microseconds("backend_start");
@@ -113,7 +133,14 @@ impl remote::Server for Server {
             );
             identity = identify(&mut connection, sql).await.unwrap_or(None);
         }
-        Ok(PostgresLink::new(connection, Arc::clone(self), tenure, (is_pooled, identity), prelude))
+        let ends = (connection, line);
+        self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
+        let mut link =
+            PostgresLink::new(ends, Arc::clone(self), tenure, (is_pooled, identity), prelude);
+        if is_pooled {
+            link.probe_pooler().await.map_err(failed)?;
+        }
+        Ok(link)
     }
 
     fn search(code: StoredCode<'_>) -> Option<Search> {

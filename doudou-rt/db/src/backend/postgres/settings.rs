@@ -41,13 +41,12 @@ async fn set_zone(link: &mut PgConnection, target: &Options) -> sqlx::Result<()>
     link.execute(AssertSqlSafe(format!("SET TimeZone = {}", string(zone)))).await.map(drop)
 }
 
-/// Sets up a session. Returns the statements that each transaction must repeat behind a pooler,
-/// each after a `;`.
+/// Sets up a session. Returns a statement that each transaction must repeat behind a pooler.
 pub(super) async fn apply(
     link: &mut PgConnection,
     target: &Options,
     is_pooled: bool,
-) -> sqlx::Result<String> {
+) -> sqlx::Result<Option<String>> {
     set_zone(link, target).await?;
     if !is_pooled {
         link.execute(WATCH_CLIENT).await?;
@@ -60,11 +59,11 @@ pub(super) async fn apply(
         let visible = text(link, visible).await?.unwrap_or_default();
         let setting = format!("search_path = {visible}, {hidden}");
         if is_pooled {
-            return Ok(format!("; SET LOCAL {setting}"));
+            return Ok(Some(format!("SET LOCAL {setting}")));
         }
         link.execute(AssertSqlSafe(format!("SET {setting}"))).await?;
     }
-    Ok(String::new())
+    Ok(None)
 }
 
 /// Returns the warnings about a database. Fails for an unknown time zone.

@@ -4,9 +4,12 @@
 //! keys are read from the owners' table, because a collation may let a child spell them
 //! differently.
 
+use std::sync::OnceLock;
+
 use crate::db::handle::Db;
 use crate::driver::errors::warn_once;
 use crate::error::Result;
+use crate::sql::Builder;
 use crate::sql::tree::{Owners, Relation, Select};
 use crate::table::Shape;
 use crate::value::{Bound, Fetched, Read};
@@ -189,16 +192,21 @@ impl Fetch {
                 is_joined,
             };
             self.select.owners = Some(Box::new(owners));
-            let mut session = db.session(self.operation).await?;
-            let statement = session.builder.select_related(&self.select)?;
             // A limit repeats the arguments of the filter for each key.
-            let parts = statement.values.len().div_ceil(session.builder.can.max_arguments);
-            if parts > 1 && batch.len() > 1 {
-                most = (batch.len() / parts).max(1);
-                continue;
-            }
-            let rows = session.run(statement, true).await?.rows;
-            drop(session);
+            let parts = OnceLock::new();
+            let build = |builder: &Builder| {
+                let statement = builder.select_related(&self.select)?;
+                parts.get_or_init(|| statement.values.len().div_ceil(builder.can.max_arguments));
+                Ok(statement)
+            };
+            let rows = match (db.read(self.operation, &build).await, parts.get()) {
+                // It was refused before it was sent.
+                (Err(_), Some(parts @ 2..)) if batch.len() > 1 => {
+                    most = (batch.len() / parts).max(1);
+                    continue;
+                }
+                (rows, _) => rows?,
+            };
             keys = rest;
             found.places.reserve(rows.len());
             for row in 0..rows.len() {

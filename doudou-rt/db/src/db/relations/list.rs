@@ -8,14 +8,15 @@ use sea_query::BinOper;
 use super::fetch::{Fetch, Gather, Yield};
 use crate::db::handle::Db;
 use crate::error::Result;
-use crate::sql::tree::{Fold, Node, Projection, Relation, Rows, Select};
+use crate::sql::Builder;
+use crate::sql::tree::{Fold, Node, Projection, Relation, Rows, Select, Term};
 use crate::table::Shape;
-use crate::value::{Fetched, Read};
+use crate::value::{Bound, Fetched, Read};
 
 /// The most columns of a statement with folds. PostgreSQL allows 1,664, and SQLite 2,000.
 const MAX_WIDTH: usize = 1000;
 
-/// A query for whole rows, and the relations that it reads too.
+/// A query, and the relations that it reads too.
 #[derive(Debug)]
 pub struct List {
     select: Select,
@@ -23,6 +24,8 @@ pub struct List {
     folds: Vec<Fold>,
     /// The number of columns so far.
     width: usize,
+    /// The columns that are selected only for relations, each with its position in the result.
+    keys: Vec<(usize, usize)>,
     result: Arc<OnceLock<Fetched>>,
 }
 
@@ -36,10 +39,23 @@ pub(super) struct Columns {
 
 impl List {
     pub(super) fn new(select: Select) -> Self {
-        let width = select.rows.shape.columns().len();
+        let width = match &select.projection {
+            Projection::Terms(terms) => terms.len(),
+            _ => select.rows.shape.columns().len(),
+        };
         // A lock would reach the related rows too.
-        let may_fold = !select.for_update && !select.rows.shape.key().is_empty();
-        Self { select, may_fold, folds: Vec::new(), width, result: Arc::default() }
+        let may_fold = !select.for_update
+            && !select.rows.shape.key().is_empty()
+            && select.having.is_none()
+            && select.plain_columns().is_some();
+        Self {
+            select,
+            may_fold,
+            folds: Vec::new(),
+            width,
+            keys: Vec::new(),
+            result: Arc::default(),
+        }
     }
 
     /// Returns a list that is never run, and only collects what relations need of its rows.
@@ -68,21 +84,49 @@ impl List {
             Fold::Parent { relation, columns, .. } => {
                 columns.iter().position(|it| *it == relation.target_columns[0]).map(|at| first + at)
             }
-            Fold::Count(..) => None,
+            Fold::Count(..) | Fold::Key(_) => None,
         };
         self.width += fold.width();
         self.folds.push(fold);
         Some(Columns { result: Arc::clone(&self.result), first, parent_key })
     }
 
+    /// Selects the columns at which a relation starts, unless the result has whole rows.
+    pub(super) fn add_keys(&mut self, columns: &[usize]) {
+        if !matches!(self.select.projection, Projection::Terms(_)) {
+            return;
+        }
+        for &column in columns {
+            if self.keys.iter().any(|(known, _)| *known == column) {
+                continue;
+            }
+            if self.folds.is_empty() {
+                self.select.show(Term::column(column));
+            } else {
+                self.folds.push(Fold::Key(column));
+            }
+            self.keys.push((column, self.width));
+            self.width += 1;
+        }
+    }
+
+    /// Returns a row's value in a column of [`Self::add_keys`].
+    pub(super) fn key(&self, rows: &Fetched, row: usize, column: usize) -> Result<Bound> {
+        let added = self.keys.iter().find(|(known, _)| *known == column);
+        let &(_, at) = added.expect("each relation has added its keys");
+        if rows.0.is_null(row, at) {
+            return Ok(Bound::Null);
+        }
+        rows.rebind(row, at, self.select.rows.shape.field(column))
+    }
+
     /// Runs the statement. Its [`Columns`] can be read afterwards.
     pub(super) async fn run(&self, db: &Db) -> Result<&Fetched> {
-        let mut session = db.session("list").await?;
-        let statement = match &self.folds[..] {
-            [] => session.builder.select(&self.select)?,
-            folds => session.builder.folded(&self.select, folds)?,
+        let build = |builder: &Builder| match &self.folds[..] {
+            [] => builder.select(&self.select),
+            folds => builder.folded(&self.select, folds),
         };
-        let rows = session.run(statement, true).await?.rows;
+        let rows = db.read("list", &build).await?;
         Ok(self.result.get_or_init(|| rows))
     }
 }
@@ -106,7 +150,7 @@ impl Columns {
 /// Returns a relation as a fold, if one lookup in an index finds its value for a row.
 fn fold_of(fetch: &Fetch) -> Option<Fold> {
     let [relation] = fetch.path[..] else { return None };
-    let Select { rows, projection, .. } = &fetch.select;
+    let rows = &fetch.select.rows;
     match fetch.yields {
         Yield::Parent
             if matches!(rows.node, Node::Absent)
@@ -114,12 +158,7 @@ fn fold_of(fetch: &Fetch) -> Option<Fold> {
                 && (fetch.owner.tenant().is_some() || rows.shape.tenant().is_none())
                 && rows.shape.key() == relation.target_columns =>
         {
-            let mut columns: Vec<usize> = match projection {
-                Projection::Terms(terms) => (terms.iter())
-                    .map(|term| term.function.is_none().then_some(term.column))
-                    .collect::<Option<_>>()?,
-                _ => (0..rows.shape.columns().len()).collect(),
-            };
+            let mut columns = fetch.select.plain_columns()?;
             if !columns.contains(&relation.target_columns[0]) {
                 columns.push(relation.target_columns[0]);
             }

@@ -1,22 +1,28 @@
 //! Loads relations for a list of rows.
 
 use std::fmt;
+use std::future::poll_fn;
 use std::marker::PhantomData;
+use std::pin::Pin;
+use std::task::Poll;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, maybe_done};
 
 use super::fetch::{Fetch, Gather};
 use super::list::{Columns, List};
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
-use crate::query::IntoQuery;
+use crate::query::{IntoQuery, Selection};
 use crate::sql::tree::Node;
 use crate::table::Table;
 use crate::value::{Bound, Read};
 
 /// One value for each row of a list. `None` stands for a row whose required parent is missing.
 type Values<V> = BoxFuture<'static, Result<Vec<Option<V>>>>;
+
+/// Returns the value of a list's row in a column.
+type KeyOf<'a> = &'a dyn Fn(usize, usize) -> Result<Bound>;
 
 /// A value of type `V` that [`Db::load`] reads from other tables for each row of `T`.
 #[must_use]
@@ -74,11 +80,12 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         })
     }
 
-    fn start(mut self, db: &Db, rows: &[T]) -> Values<V> {
+    fn start(mut self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<V> {
         if let Source::Statement(_, keys) = &mut self.source {
-            keys.reserve(rows.len() * self.columns.len());
-            for row in rows {
-                keys.extend(self.columns.iter().map(|at| row.bind_column(*at)));
+            let of_row = |row| self.columns.iter().map(move |column| key_of(row, *column));
+            match (0..rows).flat_map(of_row).collect() {
+                Ok(all) => *keys = all,
+                Err(error) => return Box::pin(async { Err(error) }),
             }
         }
         (self.read)(db.clone(), self.source)
@@ -91,6 +98,8 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
             && let Some(columns) = list.add(fetch)
         {
             self.source = Source::List(columns);
+        } else {
+            list.add_keys(self.columns);
         }
         self
     }
@@ -127,7 +136,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
                 all.len() - before
             };
             let lengths = Vec::from_iter(lists.into_iter().map(|list| list.map(&mut append)));
-            let mut loaded = relations.load(&db, all).await?.into_iter();
+            let mut loaded = load_whole(&db, all, relations).await?.into_iter();
             let mut take = |length| {
                 let mut value = W::default();
                 loaded.by_ref().take(length).flatten().for_each(|row| value.add(row));
@@ -171,26 +180,59 @@ pub trait Load: Send + 'static {
     /// The table of the rows for which they are loaded.
     type Table: Table;
     /// A tuple of a row and the value of each relation.
-    type Row: Send + 'static;
+    type Row: Loaded<Self::Table>;
 
     #[doc(hidden)]
-    fn load(self, db: &Db, rows: Vec<Self::Table>) -> Values<Self::Row>;
+    fn load(self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<Tail<Self>>;
 
     #[doc(hidden)]
     fn fold_into(self, _: &mut List) -> impl Load<Table = Self::Table, Row = Self::Row> + use<Self>
     where
-        Self: Sized,
-    {
-        self
+        Self: Sized;
+}
+
+/// A tuple of a row of `T` and the values of its relations.
+pub trait Loaded<T>: Send + 'static {
+    /// The values alone.
+    type Tail: Send + 'static;
+    /// The same tuple with `Head` in place of the row.
+    type With<Head>;
+
+    fn of_row(row: T, tail: Self::Tail) -> Self;
+
+    fn with<Head>(head: Head, tail: Self::Tail) -> Self::With<Head>;
+}
+
+type Tail<L> = <<L as Load>::Row as Loaded<<L as Load>::Table>>::Tail;
+/// Tuples of the selected values and the value of each relation.
+type Selected<Head, L> = Vec<<<L as Load>::Row as Loaded<<L as Load>::Table>>::With<Head>>;
+
+fn load_whole<L: Load>(db: &Db, rows: Vec<L::Table>, relations: L) -> Values<L::Row> {
+    let tails = relations.load(db, rows.len(), &|row, column| Ok(rows[row].bind_column(column)));
+    Box::pin(async move {
+        let pairs = tails.await?.into_iter().zip(rows);
+        Ok(pairs.map(|(tail, row)| Some(L::Row::of_row(row, tail?))).collect())
+    })
+}
+
+/// Runs the statements of one level at the same time, if each can have a connection to a server.
+async fn overlap(db: &Db, relations: &mut [&mut (dyn Future<Output = ()> + Send + Unpin)]) {
+    if !db.is_open_pool() || !db.0.shared.pool.can_overlap() {
+        return;
     }
+    poll_fn(|context| {
+        let polls = relations.iter_mut().map(|relation| Pin::new(relation).poll(context));
+        if polls.filter(Poll::is_pending).count() == 0 { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
 }
 
 impl<A: IntoRelated> Load for A {
     type Table = A::Table;
     type Row = (A::Table, A::Value);
 
-    fn load(self, db: &Db, rows: Vec<A::Table>) -> Values<Self::Row> {
-        (self,).load(db, rows)
+    fn load(self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<(A::Value,)> {
+        (self,).load(db, rows, key_of)
     }
 
     fn fold_into(self, list: &mut List) -> impl Load<Table = A::Table, Row = Self::Row> + use<A> {
@@ -205,21 +247,41 @@ macro_rules! tuples {
         tuples!($($rest)*);
     };
     (@impl $($name:ident)*) => {
+        #[allow(non_snake_case)]
+        impl<T: Table, $($name: Send + 'static),*> Loaded<T> for (T, $($name),*) {
+            type Tail = ($($name,)*);
+            type With<Head> = (Head, $($name),*);
+
+            fn of_row(row: T, tail: Self::Tail) -> Self {
+                Self::with(row, tail)
+            }
+
+            fn with<Head>(head: Head, ($($name,)*): Self::Tail) -> Self::With<Head> {
+                (head, $($name),*)
+            }
+        }
+
         impl<T: Table, $($name: IntoRelated<Table = T>),*> Load for ($($name,)*) {
             type Table = T;
             type Row = (T, $($name::Value),*);
 
             #[allow(non_snake_case)]
-            fn load(self, db: &Db, rows: Vec<T>) -> Values<Self::Row> {
+            fn load(self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<($($name::Value,)*)> {
                 let ($($name,)*) = self;
-                $(let $name = $name.into_related().start(db, &rows);)*
+                $(let mut $name = maybe_done($name.into_related().start(db, rows, key_of));)*
+                let db = db.clone();
                 Box::pin(async move {
-                    $(let mut $name = $name.await?.into_iter();)*
-                    let complete = |row| {
+                    overlap(&db, &mut [$(&mut $name),*]).await;
+                    $(
+                        (&mut $name).await;
+                        let values = Pin::new(&mut $name).take_output().expect("it is done");
+                        let mut $name = values?.into_iter();
+                    )*
+                    let complete = |_| {
                         $(let $name = $name.next().flatten();)*
-                        Some((row, $($name?),*))
+                        Some(($($name?,)*))
                     };
-                    Ok(rows.into_iter().map(complete).collect())
+                    Ok((0..rows).map(complete).collect())
                 })
             }
 
@@ -258,6 +320,33 @@ impl<S: Tenancy> Db<S> {
         })
     }
 
+    /// Like [`list_with`](Self::list_with), but reads only `selection` of each row. Its values come
+    /// first in each tuple, in place of the row.
+    ///
+    /// An aggregate or `distinct` is [`Error::Unsupported`], because a group has no relations.
+    pub fn select_with<C: Selection<L::Table, Row: Read + Send + 'static>, L: Load>(
+        &self,
+        query: impl IntoQuery<Table = L::Table, Row = L::Table>,
+        selection: C,
+        relations: L,
+    ) -> BoxFuture<'static, Result<Selected<C::Row, L>>> {
+        let db = admit!(self, L::Table).clone();
+        let select = db.prepare(query.into_query().select(selection));
+        let has_groups = select.groups().is_some();
+        let mut list = List::new(select);
+        let relations = relations.fold_into(&mut list);
+        Box::pin(async move {
+            if has_groups {
+                let message = "a group has no relations; remove the aggregate or `distinct`";
+                return Err(Error::Unsupported(message.into()));
+            }
+            let rows = list.run(&db).await?;
+            let tails = relations.load(&db, rows.len(), &|row, column| list.key(rows, row, column));
+            let pairs = tails.await?.into_iter().zip(rows.all()?);
+            Ok(pairs.filter_map(|(tail, head)| Some(L::Row::with(head, tail?))).collect())
+        })
+    }
+
     /// Returns each row in a tuple with the values of the relations, in the order of `rows`.
     ///
     /// It runs one query for each relation and 10,000 rows, or 500 with a limit or a key of several
@@ -290,7 +379,7 @@ impl Db {
         rows: Vec<L::Table>,
         relations: L,
     ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
-        let loaded = relations.load(self, rows);
+        let loaded = load_whole(self, rows, relations);
         Box::pin(async move { Ok(loaded.await?.into_iter().flatten().collect()) })
     }
 }

@@ -59,7 +59,8 @@ async fn clients_of_a_pooler_run_only_their_own_statements() {
         Ok(())
     };
     try_join_all((0..10).map(ask)).await.unwrap();
-    let prepared = db.query::<u8>("SELECT count(*) FROM pg_prepared_statements", ()).await;
+    let unmanaged = "SELECT count(*) FROM pg_prepared_statements WHERE name NOT LIKE 'PGBOUNCER%'";
+    let prepared = db.query::<u8>(unmanaged, ()).await;
     assert_eq!(prepared.unwrap(), [0]);
     fails!(db.execute("SET search_path = other", ()), Error::Unsupported(_), "SET LOCAL");
     db.execute("VACUUM team", ()).await.unwrap();

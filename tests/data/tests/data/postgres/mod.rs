@@ -3,7 +3,9 @@
 mod faults;
 mod hosts;
 mod logins;
+mod pipeline;
 mod pooler;
+mod sharing;
 mod tables;
 mod transactions;
 mod values;
@@ -15,8 +17,15 @@ use crate::postgres_server::{Database, Process};
 /// Starts a pooler with these settings, and returns the URL of a database behind it.
 fn pooled(database: &Database, settings: &str) -> (String, Process) {
     let pooler = database.server.pooler(&format!("auth_type = plain\n{settings}"));
-    let address = format!("127.0.0.1:{}", pooler.port);
-    (database.url.replace(database.server.address(), &address), pooler)
+    (database.url_behind(&pooler), pooler)
+}
+
+/// Returns the URLs of a database: direct, behind the system's pooler, and behind a current one.
+fn entrances(database: &Database, settings: &str) -> (Vec<String>, Vec<Process>) {
+    let mut poolers = vec![pooled(database, settings).1];
+    poolers.extend(database.server.current_pooler(&format!("auth_type = plain\n{settings}")));
+    let urls = poolers.iter().map(|pooler| database.url_behind(pooler));
+    ([database.url.clone()].into_iter().chain(urls).collect(), poolers)
 }
 
 /// Waits until this many sessions of a database wait for a lock.

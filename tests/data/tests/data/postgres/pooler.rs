@@ -72,23 +72,26 @@ async fn a_full_pooler_is_waited_for() {
 #[tokio::test]
 async fn a_pooler_without_a_free_session_is_waited_for() {
     let database = servers()[0].database("busy").await;
+    start(&database.url, &[]).await.unwrap();
     let (url, _pooler) = pooled(&database, "default_pool_size = 1\nquery_wait_timeout = 0.3");
     let db = start(&url, &[("DB_WAIT_MS", "300000"), ("DB_SYNC", "off")]).await.unwrap();
     let holder = start(&url, &[("DB_WAIT_MS", "300000"), ("DB_SYNC", "off")]).await.unwrap();
     // Each pool gets an open connection, which the pooler closes when it has waited in vain.
-    for is_transaction in [false, true] {
+    for kind in ["statement", "transaction", "read"] {
         holder.ping().await.unwrap();
         db.ping().await.unwrap();
         let (taken, is_taken) = tokio::sync::oneshot::channel();
         let held = holder.transaction(async |holder| {
+            holder.ping().await?;
             taken.send(()).unwrap();
             holder.execute("SELECT pg_sleep(1.5)", ()).await
         });
         let waiting = async {
             is_taken.await.unwrap();
-            match is_transaction {
-                true => db.transaction(async |db| db.ping().await).await,
-                false => db.ping().await,
+            match kind {
+                "read" => db.count(crate::dao::user::all()).await.map(drop),
+                "transaction" => db.transaction(async |db| db.ping().await).await,
+                _ => db.ping().await,
             }
         };
         tokio::try_join!(held, waiting).unwrap();

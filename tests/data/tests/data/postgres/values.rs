@@ -30,11 +30,11 @@ async fn every_type_has_a_text(db: Db) -> Result<()> {
     assert_eq!(rooms.await?, [("Hall".into(), free.into(), vec![free.into()])]);
     let counts = "SELECT name, count(*), count(NULL) FROM room WHERE name = ? GROUP BY name";
     assert_eq!(db.query::<(String, u8, u8)>(counts, ("HALL",)).await?, [("Hall".into(), 1, 0)]);
-    fails!(
-        db.query::<String>("DELETE FROM room RETURNING free", ()),
-        Error::Invalid { .. },
-        "cast"
-    );
+    let write = db.query::<String>("UPDATE room SET name = name RETURNING free", ());
+    match db.options().pipeline {
+        true => assert_eq!(write.await?, [free]),
+        false => fails!(write, Error::Invalid { .. }, "cast"),
+    }
     let delete = "WITH gone (n) AS (DELETE FROM room RETURNING name) SELECT n FROM gone";
     assert_eq!(db.query::<String>(delete, ()).await?, ["Hall"]);
     Ok(())

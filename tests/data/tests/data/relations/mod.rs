@@ -3,6 +3,7 @@
 //! `differential/relations.rs` compares the queries with a model.
 
 mod guide;
+mod selected;
 
 use doudou_context::recording::Kind;
 use doudou_data_tests::places::{Bank, City, Country, River};

@@ -92,6 +92,11 @@ async fn tls_is_used_and_verified_as_asked() {
         assert_eq!(ask(&url(query), STATE).await, "t doudou", "{query}");
     }
     assert_eq!(ask(&url("user=plain&password=p"), STATE).await, "f doudou");
+    // A pool with a pipeline opens its own socket.
+    for (query, state) in [(&*identity, "t doudou"), ("user=plain&password=p", "f doudou")] {
+        let db = doudou_db::Db::connect(&url(query)).await.unwrap();
+        assert_eq!(db.query::<String>(STATE, ()).await.unwrap(), [state]);
+    }
     for (query, cure) in [
         ("sslmode=disable", "pg_hba.conf must admit it"),
         ("user=plain&password=p&sslmode=require", "pg_hba.conf must admit it"),

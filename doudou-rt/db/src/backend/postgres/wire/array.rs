@@ -4,15 +4,14 @@
 //! length and the first index of each dimension follow, and then each element with its length.
 
 use serde_json::Value as Json;
-use sqlx::postgres::PgTypeInfo;
 
-use super::{Decoded, Wire, encode};
+use super::{Decoded, Type, Wire, encode};
 use crate::value::{Cell, Content, to_hex};
 
 const MALFORMED: &str = "the server sent a malformed array";
 
 /// Returns `None` unless the text is a JSON array that the type can hold.
-pub(super) fn encode(text: &str, element: &PgTypeInfo, out: &mut Vec<u8>) -> Option<()> {
+pub(super) fn encode(text: &str, element: &Type, out: &mut Vec<u8>) -> Option<()> {
     let wire = Wire::of(element)?;
     let holds_documents = matches!(wire, Wire::Json | Wire::Jsonb);
     let mut items: Vec<Json> = serde_json::from_str(text).ok()?;
@@ -28,7 +27,7 @@ pub(super) fn encode(text: &str, element: &PgTypeInfo, out: &mut Vec<u8>) -> Opt
         lengths.push(length);
     }
     let word = |number: usize| i32::try_from(number).ok().map(i32::to_be_bytes);
-    out.extend([word(lengths.len())?, word(0)?, element.oid()?.0.to_be_bytes()].as_flattened());
+    out.extend([word(lengths.len())?, word(0)?, element.oid.to_be_bytes()].as_flattened());
     for length in lengths {
         out.extend([word(length)?, word(1)?].as_flattened());
     }
@@ -52,7 +51,7 @@ pub(super) fn encode(text: &str, element: &PgTypeInfo, out: &mut Vec<u8>) -> Opt
     Some(())
 }
 
-pub(super) fn decode(mut bytes: &[u8], element: &PgTypeInfo) -> Result<String, &'static str> {
+pub(super) fn decode(mut bytes: &[u8], element: &Type) -> Result<String, &'static str> {
     let wire = Wire::of(element).ok_or(MALFORMED)?;
     let [dimensions, _, _] = words(&mut bytes)?;
     let lengths = (0..dimensions).map(|_| words(&mut bytes).map(|[length, _]| length));

@@ -4,62 +4,42 @@ use std::net::IpAddr;
 
 use chrono::NaiveTime;
 use sea_query::Value;
-use sqlx::encode::IsNull;
-use sqlx::postgres::{PgArgumentBuffer, PgArguments, PgTypeInfo};
-use sqlx::{Arguments as _, Encode, Postgres, Type};
 
-use super::{EPOCH, MICROSECONDS_PER_DAY, Wire, array, numeric};
-use crate::error::BoxError;
+use super::{EPOCH, MICROSECONDS_PER_DAY, Type, Wire, array, numeric};
 use crate::value::{from_hex, parse_date_time};
 
 /// Encodes values for parameters of these types. The error has the positions of the values that
 /// only the server can convert.
-pub(in super::super) fn bind(
-    values: &[Value],
-    types: &[PgTypeInfo],
-) -> Result<PgArguments, Vec<usize>> {
-    let (mut arguments, mut misfits) = (PgArguments::default(), Vec::new());
-    arguments.reserve(values.len(), values.len() * 16);
+pub(in super::super) fn bind(values: &[Value], types: &[Type]) -> Result<Vec<u8>, Vec<usize>> {
+    let mut out = Vec::with_capacity(2 + values.len() * 16);
+    out.extend((values.len().min(types.len()) as u16).to_be_bytes());
+    let mut misfits = Vec::new();
     for (at, (value, ty)) in values.iter().zip(types).enumerate() {
-        if arguments.add(Argument { value, ty }).is_err() {
+        if argument(value, Wire::of(ty), &mut out).is_none() {
             misfits.push(at);
         }
     }
-    if misfits.is_empty() { Ok(arguments) } else { Err(misfits) }
+    if misfits.is_empty() { Ok(out) } else { Err(misfits) }
 }
 
-struct Argument<'a> {
-    value: &'a Value,
-    ty: &'a PgTypeInfo,
-}
-
-impl Type<Postgres> for Argument<'_> {
-    fn type_info() -> PgTypeInfo {
-        <str as Type<Postgres>>::type_info()
-    }
-}
-
-impl Encode<'_, Postgres> for Argument<'_> {
-    fn produces(&self) -> Option<PgTypeInfo> {
-        Some(self.ty.clone())
-    }
-
-    fn encode_by_ref(&self, out: &mut PgArgumentBuffer) -> Result<IsNull, BoxError> {
-        let wire = Wire::of(self.ty);
-        let encoded = match self.value {
-            Value::Bool(Some(flag)) => wire.and_then(|wire| integer((*flag).into(), wire, out)),
-            Value::BigInt(Some(number)) => wire.and_then(|wire| integer(*number, wire, out)),
-            Value::BigUnsigned(Some(number)) => (wire.zip(i64::try_from(*number).ok()))
-                .and_then(|(wire, number)| integer(number, wire, out)),
-            Value::Double(Some(number)) => wire.and_then(|wire| float(*number, wire, out)),
-            Value::String(Some(own)) => wire.and_then(|wire| text(own, wire, out)),
-            Value::Bytes(Some(bytes)) => {
-                matches!(wire, Some(Wire::Bytea | Wire::Text)).then(|| out.extend_from_slice(bytes))
-            }
-            _ => return Ok(IsNull::Yes),
-        };
-        encoded.map(|()| IsNull::No).ok_or_else(|| "an argument does not fit its type".into())
-    }
+/// Writes a value after its length, which is -1 for `NULL`.
+fn argument(value: &Value, wire: Option<Wire<'_>>, out: &mut Vec<u8>) -> Option<()> {
+    out.extend((-1_i32).to_be_bytes());
+    let start = out.len();
+    match value {
+        Value::Bool(Some(flag)) => integer((*flag).into(), wire?, out),
+        Value::BigInt(Some(number)) => integer(*number, wire?, out),
+        Value::BigUnsigned(Some(number)) => integer(i64::try_from(*number).ok()?, wire?, out),
+        Value::Double(Some(number)) => float(*number, wire?, out),
+        Value::String(Some(own)) => text(own, wire?, out),
+        Value::Bytes(Some(bytes)) => {
+            matches!(wire?, Wire::Bytea | Wire::Text).then(|| out.extend_from_slice(bytes))
+        }
+        _ => return Some(()),
+    }?;
+    let length = i32::try_from(out.len() - start).ok()?;
+    out[start - 4..start].copy_from_slice(&length.to_be_bytes());
+    Some(())
 }
 
 pub(super) fn integer(number: i64, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> {

@@ -1,18 +1,16 @@
 //! The binary forms of values.
 //!
 //! The server infers the type of each argument from its statement, and a value is encoded for that
-//! type. The driver exchanges only binary forms, so [`super::casts`] handles all other types.
+//! type. Only binary forms are exchanged, so [`super::casts`] handles all other types.
 //!
-//! The types aren't sent with the statement, because sqlx caches a statement by its text alone. A
-//! cast to the declared type would cut values.
+//! A cast to the declared type would cut values.
 
 mod array;
 mod decode;
 mod encode;
 mod numeric;
 
-use sqlx::TypeInfo as _;
-use sqlx::postgres::{PgTypeInfo, PgTypeKind};
+use super::types::{Kind, Type};
 
 pub(super) use decode::{Decoded, decode};
 pub(super) use encode::bind;
@@ -46,49 +44,49 @@ pub(super) enum Wire<'a> {
     Interval,
     Inet,
     /// An array with elements of this type, whose form is known.
-    Array(&'a PgTypeInfo),
+    Array(&'a Type),
 }
 
 impl<'a> Wire<'a> {
-    /// The numbers are those of `pg_type`, which are fixed for built-in types.
     #[inline]
-    pub(super) fn of(ty: &'a PgTypeInfo) -> Option<Self> {
-        Some(match ty.oid()?.0 {
-            16 => Self::Bool,
-            17 => Self::Bytea,
-            20 => Self::Int8,
-            21 => Self::Int2,
-            23 => Self::Int4,
-            // `name`, `text`, `unknown`, `varchar` and `void`.
-            19 | 25 | 705 | 1043 | 2278 => Self::Text,
-            26 => Self::Oid,
-            114 => Self::Json,
-            700 => Self::Float4,
-            701 => Self::Float8,
-            869 => Self::Inet,
-            1042 => Self::Padded,
-            1082 => Self::Date,
-            1083 => Self::Time,
-            1114 | 1184 => Self::Timestamp,
-            1186 => Self::Interval,
-            1700 => Self::Numeric,
-            2950 => Self::Uuid,
-            3802 => Self::Jsonb,
-            _ => return Self::of_derived(ty),
-        })
-    }
-
-    fn of_derived(ty: &'a PgTypeInfo) -> Option<Self> {
-        match kind(ty)? {
-            PgTypeKind::Enum(_) => Some(Self::Text),
-            PgTypeKind::Domain(base) => Self::of(base),
-            PgTypeKind::Array(element) => Self::of(element).map(|_| Self::Array(element)),
-            _ => None,
+    pub(super) fn of(ty: &'a Type) -> Option<Self> {
+        match &ty.kind {
+            Kind::Plain => built_in(ty.oid).map(|(wire, _)| wire),
+            Kind::Enum => Some(Self::Text),
+            Kind::Domain(base) => Self::of(base),
+            Kind::Array(element) => Self::of(element).map(|_| Self::Array(element)),
         }
     }
 }
 
-/// Returns `None` for a type that the driver has not looked up, where it would panic.
-pub(super) fn kind(ty: &PgTypeInfo) -> Option<&PgTypeKind> {
-    (ty.name() != "?").then(|| ty.kind())
+/// Returns the form and the name of a type. The numbers in `pg_type` are fixed for built-in types.
+#[inline]
+pub(super) fn built_in(oid: u32) -> Option<(Wire<'static>, &'static str)> {
+    Some(match oid {
+        16 => (Wire::Bool, "bool"),
+        17 => (Wire::Bytea, "bytea"),
+        19 => (Wire::Text, "name"),
+        20 => (Wire::Int8, "int8"),
+        21 => (Wire::Int2, "int2"),
+        23 => (Wire::Int4, "int4"),
+        25 => (Wire::Text, "text"),
+        26 => (Wire::Oid, "oid"),
+        114 => (Wire::Json, "json"),
+        700 => (Wire::Float4, "float4"),
+        701 => (Wire::Float8, "float8"),
+        705 => (Wire::Text, "unknown"),
+        869 => (Wire::Inet, "inet"),
+        1042 => (Wire::Padded, "bpchar"),
+        1043 => (Wire::Text, "varchar"),
+        1082 => (Wire::Date, "date"),
+        1083 => (Wire::Time, "time"),
+        1114 => (Wire::Timestamp, "timestamp"),
+        1184 => (Wire::Timestamp, "timestamptz"),
+        1186 => (Wire::Interval, "interval"),
+        1700 => (Wire::Numeric, "numeric"),
+        2278 => (Wire::Text, "void"),
+        2950 => (Wire::Uuid, "uuid"),
+        3802 => (Wire::Jsonb, "jsonb"),
+        _ => return None,
+    })
 }

@@ -1,0 +1,162 @@
+//! Opens a [`Line`], and lets the driver log in through it.
+
+use std::io;
+use std::net::Ipv4Addr;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use sqlx::ConnectOptions as _;
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
+
+use super::error::NO_TLS;
+use super::line::Line;
+use super::options::{Host, Options};
+use super::relay::{SSL_REQUEST, read_startup, route_to};
+use crate::relay::{self, Stream, Trust};
+
+/// Logs in with the driver's `ssl_mode`. A CA file of `options` is checked in any mode with TLS.
+pub(super) async fn connect(
+    driver: PgConnectOptions,
+    options: &Options,
+    host: &Host,
+) -> sqlx::Result<(PgConnection, Line)> {
+    let mut server = open(driver.get_ssl_mode(), options, host).await?;
+    let token = relay::random_token()?;
+    let name = format!("{token}{}", options.application_name);
+    let Some((door, driver)) =
+        Door::open(driver.ssl_mode(PgSslMode::Disable).application_name(&name), host).await
+    else {
+        return Err(io::Error::other("cannot open a local socket for the driver").into());
+    };
+    let mut login = Box::pin(driver.connect());
+    let (client, startup) = tokio::select! {
+        admitted = door.admit(&token) => admitted?,
+        Err(error) = &mut login => return Err(error),
+    };
+    server.write_all(&startup).await?;
+    server.flush().await?;
+    let line = Line::new(client, server);
+    Ok((login.await.map_err(|error| line.explain(error))?, line))
+}
+
+async fn open(mode: PgSslMode, options: &Options, host: &Host) -> sqlx::Result<Box<dyn Stream>> {
+    let route = route_to(options, host);
+    let mut server = route.connect().await?;
+    let trust = match mode {
+        PgSslMode::Disable => return Ok(server),
+        _ if options.tls.ca.is_some() => Trust::File,
+        PgSslMode::Prefer | PgSslMode::Require => Trust::Any,
+        _ => Trust::System,
+    };
+    server.write_all(&SSL_REQUEST).await?;
+    match server.read_u8().await? {
+        b'S' => Ok(Box::new(relay::encrypt_with(server, &route, trust).await?)),
+        b'N' if matches!(mode, PgSslMode::Prefer) => Ok(server),
+        b'N' => Err(sqlx::Error::Tls(NO_TLS.into())),
+        other => Err(sqlx::Error::Protocol(format!("the answer to SSLRequest is {other:#04x}"))),
+    }
+}
+
+/// A local socket that is open until the driver has connected.
+enum Door {
+    #[cfg(unix)]
+    Unix {
+        listener: tokio::net::UnixListener,
+        _folder: Option<Folder>,
+    },
+    Tcp(TcpListener),
+}
+
+/// The folder of a socket, which is removed on drop.
+#[cfg(unix)]
+struct Folder(std::path::PathBuf);
+
+#[cfg(unix)]
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+impl Door {
+    /// Returns the socket, and `driver` changed to connect to it.
+    async fn open(driver: PgConnectOptions, host: &Host) -> Option<(Self, PgConnectOptions)> {
+        #[cfg(unix)]
+        if let Ok((door, path)) = Self::unix(host.port) {
+            return Some((door, driver.socket(path)));
+        }
+        // The driver's path of a socket can't be unset.
+        if host.is_socket() {
+            return None;
+        }
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.ok()?;
+        let port = listener.local_addr().ok()?.port();
+        Some((Self::Tcp(listener), driver.hostaddr(Ipv4Addr::LOCALHOST).port(port)))
+    }
+
+    /// Linux has abstract sockets, which need no writable folder.
+    #[cfg(unix)]
+    fn unix(port: u16) -> io::Result<(Self, String)> {
+        let is_abstract = cfg!(target_os = "linux");
+        let parent = if is_abstract { "\0" } else { "/tmp/" };
+        let path = format!("{parent}doudou-{}", relay::random_token()?);
+        let create = || std::fs::create_dir(&path).map(|()| Folder(path.clone().into()));
+        let _folder = (!is_abstract).then(create).transpose()?;
+        let listener = tokio::net::UnixListener::bind(format!("{path}/.s.PGSQL.{port}"))?;
+        Ok((Self::Unix { listener, _folder }, path))
+    }
+
+    async fn accept(&self) -> io::Result<Box<dyn Stream>> {
+        match self {
+            #[cfg(unix)]
+            Self::Unix { listener, .. } => Ok(Box::new(listener.accept().await?.0)),
+            Self::Tcp(listener) => {
+                let (client, _) = listener.accept().await?;
+                let _ = client.set_nodelay(true);
+                Ok(Box::new(client))
+            }
+        }
+    }
+
+    /// Returns the client that presents the token, and its startup message without that.
+    async fn admit(self, token: &str) -> io::Result<(Box<dyn Stream>, Vec<u8>)> {
+        let mut clients = FuturesUnordered::new();
+        let greet = |mut client: Box<dyn Stream>| async move {
+            let (startup, given) = read_startup(&mut client).await.ok()?;
+            relay::check_token(&given, token).ok().map(|()| (client, startup))
+        };
+        loop {
+            tokio::select! {
+                client = self.accept() => clients.push(greet(client?)),
+                Some(greeted) = clients.next() => if let Some(admitted) = greeted {
+                    return Ok(admitted);
+                },
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpStream;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_client_with_the_token_is_admitted() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut clients = vec![TcpStream::connect(address).await.unwrap()];
+        for (token, name) in [("a", "other"), ("b", "own")] {
+            let startup = format!("\0\x03\0\0application_name\0{}{name}\0\0", token.repeat(32));
+            let mut client = TcpStream::connect(address).await.unwrap();
+            client.write_u32(startup.len() as u32 + 4).await.unwrap();
+            client.write_all(startup.as_bytes()).await.unwrap();
+            clients.push(client);
+        }
+        let (_, startup) = Door::Tcp(listener).admit(&"b".repeat(32)).await.unwrap();
+        assert!(startup.ends_with(b"application_name\0own\0\0"));
+    }
+}

@@ -1,0 +1,28 @@
+//! Joins the statements of an upsert. `ON CONFLICT` would use up an id for each existing row.
+
+use super::handwritten::{NUMBERED, replace_marks};
+use crate::sql::{Statement, tokens};
+
+/// Implements `Dialect::merge`.
+pub(super) fn merge([find, update, insert]: [&Statement; 3]) -> Option<String> {
+    let shifted = |statement: &Statement, before: usize| {
+        replace_marks(statement.text.as_str(), NUMBERED, |_, at| format!("${}", before + at + 1))
+    };
+    let insert = shifted(insert, find.values.len() + update.values.len());
+    let update = shifted(update, find.values.len());
+    let tokens = tokens::split(&insert, NUMBERED);
+    let opening = tokens.windows(2).find(|pair| pair[0].is("VALUES") && pair[1].is("("))?;
+    let closing = tokens.windows(2).rfind(|pair| pair[0].is(")") && pair[1].is("RETURNING"))?;
+    // The scalar subquery fails if several rows match, as in a table that lacks its index.
+    Some(format!(
+        "WITH doudou_old AS ({find}), doudou_updated AS ({update}), \
+         doudou_new AS ({into}SELECT {values} WHERE NOT EXISTS (TABLE doudou_old) {returning}) \
+         SELECT stored.*, (SELECT true FROM doudou_old) AS doudou_existed FROM (SELECT) AS one \
+         LEFT JOIN (SELECT *, true AS doudou_stored FROM doudou_updated \
+         UNION ALL SELECT *, true FROM doudou_new) AS stored ON true",
+        find = find.text.as_str(),
+        into = &insert[..opening[0].start],
+        values = &insert[opening[1].range().end..closing[0].start],
+        returning = &insert[closing[1].start..],
+    ))
+}

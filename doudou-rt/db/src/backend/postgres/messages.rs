@@ -1,0 +1,121 @@
+//! The messages of the extended query protocol.
+
+use std::io;
+
+use super::types::Type;
+
+/// The encoded list of no arguments.
+const NO_ARGUMENTS: &[u8] = &[0, 0];
+
+/// The form of the values in a result.
+#[derive(Clone, Copy)]
+pub(super) enum Format {
+    Text = 0,
+    Binary = 1,
+}
+
+/// Messages to the server. A statement with an empty name lasts until the next one.
+pub(super) struct Messages(pub(super) Vec<u8>);
+
+impl Messages {
+    fn add(&mut self, kind: u8, parts: &[&[u8]]) {
+        let length = 4 + parts.iter().map(|part| part.len()).sum::<usize>();
+        self.0.push(kind);
+        self.0.extend(u32::try_from(length).unwrap_or(u32::MAX).to_be_bytes());
+        for part in parts {
+            self.0.extend_from_slice(part);
+        }
+    }
+
+    /// Prepares a statement. Without `types`, the server infers those of its parameters.
+    pub(super) fn parse(&mut self, name: &str, sql: &str, types: &[Type]) {
+        // A pooler remembers the name even if the server has skipped an earlier attempt.
+        if !name.is_empty() {
+            self.close(name);
+        }
+        let count = (types.len() as u16).to_be_bytes();
+        let oids = Vec::from_iter(types.iter().flat_map(|ty| ty.oid.to_be_bytes()));
+        self.add(b'P', &[name.as_bytes(), &[0], sql.as_bytes(), &[0], &count, &oids]);
+    }
+
+    pub(super) fn describe(&mut self, name: &str) {
+        self.add(b'D', &[b"S", name.as_bytes(), &[0]]);
+    }
+
+    /// Runs a prepared statement with the result of [`super::wire::bind`].
+    pub(super) fn run_with(&mut self, name: &str, arguments: &[u8], results: Format) {
+        let all = |format: Format| [0, 1, 0, format as u8];
+        self.add(
+            b'B',
+            &[&[0], name.as_bytes(), &[0], &all(Format::Binary), arguments, &all(results)],
+        );
+        // The portal has no name, and the rows have no limit.
+        self.add(b'E', &[&[0; 5]]);
+    }
+
+    pub(super) fn run(&mut self, name: &str, results: Format) {
+        self.run_with(name, NO_ARGUMENTS, results);
+    }
+
+    pub(super) fn run_once(&mut self, sql: &str, results: Format) {
+        self.parse("", sql, &[]);
+        self.run("", results);
+    }
+
+    pub(super) fn close(&mut self, name: &str) {
+        self.add(b'C', &[b"S", name.as_bytes(), &[0]]);
+    }
+
+    /// Makes the server send its answers so far.
+    pub(super) fn flush(&mut self) {
+        self.add(b'H', &[]);
+    }
+
+    /// Ends a round trip. After an error, the server skips all messages up to here.
+    pub(super) fn sync(&mut self) {
+        self.add(b'S', &[]);
+    }
+
+    /// Runs a statement as a whole round trip.
+    pub(super) fn query(&mut self, sql: &str) {
+        self.add(b'Q', &[sql.as_bytes(), &[0]]);
+    }
+
+    pub(super) fn terminate(&mut self) {
+        self.add(b'X', &[]);
+    }
+}
+
+pub(super) fn malformed() -> io::Error {
+    io::Error::other("the server sent a malformed message")
+}
+
+/// The unread part of a message from the server.
+pub(super) struct Fields<'a>(pub(super) &'a [u8]);
+
+impl<'a> Fields<'a> {
+    pub(super) fn bytes<const N: usize>(&mut self) -> io::Result<[u8; N]> {
+        let (bytes, rest) = self.0.split_first_chunk().ok_or_else(malformed)?;
+        self.0 = rest;
+        Ok(*bytes)
+    }
+
+    pub(super) fn count(&mut self) -> io::Result<usize> {
+        Ok(u16::from_be_bytes(self.bytes()?).into())
+    }
+
+    pub(super) fn text(&mut self) -> io::Result<&'a str> {
+        let text = std::ffi::CStr::from_bytes_until_nul(self.0).map_err(|_| malformed())?;
+        self.0 = &self.0[text.count_bytes() + 1..];
+        text.to_str().map_err(|_| malformed())
+    }
+
+    /// Reads a value of a row. `None` is `NULL`.
+    #[inline]
+    pub(super) fn value(&mut self) -> io::Result<Option<&'a [u8]>> {
+        let Ok(length) = usize::try_from(i32::from_be_bytes(self.bytes()?)) else {
+            return Ok(None);
+        };
+        self.0.split_off(..length).map(Some).ok_or_else(malformed)
+    }
+}

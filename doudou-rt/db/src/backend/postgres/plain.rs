@@ -1,0 +1,238 @@
+//! Runs statements through sqlx, on a connection without a pipeline. Each takes a round trip.
+
+use std::ptr;
+use std::sync::Arc;
+
+use futures_util::TryStreamExt as _;
+use sqlx::encode::IsNull;
+use sqlx::postgres::{
+    PgArgumentBuffer, PgArguments, PgColumn, PgConnection, PgStatement, PgTypeInfo, PgTypeKind,
+};
+use sqlx::{
+    Arguments as _, AssertSqlSafe, Column as _, Connection as _, Either, Encode, Execute,
+    Executor as _, Postgres, Row as _, SqlSafeStr as _, SqlStr, Statement as _, TypeInfo as _,
+};
+
+use super::exchange::{Command, Results, Work};
+use super::link::PostgresLink;
+use super::messages::{Fields, malformed};
+use super::multiranges;
+use super::rows::RawRows;
+use super::server::Identity;
+use super::statements::Described;
+use super::types::{Column, Kind, Type};
+use crate::error::BoxError;
+
+pub(super) fn type_of(ty: &PgTypeInfo) -> Type {
+    let name = match ty.name() {
+        "BIT" => "varbit",
+        "CHAR" => "bpchar",
+        "\"CHAR\"" => "\"char\"",
+        name => name,
+    };
+    // The driver would panic for a type that it has not looked up.
+    let kind = match (name != "?").then(|| ty.kind()) {
+        Some(PgTypeKind::Enum(_)) => Kind::Enum,
+        Some(PgTypeKind::Domain(base)) => Kind::Domain(type_of(base).into()),
+        Some(PgTypeKind::Array(element)) => Kind::Array(type_of(element).into()),
+        _ => Kind::Plain,
+    };
+    Type { oid: ty.oid().map_or(0, |oid| oid.0), name: name.to_owned(), kind }
+}
+
+fn columns_of(columns: &[PgColumn]) -> Arc<[Column]> {
+    let convert = |own: &PgColumn| Column { name: own.name().into(), ty: type_of(own.type_info()) };
+    columns.iter().map(convert).collect()
+}
+
+fn parameters(statement: &PgStatement) -> &[PgTypeInfo] {
+    statement.parameters().and_then(Either::left).unwrap_or_default()
+}
+
+/// An encoded argument. `None` is `NULL`.
+struct Argument<'a>(Option<&'a [u8]>, &'a PgTypeInfo);
+
+impl sqlx::Type<Postgres> for Argument<'_> {
+    fn type_info() -> PgTypeInfo {
+        <str as sqlx::Type<Postgres>>::type_info()
+    }
+}
+
+impl Encode<'_, Postgres> for Argument<'_> {
+    fn produces(&self) -> Option<PgTypeInfo> {
+        Some(self.1.clone())
+    }
+
+    fn encode_by_ref(&self, out: &mut PgArgumentBuffer) -> Result<IsNull, BoxError> {
+        out.extend_from_slice(self.0.unwrap_or_default());
+        Ok(if self.0.is_some() { IsNull::No } else { IsNull::Yes })
+    }
+}
+
+/// Runs one statement. `see` gets the columns of its first row.
+async fn collect<'q>(
+    driver: &mut PgConnection,
+    query: impl Execute<'q, Postgres> + 'q,
+    fetch: bool,
+    mut see: impl FnMut(&[PgColumn]),
+) -> sqlx::Result<Results> {
+    let mut rows = RawRows::default();
+    let mut results = driver.fetch_many(query);
+    while let Some(result) = results.try_next().await? {
+        match result {
+            Either::Left(done) => rows.affected += done.rows_affected(),
+            Either::Right(row) if fetch => {
+                if rows.count == 0 {
+                    see(row.columns());
+                }
+                rows.add_from_driver(&row)?;
+            }
+            Either::Right(_) => {}
+        }
+    }
+    Ok(Results(vec![rows]))
+}
+
+impl PostgresLink {
+    /// Runs the commands of the round trip as one message.
+    pub(super) async fn send_commands(&mut self) -> sqlx::Result<()> {
+        if self.trip.commands.is_empty() {
+            return Ok(());
+        }
+        let sql = Vec::from_iter(self.trip.commands.iter().map(Command::sql)).join("; ");
+        let mut results = self.inner.fetch_many(AssertSqlSafe(sql));
+        let mut row = None;
+        let mut done = 0;
+        while let Some(result) = results.try_next().await? {
+            if let Either::Right(found) = result {
+                row = Some(found);
+                continue;
+            }
+            match (self.trip.commands.get(done), row.take()) {
+                (Some(Command::Begin(_) | Command::Plain(_)), _) => {}
+                (Some(Command::Identify), Some(row)) => self.identity = Identity::of_row(&row),
+                (Some(Command::Original(name)), Some(row)) => {
+                    let value: Option<&str> = row.try_get(0)?;
+                    self.local.note_original(name.clone(), value.map(str::as_bytes));
+                }
+                (Some(Command::Fence(number)), Some(row))
+                    if row.try_get::<i64, _>(0).ok() == Some(*number) => {}
+                _ => return Err(malformed().into()),
+            }
+            done += 1;
+        }
+        if done < self.trip.commands.len() {
+            return Err(malformed().into());
+        }
+        self.trip.commands.clear();
+        self.status = b'T';
+        Ok(())
+    }
+
+    /// Runs the work that follows [`Self::send_commands`]. A query's values are texts.
+    pub(super) async fn send_work(&mut self, work: Work<'_>) -> sqlx::Result<Results> {
+        match work {
+            Work::None => Ok(Results(Vec::new())),
+            Work::Simple(sql) | Work::Query(sql) => {
+                let fetch = matches!(work, Work::Query(_));
+                collect(&mut self.inner, AssertSqlSafe(sql.to_owned()), fetch, |_| {}).await
+            }
+            _ => unreachable!("only a pipeline prepares its own statements"),
+        }
+    }
+
+    /// Prepares a statement, or a form of it without multiranges.
+    pub(super) async fn describe_plainly(
+        &mut self,
+        text: &SqlStr,
+        arguments: usize,
+    ) -> sqlx::Result<Arc<Described>> {
+        if !self.pending.is_empty() || self.is_pooled {
+            Box::pin(self.exchange(Work::None)).await?;
+        }
+        let mut prepared = self.prepare_unless_multirange(text, arguments).await?;
+        if prepared.is_none() {
+            let text = Box::pin(multiranges::through_text(&mut self.inner, text.as_str())).await?;
+            let text = AssertSqlSafe(text).into_sql_str();
+            prepared = self.prepare_unless_multirange(&text, arguments).await?;
+        }
+        let prepared = prepared.ok_or_else(|| {
+            let message = "a write cannot return a multirange; cast it to `text`";
+            sqlx::Error::InvalidArgument(message.into())
+        })?;
+        // The driver shares the description of a statement for as long as it keeps that.
+        let is_current = |own: &PgStatement| {
+            ptr::eq(own.columns(), prepared.columns())
+                && ptr::eq(parameters(own), parameters(&prepared))
+        };
+        if let Some(known) = self.statements.get(prepared.sql())
+            && known.driver.as_ref().is_some_and(is_current)
+        {
+            return Ok(known);
+        }
+        self.statements.make_room();
+        Ok(self.statements.add(Described {
+            text: prepared.sql().clone(),
+            description: Default::default(),
+            parameters: parameters(&prepared).iter().map(type_of).collect(),
+            columns: columns_of(prepared.columns()),
+            name: String::new(),
+            is_prepared: false.into(),
+            driver: Some(prepared),
+        }))
+    }
+
+    async fn prepare_unless_multirange(
+        &mut self,
+        text: &SqlStr,
+        arguments: usize,
+    ) -> sqlx::Result<Option<PgStatement>> {
+        if self.memory.multiranges.contains(text.as_str()) {
+            return Ok(None);
+        }
+        self.statements.weigh(text, arguments);
+        if std::mem::take(&mut self.statements.is_driver_outdated) {
+            Box::pin(self.inner.clear_cached_statements()).await?;
+        }
+        match self.inner.prepare(text.clone()).await {
+            Err(error) if multiranges::is_cause(&error) => {
+                self.memory.make_room(text.as_str());
+                self.memory.multiranges.insert(text.as_str().to_owned());
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
+    }
+
+    /// Runs a statement from [`Self::describe_plainly`] with its encoded arguments.
+    pub(super) async fn run_plainly(
+        &mut self,
+        (statement, prepared): (&Described, &PgStatement),
+        encoded: &[u8],
+        fetch: bool,
+        needs_own_plan: bool,
+    ) -> sqlx::Result<(Results, Arc<[Column]>)> {
+        let mut fields = Fields(encoded);
+        let count = fields.count()?;
+        let mut arguments = PgArguments::default();
+        arguments.reserve(count, encoded.len());
+        for ty in &parameters(prepared)[..count] {
+            arguments.add(Argument(fields.value()?, ty)).map_err(sqlx::Error::Encode)?;
+        }
+        let mut text = statement.text.clone();
+        let mut is_kept = self.inner.cached_statements_size() > 0;
+        if is_kept && needs_own_plan {
+            // The driver would find the kept statement by its text.
+            text = AssertSqlSafe(format!("{} ", text.as_str())).into_sql_str();
+            is_kept = false;
+        }
+        let mut columns = Arc::clone(&statement.columns);
+        let see = |actual: &[PgColumn]| {
+            if !ptr::eq(actual, prepared.columns()) {
+                columns = columns_of(actual);
+            }
+        };
+        let query = sqlx::query_with(text, arguments).persistent(is_kept);
+        Ok((collect(&mut self.inner, query, fetch, see).await?, columns))
+    }
+}

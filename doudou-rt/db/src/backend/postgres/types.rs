@@ -1,0 +1,116 @@
+//! The types of parameters and columns.
+
+use std::collections::HashMap;
+use std::io;
+
+use super::exchange::Work;
+use super::link::PostgresLink;
+use super::messages::{Fields, malformed};
+use super::wire::built_in;
+
+#[derive(Clone)]
+pub(super) struct Type {
+    /// The number in `pg_type`.
+    pub(super) oid: u32,
+    /// A name for a cast, which implies no length.
+    pub(super) name: String,
+    pub(super) kind: Kind,
+}
+
+#[derive(Clone)]
+pub(super) enum Kind {
+    Plain,
+    Enum,
+    Domain(Box<Type>),
+    Array(Box<Type>),
+}
+
+pub(super) struct Column {
+    pub(super) name: String,
+    pub(super) ty: Type,
+}
+
+/// The server's description of a statement.
+#[derive(Default, PartialEq, Eq, Hash)]
+pub(super) struct Description {
+    pub(super) parameters: Vec<u32>,
+    /// The name, the type and the type's modifier of each column.
+    columns: Vec<(String, u32, [u8; 4])>,
+}
+
+impl Description {
+    pub(super) fn of_parameters(mut fields: Fields<'_>) -> io::Result<Self> {
+        let parameters = (0..fields.count()?).map(|_| fields.bytes().map(u32::from_be_bytes));
+        Ok(Self { parameters: parameters.collect::<Result<_, _>>()?, columns: Vec::new() })
+    }
+
+    pub(super) fn add_columns(&mut self, mut fields: Fields<'_>) -> io::Result<()> {
+        for _ in 0..fields.count()? {
+            let name = fields.text()?.to_owned();
+            let _origin = fields.bytes::<6>()?;
+            let oid = u32::from_be_bytes(fields.bytes()?);
+            let _size = fields.bytes::<2>()?;
+            self.columns.push((name, oid, fields.bytes()?));
+            let _format = fields.bytes::<2>()?;
+        }
+        Ok(())
+    }
+}
+
+/// Rows of `pg_type`: the name, the `typtype`, and the base or element type, or else 0.
+#[derive(Default)]
+pub(super) struct Types(HashMap<u32, (String, u8, u32)>);
+
+impl Types {
+    pub(super) fn get(&self, oid: u32) -> Type {
+        let (name, kind) = match (built_in(oid), self.0.get(&oid)) {
+            (Some((_, name)), _) => (name.to_owned(), Kind::Plain),
+            (None, None) => (oid.to_string(), Kind::Plain),
+            (None, Some((name, letter, inner))) => {
+                let kind = match (letter, *inner) {
+                    (b'e', _) => Kind::Enum,
+                    (b'd', base) => Kind::Domain(self.get(base).into()),
+                    (b'b', element @ 1..) => Kind::Array(self.get(element).into()),
+                    _ => Kind::Plain,
+                };
+                (name.clone(), kind)
+            }
+        };
+        Type { oid, name, kind }
+    }
+
+    pub(super) fn columns(&self, description: &Description) -> impl Iterator<Item = Column> {
+        let columns = description.columns.iter();
+        columns.map(|(name, oid, _)| Column { name: name.clone(), ty: self.get(*oid) })
+    }
+}
+
+impl PostgresLink {
+    /// Reads the unknown types of a description from the catalogue.
+    pub(super) async fn look_up(&mut self, description: &Description) -> sqlx::Result<()> {
+        const INNER: &str =
+            "CASE WHEN typtype = 'b' AND typcategory = 'A' THEN typelem ELSE typbasetype END";
+        let mut oids = description.parameters.clone();
+        oids.extend(description.columns.iter().map(|(_, oid, _)| oid));
+        oids.retain(|oid| built_in(*oid).is_none() && !self.memory.types.0.contains_key(oid));
+        oids.sort_unstable();
+        oids.dedup();
+        if oids.is_empty() {
+            return Ok(());
+        }
+        let sql = format!(
+            "WITH RECURSIVE needed (id) AS (SELECT unnest(ARRAY{oids:?}::oid[]) \
+             UNION SELECT {INNER} FROM pg_catalog.pg_type JOIN needed ON oid = id) \
+             SELECT oid, pg_catalog.format_type(oid, -1), typtype, {INNER} \
+             FROM pg_catalog.pg_type JOIN needed ON oid = id"
+        );
+        let rows = self.exchange(Work::Query(&sql)).await?.last()?;
+        for row in 0..rows.count {
+            let name = String::from_utf8_lossy(rows.value(row, 1).ok_or_else(malformed)?);
+            let [letter] = rows.fixed(row, 2)?;
+            let entry = (name.into_owned(), letter, u32::from_be_bytes(rows.fixed(row, 3)?));
+            self.memory.types.0.insert(u32::from_be_bytes(rows.fixed(row, 0)?), entry);
+        }
+        Ok(())
+    }
+}

@@ -14,6 +14,7 @@ mod fills;
 #[cfg(feature = "connect")]
 pub mod jobs;
 mod kind;
+pub mod lexer;
 pub mod matching;
 pub mod mysql;
 #[cfg(any(feature = "mysql", feature = "postgres"))]

@@ -1,4 +1,15 @@
-//! Splits PostgreSQL's SQL into tokens.
+//! The tokens of PostgreSQL's SQL, with their names and strings unescaped.
+
+use crate::lexer::{self, Kind, Marks, Syntax};
+
+/// The lexical rules.
+pub const SYNTAX: Syntax = Syntax {
+    backslash_escapes: false,
+    has_hash_comments: false,
+    has_brackets: false,
+    has_dollar_quotes: true,
+    marks: Marks::Plain,
+};
 
 /// A token. Text that isn't valid SQL still gives tokens, and is left to the server to refuse.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,59 +34,26 @@ pub(super) struct Spanned<'a> {
 
 /// Returns the tokens of `sql`, without its comments.
 pub(super) fn tokens(sql: &str) -> Vec<Spanned<'_>> {
-    let is_word = |it: char| it.is_ascii_alphanumeric() || "_$".contains(it) || !it.is_ascii();
-    let (mut tokens, mut start) = (Vec::new(), 0);
-    while let Some(first) = sql[start..].chars().next() {
-        let rest = &sql[start..];
-        let through = |end: &str| rest[2..].find(end).map_or(rest.len(), |at| at + 2 + end.len());
-        let (token, length) = match first {
-            _ if first.is_ascii_whitespace() => (None, 1),
-            '-' if rest.starts_with("--") => (None, through("\n")),
-            '/' if rest.starts_with("/*") => (None, through("*/")),
-            '"' | '`' | '\'' => {
-                let (text, length) = quoted(rest, first, false);
-                (Some(if first == '\'' { Token::Text(text) } else { Token::Name(text) }), length)
-            }
-            'e' | 'E' if rest[1..].starts_with('\'') => {
-                let (text, length) = quoted(&rest[1..], '\'', true);
-                (Some(Token::Text(text)), length + 1)
-            }
-            '$' if let Some((text, length)) = dollar_quoted(rest) => {
-                (Some(Token::Text(text.to_owned())), length)
-            }
-            _ if is_word(first) => {
-                let length = rest.find(|it| !is_word(it)).unwrap_or(rest.len());
-                (Some(Token::Word(&rest[..length])), length)
-            }
-            _ => (Some(Token::Symbol(first)), 1),
+    let pieces = lexer::with_comments(sql, SYNTAX).flat_map(lexer::Token::pieces);
+    let spanned = pieces.filter_map(|piece| {
+        let token = match piece.kind {
+            Kind::Comment => return None,
+            Kind::Word => Token::Word(piece.text),
+            Kind::Quoted if piece.text.starts_with(['"', '`']) => Token::Name(unquote(piece.text)),
+            Kind::Quoted => Token::Text(unquote(piece.text)),
+            _ => Token::Symbol(piece.text.chars().next()?),
         };
-        tokens.extend(token.map(|token| Spanned { token, start, end: start + length }));
-        start += length;
-    }
-    tokens
+        Some(Spanned { token, start: piece.start, end: piece.range().end })
+    });
+    spanned.collect()
 }
 
-/// Returns the content and the length of the quoted text at the start of `sql`.
-fn quoted(sql: &str, quote: char, has_escapes: bool) -> (String, usize) {
-    let (mut text, mut rest) = (String::new(), sql.char_indices().skip(1).peekable());
-    while let Some((at, character)) = rest.next() {
-        if character == quote && rest.next_if(|(_, next)| *next == quote).is_none() {
-            return (text, at + 1);
-        }
-        text.push(character);
-        if character == '\\' && has_escapes {
-            text.extend(rest.next().map(|(_, escaped)| escaped));
-        }
-    }
-    (text, sql.len())
-}
-
-/// Returns the content and the length of the `$tag$…$tag$` at the start of `sql`.
-fn dollar_quoted(sql: &str) -> Option<(&str, usize)> {
-    let end = sql[1..].find(|it: char| !it.is_alphanumeric() && it != '_')? + 1;
-    let (tag, rest) = sql[end..].starts_with('$').then(|| sql.split_at(end + 1))?;
-    let length = rest.find(tag)?;
-    Some((&rest[..length], length + 2 * tag.len()))
+/// Returns the content of a string or a name, which may lack its closing quote.
+fn unquote(quoted: &str) -> String {
+    let quoted = quoted.trim_start_matches(['e', 'E']);
+    let tag = quoted.strip_prefix('$').and_then(|rest| rest.find('$'));
+    let (quote, rest) = quoted.split_at(tag.map_or(1, |length| length + 2));
+    rest.strip_suffix(quote).unwrap_or(rest).replace(&quote.repeat(2), quote)
 }
 
 #[cfg(feature = "postgres")]
@@ -92,5 +70,21 @@ impl Token<'_> {
             Self::Name(name) => Some(name.clone()),
             Self::Text(_) | Self::Symbol(_) => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Token::{Name, Symbol, Text, Word};
+
+    #[test]
+    fn comments_nest_and_quotes_are_removed() {
+        let tokens = super::tokens(r#"a /* b /* c */ 'd */ >= "e""" $f$ ''$ $f$ E'g\'' '"#);
+        let texts = [" ''$ ", r"g\'", ""].map(|text| Text(text.into()));
+        let expected = [&[Word("a"), Symbol('>'), Symbol('='), Name("e\"".into())], &texts[..]];
+        assert_eq!(
+            Vec::from_iter(tokens.into_iter().map(|spanned| spanned.token)),
+            expected.concat()
+        );
     }
 }

@@ -50,3 +50,4 @@ mod vacuum;
 pub use connection::Connection;
 #[cfg(feature = "postgres")]
 pub use expression::translate;
+pub use lex::SYNTAX;

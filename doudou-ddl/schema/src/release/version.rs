@@ -1,6 +1,7 @@
 //! A version of a program, as the database remembers it.
 
 use std::collections::BTreeMap;
+use std::hash::Hasher as _;
 use std::time::Duration;
 
 use super::usage::{TableUse, former_names};
@@ -124,9 +125,19 @@ impl Version {
 
 /// Returns the 64-bit FNV-1a hash of the parts, in hexadecimal digits.
 pub(super) fn fingerprint(parts: &[&str]) -> String {
-    let bytes = parts.iter().flat_map(|part| part.bytes().chain([0]));
-    let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-    });
+    let mut hasher = fnv::FnvHasher::default();
+    for part in parts {
+        hasher.write(part.as_bytes());
+        hasher.write_u8(0);
+    }
+    let hash = hasher.finish();
     format!("{hash:016x}")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn stored_fingerprints_stay_the_same() {
+        assert_eq!(super::fingerprint(&["a", "bc"]), "401801fc84f3ca79");
+    }
 }

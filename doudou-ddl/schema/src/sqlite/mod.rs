@@ -45,5 +45,6 @@ pub use describe::describe;
 pub use error::Error;
 pub use open::{connect_options, open};
 pub use run::{apply, definitions, plan};
+pub use tokens::SYNTAX;
 #[doc(hidden)]
 pub use write::expression as translate;

@@ -1,5 +1,16 @@
 //! Splits and quotes SQLite's SQL.
 
+use crate::lexer::{self, Marks, Syntax, Token};
+
+/// The lexical rules.
+pub const SYNTAX: Syntax = Syntax {
+    backslash_escapes: false,
+    has_hash_comments: false,
+    has_brackets: true,
+    has_dollar_quotes: false,
+    marks: Marks::Named,
+};
+
 pub(super) fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
@@ -64,34 +75,12 @@ pub(super) fn code(sql: &str) -> Vec<&str> {
 
 /// Returns the tokens of a statement. A block comment is a token, since it may record a type.
 pub(super) fn tokens(sql: &str) -> Vec<&str> {
-    let is_word = |c: char| c.is_ascii_alphanumeric() || !c.is_ascii() || c == '_' || c == '$';
-    let mut tokens = Vec::new();
-    let mut rest = sql.trim_start();
-    while let Some(first) = rest.chars().next() {
-        let through = |from: usize, end: &str| {
-            rest[from..].find(end).map_or(rest.len(), |at| from + at + end.len())
-        };
-        let length = match first {
-            '\'' | '"' | '`' => {
-                let mut end = 0;
-                // A doubled quote continues the token.
-                while rest[end..].starts_with(first) {
-                    end = through(end + 1, &rest[..1]);
-                }
-                end
-            }
-            '[' => through(1, "]"),
-            _ if rest.starts_with("--") => through(2, "\n"),
-            _ if rest.starts_with("/*") => through(2, "*/"),
-            _ if is_word(first) => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
-            _ => first.len_utf8(),
-        };
-        if !rest.starts_with("--") {
-            tokens.push(&rest[..length]);
-        }
-        rest = rest[length..].trim_start();
-    }
+    let tokens = lexer::with_comments(sql, Syntax { marks: Marks::Plain, ..SYNTAX });
     tokens
+        .flat_map(Token::pieces)
+        .map(|token| token.text)
+        .filter(|text| !text.starts_with("--"))
+        .collect()
 }
 
 /// Returns the tokens of each column and constraint of a `CREATE TABLE`. Columns come first.

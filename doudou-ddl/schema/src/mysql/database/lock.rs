@@ -1,5 +1,6 @@
 //! The advisory lock that serialises runs on one database.
 
+use std::hash::Hasher as _;
 use std::time::Duration;
 
 use super::{Connection, Error, error};
@@ -57,8 +58,8 @@ pub(super) async fn unlock(connection: &mut Connection) {
 /// characters. The hash must stay the same across versions.
 fn name(connection: &Connection) -> String {
     let database = connection.server().table_key(connection.database());
-    let hash = database.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-    });
+    let mut hasher = fnv::FnvHasher::default();
+    hasher.write(database.as_bytes());
+    let hash = hasher.finish();
     sql::string(&format!("doudou-ddl:{hash:016x}"))
 }

@@ -19,13 +19,7 @@ use crate::sql::{Effect, Purpose, coerce, fill};
 use crate::table::Type;
 use crate::value::Bound;
 
-pub(super) const PLAIN: Syntax = Syntax {
-    backslash_escapes: false,
-    has_hash_comments: false,
-    has_brackets: false,
-    has_dollar_quotes: true,
-    marks: Marks::Plain,
-};
+pub(super) const PLAIN: Syntax = doudou_schema::postgres::SYNTAX;
 pub(super) const NUMBERED: Syntax = Syntax { marks: Marks::Numbered, ..PLAIN };
 
 const CONTROL: &str = "BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE";

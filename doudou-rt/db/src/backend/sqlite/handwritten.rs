@@ -9,16 +9,10 @@ use super::dialect::CAPABILITIES;
 use super::link::{Results, SqliteLink};
 use crate::driver::{Access, Damage, Failure, Link as _, Outcome, Script, Step};
 use crate::error::Result;
-use crate::sql::tokens::{self, Marks, Syntax, Token, is_at};
+use crate::sql::tokens::{self, Syntax, Token, is_at};
 use crate::value::{Bound, Fetched};
 
-pub(super) const SYNTAX: Syntax = Syntax {
-    backslash_escapes: false,
-    has_hash_comments: false,
-    has_brackets: true,
-    has_dollar_quotes: false,
-    marks: Marks::Named,
-};
+pub(super) const SYNTAX: Syntax = doudou_schema::sqlite::SYNTAX;
 
 const CONTROL: &str = "BEGIN COMMIT END ROLLBACK SAVEPOINT RELEASE";
 const WRITES: &str = "INSERT UPDATE DELETE REPLACE";

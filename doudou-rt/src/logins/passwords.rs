@@ -41,6 +41,15 @@ struct PasswordSettings {
 ///
 /// `V` is the type of the column: `String`, or `Option<String>`. Clones are cheap and share their
 /// threads and memory, so create one and clone it.
+///
+/// ```
+/// # use doudou_rt::{Context, Result, db::{Column, Db, Keyed}, logins::Passwords};
+/// # async fn f<Account: Keyed>(db: Db, call: Context, [NAME, HASH]: [Column<Account, String>; 2]) -> Result<()> {
+/// let passwords = Passwords::from_env(&db, HASH)?;
+/// let hash = passwords.hash("correct-horse").await?; // for the row of a new account
+/// let account: Account = passwords.verify(&call, NAME.eq("ada"), "correct-horse").await?;
+/// # Ok(()) }
+/// ```
 #[non_exhaustive]
 pub struct Passwords<T, V = String> {
     db: Db,

@@ -49,6 +49,15 @@ pub(super) struct SessionSettings {
 /// logout, a deleted account and a changed role take effect at once, on all replicas.
 ///
 /// Clones are cheap. Each method fails if the database does.
+///
+/// ```
+/// # use doudou_rt::{Context, Result, db::Keyed, logins::Sessions};
+/// # async fn f<T: Keyed<Key = u64> + Sync>(sessions: Sessions<T>, call: Context, account: T) -> Result<()> {
+/// let set_cookie = sessions.start_in_browser(&call, &account).await?;
+/// let for_an_app = sessions.start(&account).await?.access_token;
+/// sessions.end_all(7).await?; // logs the account with this key out everywhere
+/// # Ok(()) }
+/// ```
 #[non_exhaustive]
 pub struct Sessions<T: Keyed> {
     pub(super) table: Table,

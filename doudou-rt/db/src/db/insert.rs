@@ -65,6 +65,14 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
 
 impl<S: Tenancy> Db<S> {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
+    /// // The generated `book::New { title }` also checks that no column is missing.
+    /// let book = db.insert(Insert::new([TITLE.set("Emma")])).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn insert<I: IntoInsert>(&self, row: I) -> impl Future<Output = Result<I::Table>> {
         let db = admit!(self, mut I::Table);
         async move {

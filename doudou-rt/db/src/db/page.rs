@@ -59,6 +59,17 @@ impl<S: Tenancy> Db<S> {
     ///
     /// Earlier pages are not read. A malformed cursor, or one of another sort order, is
     /// [`Error::Invalid`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let query = || PRICE.gt(0).sort(PRICE.desc());
+    /// let first = db.page_after(query(), None, 20).await?;
+    /// if let Some(cursor) = &first.next {
+    ///     let second = db.page_after(query(), Some(cursor), 20).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn page_after<T: Keyed>(
         &self,
         query: impl IntoQuery<Table = T, Row = T>,

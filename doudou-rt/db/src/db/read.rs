@@ -17,6 +17,13 @@ fn first_only(select: Select) -> Select {
 
 impl<S: Tenancy> Db<S> {
     /// Returns the row with this key, or [`Error::NotFound`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db) -> Result<()> {
+    /// let book: Book = db.get(7).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn get<T: Keyed>(&self, key: T::Key) -> impl Future<Output = Result<T>> {
         let db = admit!(self, T);
         async move {
@@ -44,6 +51,13 @@ impl<S: Tenancy> Db<S> {
     }
 
     /// Returns all rows of a query, in key order unless it is sorted.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let cheapest = db.list(PRICE.lt(1000).sort(PRICE.asc()).limit(10)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn list<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Vec<Q::Row>>> {
         let db = admit!(self, Q::Table);
         async move { db.select("list", &db.prepare(query)).await?.all() }

@@ -68,7 +68,7 @@ impl Db {
         let text: Arc<str> = match &id {
             Bound::Text(text) => text.as_str().into(),
             Bound::Integer(number) if let Ok(number) = i64::try_from(*number) => {
-                number.to_string().into()
+                itoa::Buffer::new().format(number).into()
             }
             _ => id.to_tagged()[1..].into(),
         };

@@ -88,6 +88,17 @@ impl<S: Tenancy> Db<S> {
     ///
     /// `Ok` commits. An error, a panic or dropping the future rolls back. The closure must use the
     /// handle that it receives; the outer one fails with [`Error::Outside`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// db.transaction(async |db| {
+    ///     db.patch(7, PRICE.increase(100)).await?;
+    ///     db.delete::<Book>(8).await // `NotFound` undoes the patch
+    /// })
+    /// .await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn transaction<T, E, F>(&self, body: impl FnOnce(Self) -> F) -> Result<T, E>
     where
         F: Future<Output = Result<T, E>>,

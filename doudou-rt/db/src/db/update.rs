@@ -26,6 +26,13 @@ pub(super) fn mark(shape: &Shape) -> Option<Changes> {
 
 impl<S: Tenancy> Db<S> {
     /// Sets some columns of the row with this key and returns the row, or [`Error::NotFound`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>) -> Result<()> {
+    /// let book = db.patch(7, [TITLE.set("Emma"), PRICE.increase(100)]).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn patch<T: Keyed>(
         &self,
         key: T::Key,
@@ -78,6 +85,13 @@ impl<S: Tenancy> Db<S> {
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let raised = db.update_where(PRICE.lt(500), PRICE.set(500)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn update_where<T: Table>(
         &self,
         condition: Condition<T>,

@@ -71,6 +71,13 @@ impl<S: Tenancy> Db<S> {
     /// An update sets the given columns except the primary key, and restores a soft-deleted row.
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>, TITLE_IDX: Index) -> Result<()> {
+    /// let book = db.upsert(Insert::new([TITLE.set("Emma"), PRICE.set(990)]), TITLE_IDX).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn upsert<I: IntoInsert>(
         &self,
         row: I,

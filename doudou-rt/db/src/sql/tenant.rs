@@ -117,12 +117,13 @@ impl Builder {
     /// Sets the tenant of a new row.
     pub(crate) fn give_tenant(&self, shape: &Shape, row: &mut Changes) -> Result<()> {
         let Some(column) = shape.tenant() else { return Ok(()) };
-        self.keep_tenant(shape, row)?;
+        if row.get(column).is_some() {
+            return self.keep_tenant(shape, row);
+        }
         let declared = &shape.columns()[column];
         if let Some((_, id)) = self.tenant(shape)? {
             row.set(column, Change::To(id.clone()));
-        } else if row.get(column).is_none()
-            && !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default()))
+        } else if !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default()))
         {
             return Err(Error::Unsupported(format!(
                 "a new row of `{}` needs its tenant; use `db.tenant(id)`, or set `{}`",

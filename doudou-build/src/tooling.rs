@@ -57,6 +57,13 @@ impl OtherPackage {
         self.0.runtime_alias().unwrap_or_else(|| "doudou_rt".to_owned())
     }
 
+    /// Whether the package enables a feature of doudou-rt.
+    pub fn has_feature(&self, name: &str) -> bool {
+        crate::project::dependency_features(&self.0.dir, "doudou-rt")
+            .iter()
+            .any(|feature| feature == name)
+    }
+
     /// Returns the root files of the library and of the binaries.
     pub fn crate_roots(&self) -> Vec<PathBuf> {
         self.0.crate_roots(&self.0.library(), false)

@@ -13,6 +13,9 @@ mod context;
 mod error;
 #[cfg(feature = "jobs")]
 pub mod idempotency;
+#[cfg(feature = "identity")]
+#[doc(hidden)]
+pub mod identity;
 #[doc(hidden)]
 pub mod imported;
 #[cfg(feature = "jobs")]
@@ -33,6 +36,8 @@ mod recording;
 pub mod registry;
 pub mod server;
 mod service;
+#[cfg(feature = "jwt")]
+mod signing;
 #[cfg(feature = "client")]
 pub mod testing;
 #[cfg(feature = "topics")]
@@ -135,4 +140,25 @@ macro_rules! if_validated {
 #[macro_export]
 macro_rules! if_validated {
     ($($checks:tt)*) => {};
+}
+
+/// Keeps generated code that needs the feature `identity`.
+#[cfg(feature = "identity")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_identity {
+    ($($code:tt)*) => { $($code)* };
+}
+
+/// Names the feature that generated code needs.
+#[cfg(not(feature = "identity"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_identity {
+    ($($code:tt)*) => {
+        ::core::compile_error!(
+            "`#[callers]` needs a feature: in the folder of that service, run \
+             `cargo add doudou-rt --features identity && doudou generate`"
+        );
+    };
 }

@@ -116,6 +116,21 @@ pub fn signed_in<S: Service>(service: S, claims: &impl serde::Serialize) -> Clie
     })
 }
 
+/// Lets a client call as the service of this name, for methods with `#[callers]`. Only servers in
+/// this process accept it, and they need no keys.
+///
+/// ```
+/// # use doudou_rt::{Service, client::Client, testing};
+/// # fn test<StockClient: From<Client>>(server: impl Service) {
+/// let stock = StockClient::from(testing::as_service("orders", testing::client(server)));
+/// # }
+/// ```
+#[cfg(feature = "identity")]
+#[must_use]
+pub fn as_service(name: &str, client: impl Into<Client>) -> Client {
+    client.into().playing(name)
+}
+
 /// Gives a request the form that it has on a server: a `host` header, a relative URI and a
 /// `content-length`.
 fn receive(request: &mut Request<Body>) {

@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::model::Service;
-use doudou_build::syntax::{Modules, Resolved};
+use doudou_build::syntax::{Modules, Resolved, package_settings};
 use doudou_build::tooling::{self, OtherPackage};
 use doudou_build::{Builder, Diagnostics, Error, Severity};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
 
-use crate::{build_script, extract, mock, paths};
+use crate::{attributes, build_script, extract, mock, paths};
 
 /// The kind of crate that the code is for.
 #[derive(Debug, Clone, Copy)]
@@ -19,7 +19,19 @@ pub enum Purpose<'a> {
     /// A copy for another repository, with the client of the trait of this name.
     Copy(&'a str),
     /// A crate in the same workspace, with the client and the mock of every service.
-    Link,
+    Link {
+        /// Whether `.later` fails on a mock as it would on the real client.
+        strict_mocks: bool,
+    },
+}
+
+/// The key in `[package.metadata.doudou]` of a client crate that makes its mocks strict. Crates of
+/// earlier releases lack it, and their tests use `.later` on mocks without an outbox.
+pub const STRICT_MOCKS: &str = "strict-mocks";
+
+/// Whether the client crate in a folder asks for strict mocks.
+pub fn has_strict_mocks(folder: &Path) -> bool {
+    package_settings(folder).iter().any(|(key, value)| key == STRICT_MOCKS && value == "true")
 }
 
 /// The code of a client crate.
@@ -82,11 +94,18 @@ impl Client {
         all.retain(|it| !matches!(purpose, Purpose::Copy(name) if name != it.service.name));
         let first = all.first().ok_or_else(|| format!("{} has no such service", package.name()))?;
         let mut tree = self.tree_of(package, first)?;
+        let shares_claims = package.has_feature("identity");
 
         let (mut modules, mut needs) = (TokenStream::new(), TokenStream::new());
         for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
-            if matches!(purpose, Purpose::Link) {
-                mock::add(&mut file, &service, &package.runtime());
+            if let Purpose::Link { strict_mocks } = purpose {
+                mock::add(&mut file, &service, &package.runtime(), strict_mocks);
+                let runtime = format_ident!("{}", package.runtime());
+                modules
+                    .extend(service.has_callers().then(|| quote!(::#runtime::with_identity!();)));
+                if shares_claims {
+                    needs.extend(claims(&mut tree, &service));
+                }
             }
             let number = if index == 0 { String::new() } else { format!("_{}", index + 1) };
             let (module, items) = (format_ident!("generated_client{number}"), file.items);
@@ -94,7 +113,7 @@ impl Client {
             modules.extend(quote!(pub use #module::*; mod #module { #(#items)* }));
             self.services.push(service.name);
         }
-        let (types, mut used) = extract::needed_by(&mut tree, needs);
+        let (types, mut used) = extract::needed_by(&mut tree, needs, shares_claims);
         used.insert(package.runtime());
         self.dependencies.extend(package.dependencies().into_iter().filter(|it| used.contains(it)));
         self.code = quote!(#types #modules);
@@ -145,6 +164,16 @@ impl Client {
         }
         Err(format!("`{}` is not in the module tree of {}", client.service.rust, package.name()))
     }
+}
+
+/// Returns the path of a service's principal, if a token can hold that type.
+fn claims(tree: &mut Modules, service: &Service) -> Option<TokenStream> {
+    let path = service.caller()?;
+    let root = tree.ids().next()?;
+    let Resolved::Item(found) = tree.resolve(root, &paths::split(path))? else { return None };
+    let syn::Item::Struct(claims) = &*tree.item(found) else { return None };
+    attributes::find(&attributes::arguments(&claims.attrs, "derive"), &["Deserialize"])?;
+    format!("{path};").parse().ok()
 }
 
 /// Renders the errors among the diagnostics.

@@ -73,8 +73,16 @@ struct Search {
 }
 
 /// Returns the items that `code` needs, in their modules, and the names of the crates they use.
-pub(crate) fn needed_by(tree: &mut Modules, code: TokenStream) -> (TokenStream, BTreeSet<String>) {
-    let (source, mut search) = (Source::new(tree), Search::default());
+///
+/// Without `skips_fields`, a field also brings the methods of its name, which callers may have come
+/// to use. The methods of a principal often need the server's tables, and wouldn't compile.
+pub(crate) fn needed_by(
+    tree: &mut Modules,
+    code: TokenStream,
+    skips_fields: bool,
+) -> (TokenStream, BTreeSet<String>) {
+    let source = Source::new(tree, skips_fields);
+    let mut search = Search::default();
     // Generated code has absolute paths, so it belongs to no module.
     search
         .pending
@@ -121,7 +129,7 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
 }
 
 impl Source {
-    fn new(tree: &mut Modules) -> Self {
+    fn new(tree: &mut Modules, skips_fields: bool) -> Self {
         let mut source = Self::default();
         for id in tree.ids() {
             let module = tooling::module_path(tree, id).to_vec();
@@ -134,7 +142,13 @@ impl Source {
                     }
                     item => {
                         let Some(name) = name_of(&item) else { continue };
-                        let paths = mentions(quote!(#item)).chain(serde_mentions(&item)).collect();
+                        let searched = if skips_fields {
+                            without_field_names(item.clone())
+                        } else {
+                            item.clone()
+                        };
+                        let paths =
+                            mentions(quote!(#searched)).chain(serde_mentions(&item)).collect();
                         source.add(&module, name, quote!(#item), Kind::Item(paths));
                     }
                 }
@@ -218,6 +232,18 @@ impl Source {
     fn pieces(&self, module: &[String], name: &str) -> &[Piece] {
         self.modules.get(module).and_then(|names| names.get(name)).map_or(&[], Vec::as_slice)
     }
+}
+
+fn without_field_names(mut item: Item) -> Item {
+    let fields: Vec<_> = match &mut item {
+        Item::Struct(item) => item.fields.iter_mut().collect(),
+        Item::Enum(item) => {
+            item.variants.iter_mut().flat_map(|variant| &mut variant.fields).collect()
+        }
+        _ => Vec::new(),
+    };
+    fields.into_iter().for_each(|field| field.ident = None);
+    item
 }
 
 fn name_of(item: &Item) -> Option<&syn::Ident> {

@@ -1,17 +1,17 @@
 //! Adds a mock to a generated client: a type that answers each method with a test's closure.
 //!
-//! It answers before the request is encoded. A mock server would need the callee's validation rules
+//! Its closures get the arguments as they are. A mock server would need the callee's validation rules
 //! and authentication, which the client doesn't have.
 
-use doudou_build::model::Service;
+use doudou_build::model::{Param, Place, Service};
 use doudou_build::syntax::ident_text;
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
 use syn::{FnArg, ImplItem, ImplItemFn, Item, PathArguments, ReturnType, Type, parse_quote};
 
 /// Adds the type `NameClientMock`, and makes the client's methods ask it first. `runtime` is the
-/// name of doudou-rt.
-pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str) {
+/// name of doudou-rt. A strict mock also builds the real request, to learn whether it can be stored.
+pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_strict: bool) {
     let runtime = format_ident!("{runtime}");
     let (client, mock) =
         (format_ident!("{}Client", service.name), format_ident!("{}ClientMock", service.name));
@@ -44,11 +44,17 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str) {
             "the test calls `{name}`, but its mock has no answer: add `.{name}(|…| Ok(…))` to \
              `{mock}::new()`"
         );
-        // No parameter has this name: it would be `__mock` on the wire.
+        // No parameter has these names: they would be `__mock` and `__real` on the wire.
+        let body = &method.block;
+        let own = service.methods.iter().filter(|own| *name == own.ident);
+        let copies = own.flat_map(|own| &own.params).filter_map(copy);
+        let real = is_strict.then(|| quote!(let __real = { #(#copies)* #body };));
+        let check = is_strict.then(|| quote!(.stored_like(__real)));
         let branch = parse_quote! {
             if let ::core::option::Option::Some(__mock) = self.client.mock::<#mock>() {
                 let __mock = __mock.#name.clone();
-                return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*));
+                #real
+                return ::#runtime::client::Call::mocked(move || __mock.expect(#missing)(#(#names),*)) #check;
             }
         };
         method.block.stmts.insert(0, branch);
@@ -85,6 +91,19 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str) {
         }
     };
     file.items.extend(added.items);
+}
+
+/// Returns the statement that copies a parameter, if a request takes it by value.
+fn copy(param: &Param) -> Option<TokenStream> {
+    use doudou_build::model::Type::{List, Option, Upload};
+    let method = match (param.place, &param.ty.ty) {
+        (Place::Body, Option(_)) => quote!(as_ref),
+        (Place::Text | Place::Bytes, _) | (_, Upload) => quote!(clone),
+        (_, Option(item) | List(item, _)) if **item == Upload => quote!(clone),
+        _ => return None,
+    };
+    let name: syn::Ident = syn::parse_str(&param.ident).ok()?;
+    Some(quote!(let #name = #name.#method();))
 }
 
 /// Returns the client's functions that call the service.

@@ -44,6 +44,27 @@ pub(super) fn compare<'a>(
         let message = format!("{name} now requires {} instead of {}", list(&is), list(&was));
         comparison.push(ChangeKind::Roles, impact, at, "roles", message);
     }
+    compare_callers(comparison, old, new);
+}
+
+/// Compares two lists of `#[callers]`. A new or removed list is a change of the credentials.
+fn compare_callers<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new: &Operation<'a>) {
+    let was = texts(&comparison.old, old, "x-callers");
+    let is = texts(&comparison.new, new, "x-callers");
+    if was.is_empty() || is.is_empty() {
+        return;
+    }
+    let name = new.name();
+    let list = |callers: &BTreeSet<&str>| Vec::from_iter(callers.iter().copied()).join(", ");
+    let (impact, message) = if old.node.text("x-audience") != new.node.text("x-audience") {
+        (Impact::Breaking, format!("{name} refuses its callers' tokens, which have its old name"))
+    } else if was != is {
+        let message = format!("{name} now admits {} instead of {}", list(&is), list(&was));
+        (breaking_if(!was.is_subset(&is)), message)
+    } else {
+        return;
+    };
+    comparison.push(ChangeKind::Security, impact, (&old.node.at, &new.node.at), "callers", message);
 }
 
 /// Whether the old credentials satisfy the new requirement.

@@ -12,6 +12,10 @@ pub(crate) fn type_name(service: &Service) -> String {
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     let (name, client, rust) = (&service.name, type_name(service), &service.rust);
     let variable = name.to_uppercase();
+    let field = match service.has_callers() {
+        true => format!("client: client.calling({:?})", service.callee()),
+        false => "client".to_owned(),
+    };
     lines!(
         code,
         "
@@ -29,7 +33,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
 
         impl ::core::convert::From<::doudou_rt::client::Client> for {client} {{
             fn from(client: ::doudou_rt::client::Client) -> Self {{
-                Self {{ client }}
+                Self {{ {field} }}
             }}
         }}
 
@@ -45,7 +49,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             /// # Errors
             /// Fails if the URL is invalid.
             pub fn new(base_url: &str) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::new(base_url).map(|client| Self {{ client }})
+                ::doudou_rt::client::Client::new(base_url).map(|client| Self {{ {field} }})
             }}
 
             /// Creates a client for the comma-separated URLs in the environment variable `{variable}`.
@@ -53,7 +57,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             /// # Errors
             /// Fails if the variable is missing or contains an invalid URL.
             pub fn from_env() -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::from_env({variable:?}).map(|client| Self {{ client }})
+                ::doudou_rt::client::Client::from_env({variable:?}).map(|client| Self {{ {field} }})
             }}
 
             /// Creates a client for the nodes found by a provider, such as a cluster or DNS.
@@ -63,7 +67,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             pub fn discover(
                 provider: impl ::doudou_rt::registry::Discover,
             ) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
-                ::doudou_rt::client::Client::discover({name:?}, provider).map(|client| Self {{ client }})
+                ::doudou_rt::client::Client::discover({name:?}, provider).map(|client| Self {{ {field} }})
             }}",
     );
     push_credentials(service, code);

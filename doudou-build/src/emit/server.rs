@@ -72,8 +72,10 @@ fn push_routes(service: &Service, code: &mut Code) {
         if method.anonymous {
             route.push_str(".or_anonymous()");
         }
-        if !method.annotations.is_empty() {
-            route.push_str(&format!(".annotated(&{:?})", method.annotations));
+        let callers = method.callers.iter().map(|name| ("#[callers]".to_owned(), name.clone()));
+        let annotations = Vec::from_iter(method.annotations.iter().cloned().chain(callers));
+        if !annotations.is_empty() {
+            route.push_str(&format!(".annotated(&{annotations:?})"));
         }
         if method.is_exposed() {
             route.push_str(".exposed()");
@@ -401,6 +403,15 @@ impl<'a> Server<'a> {
             );
         } else {
             code.push("let operation = LOOKUP.operation(route, parts)?;");
+        }
+        if methods.iter().any(|method| !method.callers.is_empty()) {
+            lines!(
+                code,
+                "::doudou_rt::with_identity! {{
+                    ::doudou_rt::identity::admit({:?}, ::doudou_rt::codec::entry(ROUTES, operation), parts)?;
+                }}",
+                self.service.callee()
+            );
         }
         if self.secured {
             let is_used = methods.iter().any(|method| knows_caller(method) || scopes_keys(method));

@@ -70,8 +70,16 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
     let options =
         parse::Options { server, client, omits_garde, dependencies, ..settings.options.clone() };
+    // Both sides of a shared contract must give it one name.
+    let home = paths.source.ancestors().find(|folder| folder.join("Cargo.toml").is_file());
+    let home = home.filter(|folder| *folder != manifest.dir).map(Manifest::read);
     let (mut modules, mut service) = match module {
-        Some(module) => parse::parse(modules, module, cargo::package(), &options),
+        Some(module) => parse::parse(
+            modules,
+            module,
+            cargo::package(home.as_ref().unwrap_or(&manifest).name()),
+            &options,
+        ),
         None => (modules, None),
     };
     if let Some(service) = &mut service {

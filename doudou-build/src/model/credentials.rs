@@ -17,6 +17,17 @@ impl Method {
 }
 
 impl Service {
+    /// Whether any method has `#[callers]`.
+    #[must_use]
+    pub fn has_callers(&self) -> bool {
+        self.methods.iter().any(|method| !method.callers.is_empty())
+    }
+
+    /// Returns the name by which the tokens of callers mean this service.
+    pub(crate) fn callee(&self) -> String {
+        format!("{}/{}", self.package.name, self.name)
+    }
+
     /// Returns the names of the API keys that are sent in the query.
     pub(crate) fn query_keys(&self) -> &BTreeSet<String> {
         self.query_keys.get_or_init(|| {

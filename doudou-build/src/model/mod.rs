@@ -144,6 +144,8 @@ impl Service {
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Package {
+    /// The name of the package that has the source of the trait.
+    pub(crate) name: String,
     /// The package's version.
     pub version: String,
     /// The description; empty when there is none.
@@ -199,6 +201,8 @@ pub struct Method {
     pub roles: Vec<String>,
     /// The required scopes. All are needed.
     pub scopes: Vec<String>,
+    /// The services that may call. If it is empty, the caller needn't be a service.
+    pub callers: Vec<String>,
     /// The `#[annotation]` pairs, which middleware can read from the route.
     pub annotations: Vec<(String, String)>,
     /// The settings of `#[idempotency_key]`.

@@ -118,7 +118,7 @@ fn describe(
     });
     let item = parse_quote!(pub trait Arguments { #(#methods)* });
     let (mut modules, service) =
-        parse::parse_trait(modules, module, &item, cargo::package(), options);
+        parse::parse_trait(modules, module, &item, cargo::package(None), options);
     let has_errors = modules.diagnostics.drain(..).any(|it| it.severity == Severity::Error);
     let document = emit::document(&service, OpenApiVersion::default());
     let mut document: Value = serde_json::from_str(&document).unwrap_or_default();

@@ -45,8 +45,8 @@ enum State {
     /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
     Running(Exchange),
-    /// A mock answers the call, at its first poll.
-    Mocked(Exchange),
+    /// A mock answers the call, at its first poll. A strict mock also knows why it can't be stored.
+    Mocked(Exchange, #[cfg_attr(not(feature = "jobs"), allow(dead_code))] Option<Box<str>>),
 }
 
 impl<T, E> Call<T, E> {
@@ -69,12 +69,25 @@ impl<T, E> Call<T, E> {
         read: fn(Answer) -> Result<T, ClientError<E>>,
     ) -> Self {
         Self {
-            state: State::Mocked(exchange),
+            state: State::Mocked(exchange, None),
             shape: None,
             keeps_response: false,
             reads: Reads::Other,
             read,
         }
+    }
+
+    /// Makes a mock's call refuse `later` if the real one would. For the code of doudou-link.
+    #[doc(hidden)]
+    #[cfg_attr(not(feature = "jobs"), allow(unused, clippy::needless_pass_by_value))]
+    pub fn stored_like(mut self, real: Self) -> Self {
+        #[cfg(feature = "jobs")]
+        if let State::Mocked(_, refusal) = &mut self.state
+            && let State::Waiting(Some(request), mode) = real.state
+        {
+            *refusal = super::outbox::store(request, mode).err().map(String::into_boxed_str);
+        }
+        self
     }
 
     pub(super) fn reading(self, reads: Reads) -> Self {
@@ -146,7 +159,8 @@ impl<T, E> Call<T, E> {
                 };
                 super::outbox::job(request, mode, self.reads, &decode)
             }
-            State::Mocked(exchange) => {
+            State::Mocked(_, Some(reason)) => super::outbox::refused(&reason),
+            State::Mocked(exchange, None) => {
                 drop(futures_util::FutureExt::now_or_never(exchange));
                 doudou_jobs::Job::new("doudou.mocked_call", &())
             }
@@ -188,7 +202,7 @@ impl<T, E: ProblemType> Future for Call<T, E> {
                 self.state = State::Running(resume::begin(request, mode));
             }
         }
-        let (State::Running(exchange) | State::Mocked(exchange)) = &mut self.state else {
+        let (State::Running(exchange) | State::Mocked(exchange, _)) = &mut self.state else {
             return Poll::Pending;
         };
         let mut answer = ready!(exchange.as_mut().poll(context));

@@ -20,6 +20,9 @@ pub(super) struct Identity {
     pub(super) headers: HeaderMap,
     /// The source of the `authorization` header, which `headers` then lacks.
     pub(super) tokens: Option<ClientCredentials>,
+    /// The source of the header that names this service.
+    #[cfg(feature = "identity")]
+    pub(super) signer: Option<std::sync::Arc<crate::identity::signer::Signer>>,
     /// The parent trace. Each request gets its own span.
     pub(super) trace: Option<TraceContext>,
     /// The parent request's deadline.

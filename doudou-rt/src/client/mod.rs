@@ -51,6 +51,7 @@ mod reply;
 mod request;
 mod resume;
 mod retry;
+mod signed;
 mod spec;
 mod timeouts;
 mod transport;

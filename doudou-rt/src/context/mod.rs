@@ -24,6 +24,17 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::time::Instant;
 
+/// The request extension that names the service whose token `#[callers]` has accepted.
+#[derive(Clone, Copy)]
+pub(crate) struct CallingService(pub(crate) &'static str);
+
+impl CallingService {
+    pub(crate) fn of(route: &Route, parts: &Parts) -> Option<&'static str> {
+        route.callers().next()?;
+        parts.extensions.get().map(|&Self(name)| name)
+    }
+}
+
 /// Request metadata. A method receives it by declaring a first parameter `context`.
 ///
 /// `P` is the [`Principal`](crate::Authenticate::Principal) of a service with `#[security(…)]`.
@@ -35,6 +46,7 @@ pub struct Context<P = ()> {
     peer: Option<SocketAddr>,
     forwarded: Option<Forwarded>,
     deadline: Option<Instant>,
+    calling_service: Option<&'static str>,
     principal: P,
 }
 
@@ -50,6 +62,7 @@ impl<P> Context<P> {
             headers: std::mem::take(&mut parts.headers),
             peer: auth::peer(parts),
             forwarded: parts.extensions.remove(),
+            calling_service: CallingService::of(route, parts),
             principal,
         }
     }
@@ -101,6 +114,18 @@ impl<P> Context<P> {
     /// fail at this time. The method itself isn't cancelled.
     pub fn deadline(&self) -> Option<Instant> {
         self.deadline
+    }
+
+    /// The service that has called a method with `#[callers]`. `None` in all other methods.
+    pub fn calling_service(&self) -> Option<&'static str> {
+        self.calling_service
+    }
+
+    /// The token in `Authorization: Bearer`, for a client's `with_bearer`. It is verified only if it
+    /// is what the method's `#[security]` has accepted.
+    pub fn bearer_token(&self) -> Option<&str> {
+        let header = self.headers.get(http::header::AUTHORIZATION)?;
+        str::from_utf8(auth::after_scheme(header, "bearer")?).ok()
     }
 
     /// The authenticated caller.

@@ -52,10 +52,16 @@ impl Digest {
 }
 
 /// Returns the primary key of a record. It is in hex, because a column may ignore letter case.
-pub(super) fn of_key(service: &str, caller: Option<&str>, key: &str) -> String {
+pub(super) fn of_key(
+    service: &str,
+    caller: Option<&str>,
+    calling_service: Option<&str>,
+    key: &str,
+) -> String {
     let mut digest = Digest::default();
     digest.add(b's', service);
     caller.into_iter().for_each(|caller| digest.add(b'c', caller));
+    calling_service.into_iter().for_each(|name| digest.add(b'i', name));
     digest.add(b'k', key);
     digest.0.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -168,9 +168,10 @@ impl Policy {
             invalid("must have 1 to 255 printable ASCII characters, in quotes if one is a space")
         })?;
         let (caller, tenant) = caller.unzip();
+        let calling_service = crate::context::CallingService::of(self.route, parts);
         let key = record::Key {
             tenant: tenant.unwrap_or(CallerTenant::Implied),
-            id: fingerprint::of_key(self.service, caller.as_deref(), &key),
+            id: fingerprint::of_key(self.service, caller.as_deref(), calling_service, &key),
             fingerprint: fingerprint::of_request(&self, &key, parts, body),
             retry: parts.headers.get(RERUN).and_then(|value| value.to_str().ok()?.parse().ok()),
         };

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use jsonwebtoken::crypto::{self, CryptoProvider, aws_lc};
+use jsonwebtoken::crypto;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde_json::{Value, json};
@@ -13,13 +13,6 @@ use super::token::{Token, algorithm};
 
 /// The length in base64 of a modulus with 2048 bits, which RFC 7518 requires.
 const SHORTEST_MODULUS: usize = 342;
-
-/// Selects the cryptography. jsonwebtoken can't, if another crate enables its second backend.
-pub(super) fn select_backend() {
-    if CryptoProvider::try_get_default().is_none() {
-        let _ = aws_lc::DEFAULT_PROVIDER.install_default();
-    }
-}
 
 /// A key that verifies signatures. The key decides the algorithm, never the token.
 pub(super) struct Key {

@@ -115,6 +115,28 @@ impl<C> Jwt<C> {
         Self::new(&JwtSettings::from_values(values)?)
     }
 
+    /// Uses the keys of a service, by the name of its package. That service can issue tokens, and all
+    /// others can only verify them. `doudou run`, `compose` and `deploy` provide the keys.
+    ///
+    /// ```no_run
+    /// # struct Me;
+    /// // The same line in `accounts`, and in each service that accepts its logins.
+    /// let tokens = doudou_rt::Jwt::<Me>::issued_by("accounts")?;
+    /// # Ok::<(), doudou_rt::ConfigError>(())
+    /// ```
+    ///
+    /// `JWT_LIFETIME`, `JWT_ROLES_CLAIM` and `JWT_SCOPES_CLAIM` apply.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a variable is invalid, or if no key of that service is known.
+    #[cfg(feature = "identity")]
+    pub fn issued_by(service: &str) -> Result<Self, ConfigError> {
+        let keys = crate::identity::keys::Keys::of_process()?;
+        let issuer = JwtSettings::from_env()?.service(service, keys, type_name::<C>());
+        Ok(Self::of(vec![issuer.map_err(|mistakes| ConfigError::Settings { mistakes })?]))
+    }
+
     /// Creates an instance for tests, which reads no variables. All such instances of a process
     /// share a random secret, and accept the tokens of [`signed_in`](crate::testing::signed_in).
     #[must_use]

@@ -1,8 +1,7 @@
 //! The service's own secrets and keys.
 
 use std::collections::BTreeSet;
-use std::hash::{BuildHasher, RandomState};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jsonwebtoken::jwk::{AlgorithmParameters, Jwk};
@@ -10,11 +9,12 @@ use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::keys::{self, Key, select_backend};
+use super::keys::{self, Key};
 use super::kind::Kind;
 use super::refusal::Refusal;
 use super::rules::Rules;
 use super::token::Token;
+use crate::signing::test_secret;
 
 /// RFC 7518 requires a secret that is as long as the hash.
 const SHORTEST_SECRET: usize = 32;
@@ -95,7 +95,9 @@ pub struct IssueError(pub(super) Failure);
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
-    #[error("issuing a token needs JWT_SECRET, or a private key in JWT_KEY")]
+    #[error(
+        "issuing a token needs JWT_SECRET, or a private key in JWT_KEY; with `issued_by`, only that service issues"
+    )]
     NoKey,
     #[error("the claims of a token must be a struct or a map")]
     NoObject,
@@ -142,11 +144,7 @@ impl Own {
     }
 
     pub(super) fn test(claims: &'static str) -> Self {
-        // The standard library seeds `RandomState` from the system's random source.
-        static SECRET: LazyLock<[[u8; 8]; 4]> =
-            LazyLock::new(|| [0, 1, 2, 3].map(|it| RandomState::new().hash_one(it).to_le_bytes()));
-        select_backend();
-        let pairs = Pair::of_bytes(SECRET.as_flattened()).into_iter().collect();
+        let pairs = Pair::of_bytes(test_secret()).into_iter().collect();
         let names = vec!["test".to_owned()];
         let rules = Rules { issuers: names.clone(), audiences: names, audience_claim: None };
         Self::new(pairs, rules, Duration::from_secs(3600), claims)

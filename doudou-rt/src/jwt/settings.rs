@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::keys::select_backend;
 use super::kind::own_crate;
 use super::own::{Own, Pair};
 use super::provider::{Options, Provider};
@@ -13,6 +12,9 @@ use super::{Issuer, Source};
 use crate::Settings;
 use crate::client::discovery::Discovery;
 use crate::config::{Secret, notice};
+#[cfg(feature = "identity")]
+use crate::identity::keys::{self, Keys};
+use crate::signing::select_backend;
 
 const NO_SECRET: &str = "JWT_SECRET is not set; set it to the output of `openssl rand -hex 32`, or \
     set JWT_KEY to a PEM key, or JWT_PROVIDER to the issuer URL of an OpenID Connect provider";
@@ -87,19 +89,46 @@ impl JwtSettings {
     /// Builds the accepted issuers. `claims` is the path of the claims' type.
     pub(super) fn issuers(&self, claims: &'static str) -> Result<Vec<Issuer>, Mistakes> {
         select_backend();
-        let times = [("JWT_LIFETIME", self.jwt_lifetime), ("JWT_REFRESH", self.jwt_refresh)];
-        let too_short = times.iter().filter(|(_, time)| *time < Duration::from_secs(1));
-        let mistakes = too_short.map(|(name, _)| format!("{name} must be at least 1s")).collect();
+        let mistakes = self.short_times();
         let sources = match self.jwt_provider.is_empty() {
             true => vec![self.own(claims, mistakes)?],
             false => self.providers(mistakes)?,
         };
-        let issuer = |source| Issuer {
+        Ok(sources.into_iter().map(|source| self.issuer(source)).collect())
+    }
+
+    /// Builds the issuer whose keys are those of a service.
+    #[cfg(feature = "identity")]
+    pub(super) fn service(
+        &self,
+        name: &str,
+        keys: &Keys,
+        claims: &'static str,
+    ) -> Result<Issuer, Mistakes> {
+        let own = keys.own.iter().filter(|key| key.service == name).map(|key| &*key.pem);
+        let pem: String = own.chain(keys.public_of(name).map(|key| &*key.pem)).collect();
+        let pairs = Pair::of_pem(&pem).ok_or_else(|| vec![keys::missing(name)])?;
+        let mistakes = self.short_times();
+        if !mistakes.is_empty() {
+            return Err(mistakes);
+        }
+        let names = vec![name.to_owned()];
+        let rules = Rules { issuers: names.clone(), audiences: names, audience_claim: None };
+        Ok(self.issuer(Source::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims)))))
+    }
+
+    fn short_times(&self) -> Mistakes {
+        let times = [("JWT_LIFETIME", self.jwt_lifetime), ("JWT_REFRESH", self.jwt_refresh)];
+        let too_short = times.iter().filter(|(_, time)| *time < Duration::from_secs(1));
+        too_short.map(|(name, _)| format!("{name} must be at least 1s")).collect()
+    }
+
+    fn issuer(&self, source: Source) -> Issuer {
+        Issuer {
             source,
             role_claims: self.role_claims(),
             scope_claims: self.jwt_scopes_claim.clone(),
-        };
-        Ok(sources.into_iter().map(issuer).collect())
+        }
     }
 
     fn rules(&self, issuers: Vec<String>) -> Rules {

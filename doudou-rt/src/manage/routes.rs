@@ -31,6 +31,7 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
     };
     let schemes = route.security.iter().map(|scheme| Html::badge("set", scheme_name(*scheme)));
     let schemes = schemes.chain(route.anonymous.then(|| Html::faint("optional")));
+    let without_schemes = if route.callers().next().is_some() { "only services" } else { "open" };
     let annotations = route.annotations.iter().map(|(key, value)| match *value {
         "" => Html::code(key),
         value => Html::code(format_args!("{key}={value}")),
@@ -41,7 +42,7 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         Html::badge(class, route.method),
         Html::code(root.join(route.path)),
         Html::code(route.name),
-        if route.security.is_empty() { Html::faint("open") } else { Html::words(schemes) },
+        if route.security.is_empty() { Html::faint(without_schemes) } else { Html::words(schemes) },
         Html::words(roles.chain(scopes)),
         Html::words(annotations),
     ]

@@ -61,6 +61,8 @@ impl Server<Layers> {
     }
 
     async fn serve_until_signal(self, config: Config, start: Instant) -> Result<(), ServeError> {
+        #[cfg(feature = "identity")]
+        crate::identity::keys::check(self.services.routes())?;
         let mut signals = signals::Signals::install().map_err(ServeError::Signal)?;
         let sockets = inherited_sockets(&config)?;
         let bound = self.bind_to(config, sockets).await?;

@@ -141,6 +141,14 @@ impl Route {
         Self { is_exposed: true, ..self }
     }
 
+    /// The services that may call, from `#[callers(…)]`. Without any, the caller needn't be one.
+    ///
+    /// They are among the annotations, under the key `#[callers]`.
+    // A field would make `ServeError` so large that clippy warns in users' programs.
+    pub fn callers(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.annotations.iter().filter(|(key, _)| *key == "#[callers]").map(|(_, name)| *name)
+    }
+
     /// The value of an annotation.
     pub fn annotation(&self, key: &str) -> Option<&'static str> {
         self.annotations.iter().find(|(found, _)| *found == key).map(|(_, value)| *value)

@@ -79,10 +79,11 @@ def call(address, path, body=None):
 def await_call(service, address):
     path, answer = CALLS[service]
     wait_until(f"{service} at {address} calls the other", lambda: call(f"{address}:{PORTS[service]}", path) == answer)
+    assert service != "orders" or call(f"{address}:{PORTS[service]}", "/margin") == "600 cents, for orders"
 
 
 def create_workspace():
-    for language, text in blocks("several-services.md", "Create the services") + blocks("several-services.md", "Make a call"):
+    for language, text in blocks("several-services.md", "Create the services") + blocks("several-services.md", "Make a call") + blocks("identity.md"):
         if language == "diff":
             name, *lines = text.splitlines(keepends=True)
             before, after = ["".join(line[1:] for line in lines if line[0] != mark) for mark in "+-"]
@@ -167,6 +168,44 @@ class Scenario:
         assert not [value for value in orders.variables.values() if value in ("ada", "ada_")]
         assert not [path for path in orders.root.rglob("*") if path.name.startswith((".env", "Cargo"))]
         assert not Path(".doudou-inputs").exists()
+
+    @step
+    def new_keys_fail_no_call(self):
+        def keys():
+            variables = self.kubelet.of("orders")[0].container.variables
+            assert "PREVIOUS_CURRENT_NEXT" not in variables
+            return variables["JWT_SERVICE_KEY"], set(variables["JWT_SERVICE_PUBLIC_KEYS"].split(","))
+
+        own, public = keys()
+        deployment = ThreadPoolExecutor().submit(shell, "doudou deploy --all --new-keys")
+        answers = []
+        while not deployment.done():
+            for pod in self.kubelet.of("orders"):
+                try:
+                    answers.append(urllib.request.urlopen(f"http://{pod.address}:6060/margin", timeout=60).status)
+                except urllib.error.HTTPError as error:
+                    answers.append((error.code, pod.container.log.read_text()[-800:]))
+                except OSError:
+                    pass  # The pod doesn't listen yet, or any more.
+            time.sleep(0.02)
+        deployment.result()
+        assert set(answers) == {200}, set(answers)
+        print(len(answers), "calls")
+        self.runs("first")
+        assert keys()[0] != own and len(keys()[1] & public) == 4
+        assert call(f"{self.kubelet.of('stock')[0].address}:6061", "/cost") is None
+
+    @step
+    def keys_that_would_fail_are_refused(self):
+        Path("orders/.env.prod").write_text("JWT_SERVICE_PUBLIC_KEYS=billing:abcd\n")
+        shell("doudou deploy --all", "no public Ed25519 key", code=2)
+        Path("orders/.env.prod").write_text("JWT_SERVICE_KEY=orders:abcd\n")
+        shell("doudou deploy -p stock", "but stock has none", code=2)
+        Path("orders/.env.prod").unlink()
+        kept = ["  podManagementPolicy", "  updateStrategy: { type: OnDelete }\n  podManagementPolicy"]
+        replace("stock/stock_statefulset.yaml", *kept)
+        shell("doudou deploy --all --new-keys", "all pods of stock", code=2)
+        replace("stock/stock_statefulset.yaml", *reversed(kept))
 
     @step
     def the_same_tag_is_rolled_out_and_a_scale_stays(self):
@@ -268,7 +307,7 @@ class Scenario:
             shell("doudou shutdown --all -y")
             assert not self.kubectl("get deployments,statefulsets,services,configmaps -o name")
         assert "stock-public" not in self.kubectl("get httproutes -o name || true")
-        assert self.kubectl("get secrets -o name").split() == ["secret/doudou-gossip", "secret/orders", "secret/stock"]
+        assert self.kubectl("get secrets -o name").split() == ["secret/doudou-gossip", *(f"secret/{name}{end}" for name in PORTS for end in ["", ".keys"])]
         wait_until("all pods have ended", lambda: not self.kubelet.pods)
 
     @step

@@ -162,6 +162,10 @@ class Kubelet(threading.Thread):
             for name, value in found.get("data", {}).items():
                 variables[name] = base64.b64decode(value).decode() if kind == "secret" else value
         for variable in pod.spec["env"]:
+            if reference := variable.get("valueFrom", {}).get("secretKeyRef"):
+                found = self.cluster.request(f"/api/v1/namespaces/{pod.metadata['namespace']}/secrets/{reference['name']}")
+                variables[variable["name"]] = base64.b64decode(found["data"][reference["key"]]).decode()
+                continue
             field = variable.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
             variables[variable["name"]] = {None: variable.get("value", ""), "status.podIP": pod.address}[field]
         return variables

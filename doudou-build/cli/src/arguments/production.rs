@@ -111,6 +111,9 @@ pub(crate) struct Wait {
 pub(crate) struct Deploy {
     #[command(flatten)]
     pub(crate) manifest: ManifestChoice,
+    /// Then replace the keys of all services, without a failed call
+    #[arg(long, requires = "all", conflicts_with_all = ["package", "k8sfile"])]
+    pub(crate) new_keys: bool,
     #[command(flatten)]
     pub(crate) wait: Wait,
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::tooling::OtherPackage;
-use doudou_link::tooling::{Client, Purpose};
+use doudou_link::tooling::{Client, Purpose, STRICT_MOCKS, has_strict_mocks};
 use quote::quote;
 
 use crate::files::TextFile;
@@ -89,14 +89,17 @@ pub(crate) fn link(
     package: &Package,
     folder: &Path,
 ) -> Result<(Client, Files)> {
-    let client = generate(package, Purpose::Link)?;
+    let strict_mocks = linked(workspace, package).is_none() || has_strict_mocks(folder);
+    let client = generate(package, Purpose::Link { strict_mocks })?;
     let root = TextFile::read(&workspace.root.join("Cargo.toml"))?.parse_toml()?;
     let declared = root.get("workspace").and_then(|it| it.get("dependencies")?.get(GENERATOR));
     let generator = match (declared, package.doudou_crates().find_map(Dependency::origin)) {
         (Some(_), _) => "workspace = true".to_owned(),
         (None, origin) => origin.map_or_else(Origin::for_projects, Ok)?.keys(GENERATOR).join(", "),
     };
-    let manifest = manifest(package, &client, folder, "publish = false", true)?
+    let mut extra = "publish = false".to_owned();
+    extra.extend(strict_mocks.then(|| format!("\nmetadata.doudou.{STRICT_MOCKS} = true")));
+    let manifest = manifest(package, &client, folder, &extra, true)?
         + &format!("\n[build-dependencies]\n{GENERATOR} = {{ {generator} }}\n");
     let values = [
         ("package", &*package.name),
@@ -124,7 +127,7 @@ fn generate(package: &Package, purpose: Purpose<'_>) -> Result<Client> {
     Client::generate(&source, purpose, files::temporary()?.path()).context(&package.name)
 }
 
-/// Returns a client's Cargo.toml. `extra` is a further line of `[package]`.
+/// Returns a client's Cargo.toml. `extra` has further lines of `[package]`.
 fn manifest(
     package: &Package,
     client: &Client,
@@ -181,7 +184,9 @@ fn source_keys(dependency: &Dependency, registry: Option<&str>, folder: &Path) -
 
 /// Returns the key `features`, if the client needs any.
 fn features(dependency: &Dependency) -> Vec<String> {
-    let is_needed = |it: &&String| dependency.name != "doudou-rt" || *it == "client-tls";
+    let is_needed = |feature: &&String| {
+        dependency.name != "doudou-rt" || ["client-tls", "identity"].contains(&feature.as_str())
+    };
     let list = output::list(dependency.features.iter().filter(is_needed).map(|it| quoted(it)));
     Vec::from_iter((!list.is_empty()).then(|| format!("features = [{list}]")))
 }

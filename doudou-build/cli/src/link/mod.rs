@@ -56,11 +56,14 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         )?;
     }
     let library = dependency.map_or_else(|| name.replace('-', "_"), Dependency::identifier);
+    let source = OtherPackage::read(caller.folder());
+    let has_feature = |name| source.as_ref().is_some_and(|package| package.has_feature(name));
+    let has_jobs = ["jobs", "logins", "topics"].into_iter().any(has_feature);
     let client = Callee {
         client: format!("{library}::{service}Client"),
         field: identifier(&service.to_snake_case()),
-        runtime: OtherPackage::read(caller.folder())
-            .map_or_else(|| "doudou_rt".to_owned(), |package| package.runtime()),
+        runtime: source.as_ref().map_or_else(|| "doudou_rt".to_owned(), OtherPackage::runtime),
+        outbox: has_jobs.then(|| format!("{}.{}", caller.name, service.to_snake_case())),
     };
     let mut wiring = wiring::plan(caller, &client)?;
     if let Wiring::Edits(code) = &mut wiring {
@@ -94,7 +97,7 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     })
 }
 
-fn explain(caller: &Package, Callee { client, field, runtime }: &Callee, wiring: &Wiring) {
+fn explain(caller: &Package, Callee { client, field, runtime, .. }: &Callee, wiring: &Wiring) {
     let (caller, mock) = (&caller.name, format!("{client}Mock::new()"));
     output::line(match wiring {
         Wiring::Edits(_) => format!(

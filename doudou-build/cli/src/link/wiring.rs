@@ -25,6 +25,7 @@ use crate::outcome::Result;
 use crate::project::{Declared, Package};
 
 /// The client that the caller gets.
+#[derive(Clone)]
 pub(super) struct Callee {
     /// The path of its type.
     pub(super) client: String,
@@ -32,6 +33,15 @@ pub(super) struct Callee {
     pub(super) field: String,
     /// The caller's name for doudou-rt.
     pub(super) runtime: String,
+    /// The name of its outbox, if the caller has jobs.
+    pub(super) outbox: Option<String>,
+}
+
+impl Callee {
+    /// Returns the expression for a client and the worker of its outbox.
+    fn with_outbox(&self, client: &str) -> Option<String> {
+        Some(format!("{}::client::outbox({:?}, {client})", self.runtime, self.outbox.as_ref()?))
+    }
 }
 
 pub(super) enum Wiring {
@@ -118,6 +128,11 @@ fn edit(
             return Err(format!("`{name}` has a constructor"));
         }
     }
+    // Tests get an outbox exactly if `main` does, so that `.later` fails in both or in neither.
+    let has_db = items
+        .iter()
+        .any(|(_, item)| matches!(&**item, Item::Fn(function) if serves_with_db(function, &name)));
+    let callee = &Callee { outbox: callee.outbox.clone().filter(|_| has_db), ..callee.clone() };
     let mut is_served = false;
     for (path, file) in sources {
         let Ok(code) = file.parse_rust().map(|it| it.to_token_stream()) else { continue };
@@ -139,7 +154,9 @@ fn edit(
                 }
                 None => {
                     let Callee { client, field, .. } = callee;
-                    add_value(file, &literal, &format!("{field}: {client}Mock::new().into()"));
+                    let mock = format!("{client}Mock::new().into()");
+                    let mock = callee.with_outbox(&mock).map_or(mock, |pair| pair + ".0");
+                    add_value(file, &literal, &format!("{field}: {mock}"));
                 }
                 Some(Item::Fn(function)) => {
                     discover(file, function, &literal, callee).ok_or_else(obstacle)?;
@@ -196,6 +213,14 @@ fn append(file: &mut TextFile, braces: &Group, entry: &str) {
     file.insert(close - outer.len(), &format!("{inner}{entry},\n"));
 }
 
+/// Whether a function creates the state with `db: db.clone()`, and so has a `db` for a worker.
+fn serves_with_db(function: &ItemFn, state: &str) -> bool {
+    let literals = tokens::literals(function.to_token_stream(), state);
+    let mut fields = literals.into_iter().filter_map(|literal| literal.fields);
+    fields
+        .any(|braces| !tokens::calls(braces.stream(), &["db", ":", "db", ".", "clone"]).is_empty())
+}
+
 /// Creates the client in the function that creates the state and the server. Returns `None` if the
 /// function has another shape.
 fn discover(
@@ -229,7 +254,13 @@ fn discover(
     let can_fail = tokens::mentions(function.sig.output.to_token_stream(), "Result");
     let check = if can_fail { "?" } else { ".expect(\"can't create the HTTP client\")" };
     let value = format!("{client}::discover({registry}.clone()){check}");
-    if tokens::mentions(function.to_token_stream(), field) || *field == registry {
+    let is_taken = tokens::mentions(function.to_token_stream(), field) || *field == registry;
+    if let Some(pair) = callee.with_outbox(&value) {
+        let variable = if is_taken { format!("{field}_client") } else { field.clone() };
+        lines.push(format!("let ({variable}, {field}_calls) = {pair};"));
+        add_value(file, state, &if is_taken { format!("{field}: {variable}") } else { variable });
+        file.insert(server.span().byte_range().end, &format!(".jobs({field}_calls, db.clone())"));
+    } else if is_taken {
         add_value(file, state, &format!("{field}: {value}"));
     } else {
         lines.push(format!("let {field} = {value};"));

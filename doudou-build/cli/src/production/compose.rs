@@ -13,14 +13,15 @@ use serde_json::{Value, json};
 use super::image::{self, Dockerfile};
 use super::service::{Service, System, Variables};
 use super::settings::{self, GOSSIP_KEY};
-use super::{database, random, routes};
+use super::{database, routes};
 use crate::arguments::production::Compose;
 use crate::gateway::{self, Table};
+use crate::keys::{self, Rings};
 #[cfg(unix)]
 use crate::outcome::Context;
 use crate::outcome::{Result, failure};
 use crate::project::Workspace;
-use crate::{files, output};
+use crate::{files, output, random};
 
 /// The default profile. It isn't `prod`, so that a trial doesn't reach the database of production.
 const PROFILE: &str = "compose";
@@ -67,8 +68,9 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
         ports: BTreeSet::new(),
     };
     let key = project.kept_secret("_gossip", GOSSIP_KEY, random::gossip_key)?;
+    let rings = project.kept_rings()?;
     for service in &system.services {
-        project.add(service, &key)?;
+        project.add(service, &key, &rings)?;
     }
     project.add_proxy(arguments.web.as_deref())?;
     project.warn_of_left_volumes(root);
@@ -83,7 +85,7 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
 }
 
 impl<'a> Project<'_, 'a> {
-    fn add(&mut self, service: &Service<'a>, gossip_key: &str) -> Result<()> {
+    fn add(&mut self, service: &Service<'a>, gossip_key: &str, rings: &Rings) -> Result<()> {
         let (workspace, name, port) = (self.system.workspace, &service.name, service.port());
         let mut environment = self.system.environment(service);
         let mut secret = Variables::new();
@@ -125,6 +127,9 @@ impl<'a> Project<'_, 'a> {
         }
         service.settings.check_secret()?;
         secret.extend(settings::values(&service.settings.secret));
+        secret.extend(
+            rings.variables(&service.package.name, service.settings.value(keys::PUBLIC_KEYS))?,
+        );
         // `environment` would override `env_file`.
         environment.retain(|name, _| !secret.contains_key(name));
         service.settings.note_missing(|it| environment.contains_key(it) || secret.contains_key(it));
@@ -231,6 +236,23 @@ impl<'a> Project<'_, 'a> {
         self.document["volumes"][&name] = json!({});
         container["depends_on"][&name] = json!({"condition": "service_healthy"});
         Ok(format!("{scheme}://app:{password}@{name}/app"))
+    }
+
+    /// Returns the keys of the services, if they need any and the profile has none.
+    fn kept_rings(&mut self) -> Result<Rings> {
+        let System { workspace, services, .. } = self.system;
+        let owners = services
+            .iter()
+            .map(|service| (&*service.name, service.settings.value(keys::OWN_KEY).is_some()));
+        let mut rings = Rings::default();
+        if keys::are_used(workspace) && keys::are_generated(owners)? {
+            for Service { name, package, .. } in services {
+                let ring =
+                    self.kept_secret(&format!("_keys-{name}"), keys::RING, keys::new_ring)?;
+                rings.0.insert(package.name.clone(), ring);
+            }
+        }
+        Ok(rings)
     }
 
     /// Returns a secret that an earlier run has generated, or a new one. A database keeps its first

@@ -7,7 +7,6 @@ mod database;
 mod image;
 mod kubernetes;
 mod push;
-mod random;
 mod routes;
 mod service;
 mod settings;

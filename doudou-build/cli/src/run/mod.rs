@@ -221,11 +221,12 @@ impl Session<'_> {
         &mut self,
         failed: impl Fn(Failure, bool) -> Result<()>,
     ) -> Result<Vec<String>> {
+        let rings = crate::keys::Rings::of_development(self.workspace)?;
         let outdated: Vec<_> = self.services.iter_mut().filter(|it| it.outdated).collect();
         if let Some(cluster) = &mut self.cluster {
             outdated.iter().try_for_each(|it| cluster.reserve(it.name(), it.host()))?;
         }
-        let start = |it: &mut Service<'_>| it.start(self.cluster.as_ref());
+        let start = |it: &mut Service<'_>| it.start(self.cluster.as_ref(), &rings);
         let mut starting: Vec<_> = outdated.into_iter().map(|it| (start(it), it)).collect();
         // A start that hangs must not block the edit that repairs it.
         let edited = || !self.arguments.once && self.watcher.has_changes();

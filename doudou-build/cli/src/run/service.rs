@@ -19,6 +19,7 @@ use super::platform::{SHARES_SOCKET, Socket};
 use super::process::{self, Process};
 use super::watch::{Stamp, stamp};
 use crate::arguments::Run;
+use crate::keys::{OWN_KEY, PUBLIC_KEYS, Rings};
 use crate::outcome::{Context, Result, failure};
 use crate::project::Package;
 use crate::{files, output, port};
@@ -190,7 +191,7 @@ impl<'a> Service<'a> {
     }
 
     /// Starts a new process. The old one keeps answering until [`finish`](Self::finish).
-    pub(super) fn start(&mut self, cluster: Option<&Cluster>) -> Result<Start> {
+    pub(super) fn start(&mut self, cluster: Option<&Cluster>, rings: &Rings) -> Result<Start> {
         let name = &self.name.clone();
         let program = self.program.clone().ok_or_else(|| failure!("{name} is not built"))?;
         let mut config = self.package.settings()?;
@@ -213,6 +214,10 @@ impl<'a> Service<'a> {
         self.starts += 1;
         let listener = moved.as_ref().unwrap_or(&self.listener);
         let mut command = self.command(&program, listener.port, &config);
+        let read = |name| doudou_rt::config::try_var(name).ok()?;
+        if let [None, listed] = self.package.in_folder(|| [OWN_KEY, PUBLIC_KEYS].map(read))? {
+            command.envs(rings.variables(&self.package.name, listed.as_deref())?);
+        }
         if let Some(cluster) = cluster {
             cluster.configure(name, &mut command);
         }

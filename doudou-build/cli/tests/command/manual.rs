@@ -266,6 +266,8 @@ fn the_guide_on_several_services_works() {
     // The mock must compile for all kinds of arguments and results.
     let methods = "pub trait Stock {
         async fn post_note(&self, note: serde_json::Value) -> doudou_rt::Result<()>;
+        async fn post_draft(&self, #[body] book: Option<Book>) -> doudou_rt::Result<()>;
+        async fn post_scan(&self, #[body] page: Vec<u8>) -> doudou_rt::Result<()>;
         async fn post_cover(&self, file: doudou_rt::Upload) -> doudou_rt::Result<doudou_rt::Download>;
         async fn get_sales(&self) -> doudou_rt::Result<doudou_rt::EventStream<Book>>;";
     folder.replace("stock/src/svc.rs", "pub trait Stock {", methods);
@@ -273,6 +275,43 @@ fn the_guide_on_several_services_works() {
     assert_has(&folder.run(101, build), &["uses `serde_json`", "`doudou generate -p stock`"]);
     folder.expect(0, "doudou generate -p stock", &["Wrote stock/client/Cargo.toml"]);
     folder.run(0, build);
+}
+
+#[test]
+fn the_guide_on_identity_works() {
+    let port = free_ports(17_700);
+    let mut reader =
+        Reader { folder: Folder::empty(), name: "bookshop", port, running: None, jobs: Vec::new() };
+    let blocks =
+        [&reader.blocks("guides/several-services.md")[..1], &reader.blocks("guides/identity.md")]
+            .concat();
+    for block in blocks {
+        // With jobs, `link` also writes an outbox.
+        let block = block
+            .replace("$ doudou link", "$ cargo add -p orders doudou-rt -F jobs\n$ doudou link");
+        let names =
+            [("orders", "sales"), ("Orders", "Sales"), ("stock", "shelf"), ("Stock", "Shelf")];
+        reader.follow_block(&names.iter().fold(block, |text, (old, new)| text.replace(old, new)));
+    }
+    reader.running = None;
+    let call = "Ok(self.shelf.get_cost().await?)";
+    let later =
+        "self.shelf.add_book(shelf_client::svc::NewBook { title: \"Emma\".into(), price: 1 })";
+    reader.folder.replace(
+        "sales/src/sales.rs",
+        call,
+        &format!("{later}.later(&self.db).await?; {call}"),
+    );
+    reader.run("doudou run --all\nwatching for changes");
+    assert_has(&get(port, "/margin").unwrap(), &["200 "]);
+    wait_until(|| get(port + 1, "/books").unwrap().contains("Emma"));
+    assert_has(&reader.folder.read("sales/tests/api.rs"), &["outbox("]);
+    reader.run("cargo test --test api");
+
+    let start = "cd shelf && GDD_PORT=0 \"$CARGO_TARGET_DIR\"/debug/shelf";
+    reader.folder.expect(1, start, &["JWT_SERVICE_PUBLIC_KEYS has no key of `sales`"]);
+    let output = reader.folder.run(1, &format!("export JWT_SERVICE_KEY=shelf:hunter2; {start}"));
+    assert!(output.contains("must be NAME:KEY") && !output.contains("hunter2"), "{output}");
 }
 
 #[test]

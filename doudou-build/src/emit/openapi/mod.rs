@@ -168,7 +168,7 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     if method.deprecated {
         operation.set("deprecated", true);
     }
-    security::describe(method, &mut operation);
+    security::describe(&schemas.service.callee(), method, &mut operation);
     operation
 }
 

@@ -92,8 +92,8 @@ fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> 
     let is_keyed = method.idempotency_key.is_some();
     let refusals = [
         (schemas.service.invalid_status, !method.params.is_empty() || is_keyed),
-        (401, !method.security.is_empty()),
-        (403, !method.roles.is_empty() || !method.scopes.is_empty()),
+        (401, !method.security.is_empty() || !method.callers.is_empty()),
+        (403, [&method.roles, &method.scopes, &method.callers].iter().any(|list| !list.is_empty())),
         (409, is_keyed),
         (422, is_keyed),
     ];

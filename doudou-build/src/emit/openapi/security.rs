@@ -6,11 +6,19 @@ use super::node::{Node, object};
 use super::schema::component_key;
 use crate::model::{Method, Scheme};
 
+/// The name of the scheme of `#[callers]`.
+const SERVICE: &str = "service";
+
 /// Returns the schemes in use by name, or `None` if all methods are public.
 pub(super) fn schemes(methods: &[&Method]) -> Option<Node> {
     let used: BTreeSet<&Scheme> = methods.iter().flat_map(|method| &method.security).collect();
     let described = used.into_iter().map(|scheme| (name(scheme), describe_scheme(scheme)));
-    let described: Vec<_> = described.collect();
+    let mut described: Vec<_> = described.collect();
+    if methods.iter().any(|method| !method.callers.is_empty()) {
+        let header = Scheme::ApiKey { place: "header", name: "X-Service-Token".into() };
+        let text = "A JSON Web Token from a service in `x-callers`, for the audience `x-audience`";
+        described.push((SERVICE.to_owned(), describe_scheme(&header).with("description", text)));
+    }
     (!described.is_empty()).then_some(Node::Object(described))
 }
 
@@ -45,11 +53,17 @@ fn describe_scheme(scheme: &Scheme) -> Node {
     }
 }
 
-/// Adds the accepted schemes, the roles and the scopes to an operation.
-pub(super) fn describe(method: &Method, operation: &mut Node) {
-    if !method.security.is_empty() {
-        let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));
-        operation.set("security", Node::list(any.chain(method.anonymous.then(object))));
+/// Adds the accepted schemes, the callers, the roles and the scopes to an operation.
+pub(super) fn describe(service: &str, method: &Method, operation: &mut Node) {
+    let any = method.security.iter().map(|scheme| object().with(&name(scheme), Node::list([])));
+    let any = any.chain((method.anonymous || method.security.is_empty()).then(object));
+    if !method.callers.is_empty() {
+        operation
+            .set("security", Node::list(any.map(|needed| needed.with(SERVICE, Node::list([])))));
+        operation.set("x-callers", Node::list(method.callers.iter().map(Node::from)));
+        operation.set("x-audience", format!("call:{service}"));
+    } else if !method.security.is_empty() {
+        operation.set("security", Node::list(any));
     }
     if !method.roles.is_empty() {
         operation.set("x-roles", Node::list(method.roles.iter().map(Node::from)));
@@ -65,8 +79,10 @@ pub(super) fn forbidden(method: &Method) -> String {
     let roles =
         (!method.roles.is_empty()).then(|| format!("the role {}", method.roles.join(" or ")));
     let scopes = method.scopes.iter().map(|scope| format!("the scope {scope}"));
+    let callers =
+        (!method.callers.is_empty()).then(|| format!("the key of {}", method.callers.join(" or ")));
     format!(
         "The caller needs {}",
-        roles.into_iter().chain(scopes).collect::<Vec<_>>().join(" and ")
+        roles.into_iter().chain(scopes).chain(callers).collect::<Vec<_>>().join(" and ")
     )
 }

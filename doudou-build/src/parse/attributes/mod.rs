@@ -164,6 +164,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The caller needs all of these scopes; otherwise the response is a 403.",
     ),
     spec(
+        "callers",
+        &[Target::Trait, Target::Method],
+        "#[callers(\"orders\", \"billing\")]",
+        "Only the services of these packages may call, in addition to any `#[security]`. It needs \
+         the feature `identity`.",
+    ),
+    spec(
         "annotation",
         &[Target::Trait, Target::Method],
         "#[annotation(audit = \"full\")]",

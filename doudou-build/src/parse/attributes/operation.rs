@@ -23,6 +23,9 @@ pub(crate) struct OperationSyntax {
     pub(crate) scopes: Option<Vec<String>>,
     /// Span of `#[scopes]`.
     pub(crate) scopes_at: Option<Span>,
+    pub(crate) callers: Option<Vec<String>>,
+    /// Span of the own `#[expose]` or `#[callers]`.
+    reach_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) exposure: Option<Exposure>,
     pub(crate) annotations: Vec<(String, String)>,
@@ -49,6 +52,9 @@ impl OperationSyntax {
     }
 
     fn take(&mut self, name: &str, attribute: &Attribute) -> Result<(), Finding> {
+        if matches!(name, "expose" | "callers") {
+            self.reach_at = Some(attribute.span());
+        }
         match name {
             "security" => {
                 let (schemes, has_none) = security(attribute)?;
@@ -63,6 +69,7 @@ impl OperationSyntax {
                 self.scopes_at = Some(attribute.span());
                 once(&mut self.scopes, attribute, scopes(attribute)?)
             }
+            "callers" => once(&mut self.callers, attribute, callers(attribute)?),
             "summary" => once(&mut self.summary, attribute, text(attribute)?),
             "idempotency_key" => {
                 once(&mut self.idempotency_key, attribute, super::idempotency::read(attribute)?)
@@ -113,6 +120,7 @@ impl OperationSyntax {
             security: self.security.or_else(|| inherited.security.clone()),
             roles: self.roles.or_else(|| inherited.roles.clone()),
             scopes: self.scopes.or_else(|| inherited.scopes.clone()),
+            callers: self.callers.or_else(|| inherited.callers.clone()),
             tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
             annotations,
             exposure: self.exposure.or(inherited.exposure),
@@ -120,8 +128,14 @@ impl OperationSyntax {
         }
     }
 
-    /// Rejects `#[roles]` and `#[scopes]` without `#[security]`.
+    /// Rejects `#[roles]` and `#[scopes]` without `#[security]`, and `#[callers]` with `#[expose]`.
     pub(crate) fn check(&self, findings: &mut Vec<Finding>) {
+        let is_exposed = self.exposure.is_some_and(|exposure| exposure != Exposure::Private);
+        if let Some(span) = self.reach_at.filter(|_| is_exposed && self.callers.is_some()) {
+            let message = "a method with `#[callers]` can't be public";
+            let help = "give it `#[expose(false)]`, or put each attribute only on its own methods";
+            findings.push(Finding::new(span, message, "").with_help(help));
+        }
         let open = self.security.as_ref().is_none_or(Vec::is_empty);
         for (span, kind) in [(self.roles_at, "role"), (self.scopes_at, "scope")] {
             let Some(span) = span else { continue };
@@ -174,6 +188,17 @@ fn scopes(attribute: &Attribute) -> Result<Vec<String>, Finding> {
     }
     let message = "a scope is one word of ASCII characters, without quotes and backslashes";
     Err(Finding::over(attribute, message, "").with_help("write `#[scopes(\"read\", \"write\")]`"))
+}
+
+/// Reads `#[callers("orders", "billing")]`.
+fn callers(attribute: &Attribute) -> Result<Vec<String>, Finding> {
+    let callers = texts(attribute)?;
+    let is_legal = |letter: char| letter.is_alphanumeric() || "-_".contains(letter);
+    if callers.iter().all(|name| name.chars().all(is_legal)) {
+        return Ok(callers);
+    }
+    Err(Finding::over(attribute, "a caller is the name of a package", "")
+        .with_help("write `#[callers(\"orders\", \"billing\")]`"))
 }
 
 fn in_quotes(attribute: &Attribute, what: &str) -> Finding {
@@ -352,6 +377,8 @@ mod tests {
         assert_eq!(read("#[security(none)]").unwrap().security, Some(Vec::new()));
         for (wrong, expected) in [
             ("#[security]", "takes authentication schemes"),
+            ("#[expose] #[callers(\"orders\")]", "can't be public"),
+            ("#[callers(\"orders, stock\")]", "the name of a package"),
             ("#[security()]", "isn't an authentication scheme"),
             ("#[security(baerer)]", "did you mean `bearer`?"),
             ("#[security(basic | none)] #[roles(\"A\")]", "authentication is optional"),

@@ -202,6 +202,7 @@ fn read_method(
         // A method with `none` in its `#[security]` does not inherit roles and scopes.
         roles: operation.roles.clone().filter(|_| !operation.has_none).unwrap_or_default(),
         scopes: operation.scopes.clone().filter(|_| !operation.has_none).unwrap_or_default(),
+        callers: operation.callers.clone().unwrap_or_default(),
         annotations: operation.annotations.clone(),
         idempotency_key: operation.idempotency_key,
         tool: operation.tool.clone().map(|tool| if tool.is_empty() { name.clone() } else { tool }),

@@ -90,24 +90,30 @@ pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Work
 
 /// Returns the job that makes a call.
 pub(super) fn job(request: Request, mode: ReadMode, reads: Reads, decode: Decode<'_>) -> Job {
-    let Some(outbox) = request.outbox() else {
-        return refused(
-            "its client has no outbox. Make one with `doudou_rt::client::outbox(name, client)`, \
-             after you have set the credentials",
-        );
-    };
-    if mode.is_streamed() {
-        return refused("its result is a download or an event stream. Make the call from a job");
-    }
-    let scope = Scope { name: request.template(outbox.base_url), contains: has_route };
-    match Stored::new(request, outbox.base_url) {
-        Ok(mut stored) => {
-            stored.redirects = matches!(mode, ReadMode::Declared(it) if it.variants.iter().any(|it| *it.statuses.end() >= 300));
-            let payload = Payload { request: stored, result: Outline::new(mode, reads, decode) };
-            Job::new(outbox.name.clone(), &payload).within(scope)
+    match store(request, mode) {
+        Ok((name, scope, request)) => {
+            let payload = Payload { request, result: Outline::new(mode, reads, decode) };
+            Job::new(name, &payload).within(scope)
         }
         Err(reason) => refused(&reason),
     }
+}
+
+/// Returns the kind, the scope and the stored form of a call, or why it can't be stored.
+pub(super) fn store(request: Request, mode: ReadMode) -> Result<(String, Scope, Stored), String> {
+    let outbox = request.outbox().ok_or(
+        "its client has no outbox. Make one with `doudou_rt::client::outbox(name, client)`, \
+         after you have set the credentials: in `main`, and for a mock in tests",
+    )?;
+    if mode.is_streamed() {
+        return Err("its result is a download or an event stream. Make the call from a job".into());
+    }
+    let scope = Scope { name: request.template(outbox.base_url), contains: has_route };
+    let mut stored = Stored::new(request, outbox.base_url)?;
+    let is_redirect = |variant: &Variant| *variant.statuses.end() >= 300;
+    stored.redirects =
+        matches!(mode, ReadMode::Declared(expected) if expected.variants.iter().any(is_redirect));
+    Ok((outbox.name.clone(), scope, stored))
 }
 
 /// Whether a stored call matches a template such as `POST /orders/*`.

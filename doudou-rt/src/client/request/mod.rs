@@ -413,6 +413,14 @@ impl Request {
         for (name, value) in &identity.headers {
             self.inner.headers.entry(name).or_insert_with(|| value.clone());
         }
+        #[cfg(feature = "identity")]
+        match identity.signer.as_ref().and_then(|signer| signer.token().transpose()) {
+            Some(Ok(token)) => {
+                self.inner.headers.insert(crate::identity::X_SERVICE_TOKEN, token);
+            }
+            Some(Err(reason)) => self.refuse(&reason),
+            None => {}
+        }
         self.join();
         for (name, key) in &identity.query {
             self.push_query(name, key);

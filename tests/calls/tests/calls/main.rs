@@ -23,6 +23,7 @@ macro_rules! on_each {
 
 #[path = "../../../data/tests/data/counter.rs"]
 mod counter;
+mod callers;
 mod keys;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use super::choice::{self, Choice};
-use super::kubectl::{Kubectl, Lookup};
+use super::identity::Identities;
+use super::kubectl::Kubectl;
 use super::release::{Manifest, Release};
 use super::rollout::{self, Rollout};
 use super::workload::{self, Live};
@@ -18,7 +19,18 @@ pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
     let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&way_back));
     choice::with(&arguments.manifest, |choice| match choice {
-        Choice::Services(system, services) => apply_services(system, services, &wait),
+        Choice::Services(system, services) => {
+            let keys = Identities::plan(system, false)?;
+            if !arguments.new_keys {
+                return apply_services(system, services, keys, &wait);
+            }
+            keys.check_replaceable()?;
+            // Keys may shift only once all pods have the present ones.
+            apply_services(system, services, keys, &wait)?;
+            output::note("if the next rollout doesn't finish, deploy again without --new-keys");
+            let wait = |rollouts| rollout::wait(rollouts, &timeout, None);
+            apply_services(system, services, Identities::plan(system, true)?, &wait)
+        }
         Choice::File(path, kubectl) => wait(apply_file(path, &kubectl)?),
     })
 }
@@ -27,6 +39,7 @@ pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
 fn apply_services<'a>(
     system: &System<'a>,
     services: &[(&Service<'a>, Kind)],
+    keys: Identities<'_, '_>,
     wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
 ) -> Result<()> {
     let (mut releases, mut others) = (Vec::new(), Vec::new());
@@ -56,12 +69,16 @@ fn apply_services<'a>(
     }
     gossip::warn(system, services)?;
     gossip::warn_of_lost_key(system, services)?;
+    let versions = keys.save()?;
+    for (service, release) in &mut releases {
+        release.use_keys(service, versions.get(&service.name));
+    }
 
     let (at, mut rollouts) = (chrono::Utc::now().timestamp_millis(), Vec::new());
     for group in order::callees_first(releases) {
         wait(std::mem::take(&mut rollouts))?;
         for release in group {
-            create_namespace(&release.manifest.own_kubectl())?;
+            release.manifest.own_kubectl().create_namespace()?;
             rollouts.extend(release.apply(at)?);
         }
     }
@@ -86,17 +103,8 @@ fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
             live.name_other(&kubectl);
         }
     }
-    create_namespace(kubectl)?;
+    kubectl.create_namespace()?;
     let name = path.file_name().filter(|_| path.is_file());
     kubectl.apply(&name.map_or("manifests.yaml".into(), |it| it.to_string_lossy()), &documents)?;
     Ok(Rollout::all(kubectl, &documents, None))
-}
-
-fn create_namespace(kubectl: &Kubectl) -> Result<()> {
-    match kubectl.namespace() {
-        Some(name) if matches!(kubectl.get("namespace", name)?, Lookup::Missing) => {
-            kubectl.run(&["create", "namespace", name])
-        }
-        _ => Ok(()),
-    }
 }

@@ -7,10 +7,9 @@ use super::kubectl::Kubectl;
 use super::manifest::GOSSIP_SECRET;
 use super::secret::Secret;
 use crate::outcome::Result;
-use crate::production::random;
 use crate::production::service::{Kind, Service, System};
 use crate::production::settings::GOSSIP_KEY;
-use crate::{files, output};
+use crate::{files, output, random};
 
 /// The origin of a node's key.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

@@ -149,6 +149,15 @@ impl Kubectl {
         }
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
+
+    pub(super) fn create_namespace(&self) -> Result<()> {
+        match self.namespace() {
+            Some(name) if matches!(self.get("namespace", name)?, Lookup::Missing) => {
+                self.run(&["create", "namespace", name])
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
 /// Whether kubectl failed because the server gave a reason such as `NotFound`.

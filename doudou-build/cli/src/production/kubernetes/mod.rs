@@ -8,6 +8,7 @@ mod deploy;
 mod documents;
 mod gossip;
 mod history;
+mod identity;
 mod image_edit;
 mod kubectl;
 pub(super) mod manifest;

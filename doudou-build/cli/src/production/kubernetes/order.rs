@@ -1,13 +1,28 @@
 //! The order of a rollout. A new caller may need what only the new version of its callee has.
 
-use crate::output;
-use crate::production::service::Service;
+use regex::Regex;
 
-/// Whether a service depends on the client that `doudou link` made for another.
+use crate::production::service::Service;
+use crate::{files, keys, output};
+
+/// Whether a service uses the client that `doudou link` made for another.
 pub(super) fn calls(caller: &Service<'_>, callee: &Service<'_>) -> bool {
     let client = format!("{}-client", callee.package.name);
     let mut dependencies = caller.package.dependencies.iter();
-    caller.name != callee.name && dependencies.any(|it| it.name == client && it.kind.is_none())
+    let dependency =
+        dependencies.find(|dependency| dependency.name == client && dependency.kind.is_none());
+    // With identity, a service may want the crate only for the type of the claims.
+    dependency.filter(|_| caller.name != callee.name).is_some_and(|dependency| {
+        !keys::are_used_by(callee.package) || may_name_client(caller, &dependency.identifier())
+    })
+}
+
+/// Whether a service's source takes a client or everything from a crate, or renames the crate.
+fn may_name_client(service: &Service<'_>, library: &str) -> bool {
+    let pattern = Regex::new(&format!(r"\b{library}\b[^;]*(Client\b|\*|\bas\b)"));
+    let sources = files::rust_files(&service.package.folder().join("src"));
+    let mut texts = sources.iter().flat_map(std::fs::read_to_string);
+    texts.any(|text| pattern.as_ref().is_ok_and(|pattern| pattern.is_match(&text)))
 }
 
 /// Splits services, each with its work, into groups. A group calls only those before it, unless

@@ -9,7 +9,6 @@ use fnv::FnvHasher;
 use serde_json::{Value, json};
 
 use super::documents::{self, id, items, name, set, text};
-use super::gossip;
 use super::history::{History, Record, SECRETS, SERVICE};
 use super::kubectl::Kubectl;
 use super::manifest::{self, GOSSIP_SECRET, NODES};
@@ -17,6 +16,7 @@ use super::rollout::Rollout;
 use super::secret::Secret;
 use super::variables::{check_root, check_secret, warn_of_hidden};
 use super::workload::{self, Live};
+use super::{gossip, identity};
 use crate::outcome::{Result, failure};
 use crate::production::service::{Kind, Service, System, Variables};
 use crate::production::settings;
@@ -40,6 +40,8 @@ pub(super) struct Release {
     /// The service's secret, if its pods read it and no document creates it.
     secret: Option<Secret>,
     uses_gossip_key: bool,
+    /// The version of the secret with the service's keys.
+    keys: Option<String>,
     settings: Option<Value>,
     routes: Vec<Value>,
     history: History,
@@ -147,7 +149,18 @@ impl Release {
             documents.insert(0, settings.clone());
             *position += 1;
         }
-        Ok(Self { manifest, secret, uses_gossip_key, settings, routes, history })
+        Ok(Self { manifest, secret, uses_gossip_key, keys: None, settings, routes, history })
+    }
+
+    /// Gives the pods the service's keys, if it has a secret with them.
+    pub(super) fn use_keys(&mut self, service: &Service<'_>, version: Option<&String>) {
+        let workload = &mut self.manifest.documents[self.manifest.position];
+        if let Some(container) =
+            own_container(workload, &service.name).filter(|_| version.is_some())
+        {
+            identity::refer(service, container);
+        }
+        self.keys = version.cloned();
     }
 
     /// Saves the secrets and applies the documents. `at` identifies the deployment.
@@ -156,7 +169,7 @@ impl Release {
         let Manifest { file, mut documents, position, kubectl, live } = self.manifest;
         let key = self.uses_gossip_key.then(|| gossip::ensure_key(&own));
         let versions = key.into_iter().chain(self.secret.map(|secret| secret.save(&own)));
-        let versions = versions.collect::<Result<Vec<_>>>()?.join(",");
+        let versions = versions.chain(self.keys.map(Ok)).collect::<Result<Vec<_>>>()?.join(",");
         let workload = &mut documents[position];
         if !versions.is_empty() {
             set(workload, &["spec", "template", "metadata", "annotations", SECRETS], versions);

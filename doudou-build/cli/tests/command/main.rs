@@ -6,6 +6,7 @@
 mod built;
 mod compose;
 mod database;
+mod desk;
 mod dockerfile;
 mod gateway;
 mod generate;

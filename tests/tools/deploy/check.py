@@ -236,8 +236,11 @@ class Scenario:
 
     @step
     def public_routes_follow_their_release(self):
-        if not (module := os.environ.get("DOUDOU_GATEWAY_API")):
-            return append(os.environ["DOUDOU_SKIPS"], "deploy::routes\tthe definitions of the Gateway API need Go")
+        if checkout := os.environ.get("DOUDOU_GATEWAY_API"):
+            definition = f"{checkout}/config/crd/standard/gateway.networking.k8s.io_httproutes.yaml"
+        else:
+            definition = f"{HERE}/any_httproute.yaml"
+            append(os.environ["DOUDOU_SKIPS"], "deploy::route_schema\tDOUDOU_GATEWAY_API names no checkout of the Gateway API")
 
         def paths():
             objects = json.loads(self.kubectl("get httproutes -o json"))["items"]
@@ -257,7 +260,7 @@ class Scenario:
         # More than one object can hold.
         push("many", {f"/a{number}": "u8" for number in range(50)} | {"/größe/{id}.json": "u8", "/events": "doudou_rt::EventStream<u8>"})
         shell("doudou deploy -p stock", "need the Gateway API", code=2)
-        run("kubectl", "create", "-f", f"{module}/config/crd/standard/gateway.networking.k8s.io_httproutes.yaml")
+        run("kubectl", "create", "-f", definition)
         wait_until("the server knows routes", lambda: not subprocess.run(["kubectl", "get", "httproutes"], capture_output=True).returncode)
         shell("doudou routes --format kubernetes | kubectl apply --dry-run=server -f -", "stock-public-2 created")
         shell("doudou deploy -p stock", "stock-public-2 created")
@@ -278,7 +281,7 @@ class Scenario:
             shell("doudou deploy -p stock", message, code=code)
         Path("stock/.env.prod").unlink()
         shell("doudou rollback -p stock")
-        assert paths() == {"/a49", "/new"} and "shop.example.com" in self.kubectl("get httproutes")
+        assert paths() == {"/a49", "/new"} and "shop.example.com" in self.kubectl("get httproutes -o jsonpath={..spec.hostnames}")
 
     @step
     def a_profile_has_its_own_place(self):

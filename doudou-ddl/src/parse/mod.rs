@@ -46,6 +46,17 @@
 //! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
 //!
 //! Only `Option` fields are nullable. Doc comments become SQL comments.
+//!
+//! # Conditional code
+//!
+//! - The program `doudou-ddl` evaluates `#[cfg]` and `#[cfg_attr]` for this machine's system and
+//!   processor, with the package's default features. Another feature counts as off, with a warning
+//!   until you set `CARGO_FEATURE_<NAME>` to 1 or 0. Set these as the service is built: its tables
+//!   follow its own features. An option that only a build knows, such as `debug_assertions`, counts
+//!   as off, with a warning.
+//! - A feature that guards a type's derive of `Table`, `FromRow`, `Type` or `Value` counts as on in
+//!   each `cfg_attr` of that type, so that its table is never pruned by mistake. A file's `#![cfg]`
+//!   with an unknown option counts as true.
 
 pub(crate) mod bindings;
 mod definition;

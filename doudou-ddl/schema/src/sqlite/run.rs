@@ -53,6 +53,59 @@ pub(super) async fn foreign_tables(
 /// # Errors
 /// [`Error::Conflict`] if SQLite cannot hold a declared table, or if a change would break a view, a
 /// trigger or a full-text index; [`Error::Database`].
+///
+/// # Handwritten rules
+///
+/// A replaced primary key stays as `UNIQUE`, and a declared default replaces the old one. A
+/// handwritten rule that can't stay is named, and needs `--allow-drop`:
+///
+/// - `NOT NULL` on an `Option` field, or `AUTOINCREMENT` without `auto`
+/// - a generated column that the struct lacks or doesn't generate
+/// - `ON CONFLICT` or `COLLATE` of a primary key, `WITHOUT ROWID` with `auto`, or a collation that
+///   differs from the declared one
+/// - a foreign key that is deferred or has other actions than the field's `references`; omit
+///   `references` to keep it
+/// - a rule or index that loses a column, and a check or index expression that reads a column whose
+///   stored form changes
+///
+/// # Changes that would break other objects
+///
+/// No flag allows these. Uses are found by name, so the sync refuses in doubt. A change is refused
+/// because of:
+///
+/// - A view, trigger or handwritten full-text index, if it uses a dropped column, table or index,
+///   or relies on the order or number of columns: an `INSERT` without a column list, or `SELECT *`
+///   in a trigger or a compound view.
+/// - A view or trigger, if it compares, computes with or writes a column whose stored form changes.
+/// - A trigger, if it inserts without a newly required column.
+/// - A full-text index with external content, if a column or table that it reads is renamed, or its
+///   values are cut.
+/// - A virtual table, if an existing column becomes the integer key, which changes the rowids.
+/// - A foreign key of another table, if it would lose its table, its column or that column's
+///   uniqueness.
+/// - A handwritten default, if it lacks the form of the new type, as `'f'` does for a `bool`;
+///   declare `#[dd(default = …)]`.
+///
+/// `--prune` leaves the tables named `<virtual table>_…` if the program lacks the virtual table's
+/// module.
+///
+/// # Conversions
+///
+/// When the type of a column changes, its existing values decide:
+///
+/// - Converted: `t`, `f`, `true` and `false` to `bool`; text that is wholly a number; UUID text to
+///   `binary(16)`; a float to text; an `f32` to another number, with the digits that it shows.
+/// - Cut with `--allow-data-loss`: longer text or bytes, finer times, and spellings such as `007`.
+/// - Rounded with `--allow-data-loss`: fractions; an `f64` below `1e-80` or above `1e100` from or
+///   to text.
+/// - Refused: other text to a number, `bool` or `binary(16)`; an enum to an integer; numbers out of
+///   range; a number, date or JSON to a shorter text.
+/// - Refused: numbers or UUID text to a blob; a blob to text.
+/// - Refused: times with an offset other than UTC; Unix or Julian numbers to times; from or to a
+///   time of day.
+///
+/// Text is not reformatted for a text column, so UUIDs without hyphens need the default
+/// `binary(16)`, not `char(36)`.
 pub async fn plan(
     connection: &mut SqliteConnection,
     desired: &Schema,

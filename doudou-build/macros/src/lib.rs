@@ -224,6 +224,88 @@ pub fn settings(item: TokenStream) -> TokenStream {
 /// Allows `#[dd(…)]` on a table's struct and its fields. Generates no code.
 ///
 /// `doudou-ddl` keeps the struct and the table equal.
+///
+/// `docs/reference/tables.md` in the repository lists the attributes and types. The rules for rarer
+/// cases follow.
+///
+/// # Names that are taken
+///
+/// On MySQL and MariaDB, the name of a foreign key must be unique in the database. If its default
+/// name is taken, a new key gets its own table's name after `fk_`. Unique, plain, full-text and
+/// spatial indexes choose their names in this order. The later ones get their kind, as in
+/// `title_fulltext_idx`.
+///
+/// A name that is still taken, or longer than 64 characters, ends in a hash. An existing foreign
+/// key keeps its name, so the name can depend on the history of the database: state `name = "…"` if
+/// your code matches on it. Adding an index that chooses earlier recreates the other one under its
+/// new name. The keys of tables that can't be read are not seen, so a collision with one fails only
+/// when its statement runs.
+///
+/// The same structs can be installed under several prefixes in one database. If another
+/// installation has a stated name already, the new one gets its own. `name = "owner"` on
+/// `south_book` becomes:
+///
+/// - `owner_` and a hash of the table's name, for foreign keys on MySQL and MariaDB, and for checks
+///   on MySQL
+/// - `south_book_owner`, for indexes and exclusions on PostgreSQL
+///
+/// `sync --reverse` with a prefix leaves out the names that belong to one installation:
+/// `north_book_ibfk_1`, `north_book_chk_1`, the names of sequences, and the `type_name` of an enum
+/// `north_mood`. The existing objects keep them. All installations share an enum type that has a
+/// `type_name`.
+///
+/// # Collations on MySQL and MariaDB
+///
+/// Without `collation`, the database's default decides the collation of a new text column:
+///
+/// - `utf8mb4_general_ci` or `utf8mb4_unicode_ci`, under which all emoji are equal:
+///   `utf8mb4_unicode_520_ci`, unless existing columns have the default.
+/// - Any other utf8mb4 collation: that default.
+/// - A `_ci` collation of latin1, utf8mb3 or another incomplete charset: the general utf8mb4
+///   collation of most columns, or else the server's default, with `unicode_520_ci` in place of
+///   `general_ci`.
+/// - A `_bin` or `_cs` collation of such a charset: `utf8mb4_bin`.
+///
+/// The exception in the first case keeps joins working, because servers refuse to compare two
+/// case-insensitive collations. A new primary or unique key on such a column gets a warning that
+/// names the cure, `#[dd(collation = "utf8mb4_unicode_520_ci")]`.
+///
+/// - Existing columns keep the database's default or a collation from this list.
+/// - A new column of a foreign key or of a full-text index takes the collation of the other columns
+///   in it.
+/// - utf8mb4 needs four bytes per character, so an index on `varchar(255)` doesn't fit a MyISAM or
+///   `COMPACT` table. State a charset or a `prefix`.
+///
+/// # MySQL's structs on PostgreSQL
+///
+/// - `tinyint`, `mediumint`, `int(11)`, `unsigned`, `year`, `double`, `datetime(n)`, `tinytext` to
+///   `longtext`, `blob`, `binary(n)`, `varbinary(n)`: the type that holds the same values.
+/// - `timestamp` on a `DateTime<Utc>`, `time` on a `TimeDelta`: `timestamptz`, `interval`.
+/// - `enum('…')`: the enum type `<table>_<column>_enum`.
+/// - Backticks, `uuid()`, `ifnull`, `curdate()`, `0` and `1` for a boolean: translated.
+/// - A `_bin` collation: `"C"`.
+/// - Another collation of MySQL: none, so upper and lower case differ; use `type = "citext"` to
+///   ignore case.
+/// - `generated` without `stored`: stored before version 18, if an index or a foreign key uses the
+///   column, and if it uses an enum or another custom type or function.
+/// - A `unique` index with a prefix: an index on that prefix.
+/// - `engine`, `charset`, `row_format`, `zerofill`, MySQL's `options` and `partition_by`, spatial
+///   indexes, the prefix of other indexes: no effect; the plan lists them as kept.
+/// - `invisible` columns, `srid`, other clauses in `extra`: refused.
+///
+/// # SQL on SQLite
+///
+/// SQLite runs the structs of both servers, so it must choose where their dialects differ:
+///
+/// - `a || b`: it joins texts. Between conditions, it is `OR`.
+/// - `"name"`: a column, if the table has one of that name. In a comparison such as
+///   `kind = "email"`, it is a text, with a warning.
+/// - `length(a)`: bytes, with a warning. `char_length` and `octet_length` mean the same everywhere.
+/// - `a / 2` on integers: it keeps the fraction, with a warning. `a / 2.0` does so everywhere.
+/// - `LIKE`: it ignores the case of ASCII letters, with a warning. `lower(a) LIKE 'x%'` does so
+///   everywhere.
+/// - A backslash, `%` on fractions, an optional column in `greatest`, `least` or `concat`: a
+///   warning names a portable spelling.
 #[proc_macro_derive(Table, attributes(dd, sqlx))]
 pub fn table(_: TokenStream) -> TokenStream {
     TokenStream::new()

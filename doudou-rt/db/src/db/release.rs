@@ -43,6 +43,63 @@ impl Db {
     ///
     /// A change that cannot be made safe is an [`Error::Schema`] that names the safe steps. An account
     /// that cannot write the record gets a warning, and changes nothing that another version may need.
+    ///
+    /// # Older versions and hotfixes
+    ///
+    /// A version is its service's name, its own name and its tables, so two builds named `0.1.0`
+    /// with other structs are two versions. A version is older than another if its number is lower,
+    /// or else if it appeared first. It undoes nothing in a table that a later version declares in
+    /// another way. As a hotfix, it may add tables, indexes, and columns without a `fill`, but no
+    /// column to the view of a renamed table. A version whose start has failed holds up no other.
+    ///
+    /// The first recorded version also waits for `unrecorded`, which stands for the program that
+    /// used the tables before. In development, a required column of another branch gets a default,
+    /// and with `Db::release` a rename is undone and redone as you switch.
+    ///
+    /// # Callers
+    ///
+    /// - `Db::release` waits for recorded versions, and is recorded. It makes a column stricter
+    ///   unless it is the older version.
+    /// - `Db::sync` waits, but is not recorded. It makes a column stricter only with a `fill`,
+    ///   because it can't tell whether it is the older version.
+    /// - In development, both change nothing while a production version is within its window. A
+    ///   version is recorded without a window, and a column gets stricter if no value is lost.
+    /// - `doudou ddl sync` waits, and makes columns stricter. If versions are recorded, it is
+    ///   recorded as the latest form.
+    ///
+    /// # Records
+    ///
+    /// Each process updates one row a minute, and nothing per request. With a window under three
+    /// minutes, which is for trying things out, it does so three times per window. Times are the
+    /// database's own, in milliseconds since 1970. The last 50 versions of each service are
+    /// remembered. The format's version is 1.
+    ///
+    /// # Refused changes
+    ///
+    /// `docs/reference/releases.md` in the repository lists the common ones. These are refused too
+    /// while a version needs the old form. Each is followed by its safe steps:
+    ///
+    /// - A `fill` that reads a removed column: add a `down`.
+    /// - Change a foreign key from `cascade` or `set null`, or a default to an expression: release
+    ///   code that relies on neither form, then run `doudou ddl sync` with `--ignore-versions`.
+    /// - Widen a column of a foreign key on MySQL or MariaDB: stop the service, and run
+    ///   `doudou ddl sync` with `--ignore-versions`.
+    /// - `rename_from`, when both names exist already: drop the new column, or copy the values and
+    ///   remove the attribute.
+    /// - Add a column and drop one of the same type: state `rename_from` if it is a rename.
+    ///   Otherwise give it a `fill`, use two releases, or run `doudou ddl sync`.
+    /// - Rename from a name that the database never had, while another column or table loses its
+    ///   field or struct: list all former names, latest first: `rename_from = ["cents", "price"]`.
+    /// - Make a column generated or the reverse, or change its expression: add a field with another
+    ///   name.
+    /// - Rename a column that is in the primary key, referenced, computed, or the input of a
+    ///   generated column: rename only the field, with `#[dd(name = "old")]`.
+    /// - Rename an optional column with a default, or one whose default is an expression other than
+    ///   the current time: rename only the field.
+    /// - Rename a column or table again, or reuse its old name, while a rename waits: run
+    ///   `doudou ddl sync` once the versions that need the first are gone. A rename that was rolled
+    ///   back is then given up.
+    /// - On PostgreSQL, widen a column while its table's rename waits: finish the rename first.
     pub fn release<'a>(
         &'a self,
         tables: Tables,

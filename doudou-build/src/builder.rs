@@ -11,6 +11,28 @@ use crate::model::{Case, ExternType};
 use crate::parse::RouteStyle;
 
 /// Selects what is generated and how. Created by [`configure`](crate::configure).
+///
+/// # Sources
+///
+/// `#[cfg]` and `#[cfg_attr]` are evaluated with the package's features and the target; `test` is
+/// always off. The method `cfg` gives the value of any other option.
+///
+/// Documentation can be in line comments, block comments and `#[doc]`, with `include_str!`,
+/// `concat!`, `stringify!` and `env!("CARGO_MANIFEST_DIR")`. Text from another macro is left out,
+/// with a warning.
+///
+/// Sources with CRLF give the same generated files as sources with LF.
+///
+/// # Lints
+///
+/// Lints are allowed in the generated code of services, tables and jobs, whatever the crate denies.
+/// Rust lets no code allow a lint at the level `forbid`, so exactly these lints stay on. The
+/// generator finds them in `[lints]`, the crate root and the compiler's flags, and asks
+/// `clippy-driver` or `rustc` for the other lints of their groups. Generated code passes the usual
+/// ones, such as `unsafe_code`, `missing_docs`, and clippy's `unwrap_used`, `expect_used`, `panic`
+/// and `indexing_slicing`. If another one fails there, set it to `deny`. A broad group such as
+/// `unused` or `clippy::pedantic` is allowed even if it is forbidden; cargo then notes that a
+/// future version of Rust may refuse that.
 #[derive(Debug, Clone, Default)]
 #[must_use = "nothing is generated before `compile` is called"]
 pub struct Builder {
@@ -35,12 +57,71 @@ impl Builder {
     ///
     /// The file is left unchanged while the service has errors, and in a published package. It is
     /// an error if the file exists and was not generated.
+    ///
+    /// # Names
+    ///
+    /// A type name that the client needs itself gets the service's name as a prefix: `Response`
+    /// becomes `ShopResponse`. Methods and parameters such as `then` and `constructor` get a final
+    /// `_`.
+    ///
+    /// `#[hidden]` methods are included, as in the Rust client.
+    ///
+    /// # Path parameters
+    ///
+    /// A path parameter can't change the route or the host. A value that is empty, has a `.` or
+    /// `..` segment, or would make the path start with `//` is a `TypeError`.
+    ///
+    /// # Error bodies
+    ///
+    /// A variant with its own `#[body]` is recognized by its status, media type, required headers
+    /// and required fields. With `#[errors(T)]`, all other errors have no `code`, and `body` is the
+    /// `T`, or `undefined` if the response isn't one. The `fields` of an `ApiError` are filled only
+    /// from problem details.
     pub fn typescript(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.typescript = Some(path.into());
         self
     }
 
     /// Generates the OpenAPI document and the constant `OPENAPI`. Default: `true`.
+    ///
+    /// # Forms in the document
+    ///
+    /// Schemas are written in forms that the client generators of other languages can read. Where
+    /// generators disagree, the form that loses no data wins, then the most used generator.
+    ///
+    /// - Integers: `int32` or `int64`, with only the bounds that the format doesn't imply. `u64`
+    ///   has `x-go-type: uint64`; 128-bit integers are `int128` and `uint128`.
+    /// - `Decimal`: a string of the format `decimal`. With rust_decimal's feature `serde-float`,
+    ///   describe it with `extern_type`.
+    /// - The rule `alphanumeric`: a pattern with `\p{L}`. Python's `re` lacks it, so
+    ///   openapi-spec-validator needs the package `regress`.
+    /// - `Option` of a named type: `anyOf` of the reference and `null`.
+    /// - A type that only responses use: requires every field that serde always writes, unless an
+    ///   example omits one.
+    /// - Externally tagged enum: one object with exactly one property, and a string for the unit
+    ///   variants.
+    /// - Untagged enum: named variants. Structs are a `oneOf` if each requires a field of its own;
+    ///   other variants of one JSON type are merged.
+    /// - Struct with a flattened tagged enum: a discriminated union whose variants have all the
+    ///   fields.
+    /// - The errors of one status: one schema, such as `UserError404`. If the runtime can send that
+    ///   status too, `code` and the fields are optional.
+    /// - `EventStream<T>`: the schema of `T`, which describes the `data` of each event.
+    /// - `Download`; bytes of any media type: `*/*` and `application/octet-stream`.
+    /// - A list or time in a header; a parameter that is a string or a number: a string.
+    /// - A type whose name Go generators use, such as `Client`: `x-go-name` and `x-ogen-name` with
+    ///   the suffix `Model`.
+    /// - An enum value with such a name, or with the name of an enum: `x-enumNames` with the suffix
+    ///   `Value`.
+    /// - A recursive struct: where ogen needs it, `x-ogen-name` with the prefix `A0`.
+    ///
+    /// A merged schema keeps its original under `not: {not: …}`, which only validators enforce, or
+    /// under `x-exact-schema`. `compatible_with` and `doudou diff` compare the originals.
+    ///
+    /// The server accepts a little more than these forms state: a `u64` from 2⁶³ on, a number for a
+    /// `Decimal`, and an object that matches two untagged variants. schemathesis can report such
+    /// requests, and it applies an event's schema to the whole event.
+    /// `tests/tools/schemathesis/check.py` translates `u64` and events for it.
     pub fn openapi(mut self, yes: bool) -> Self {
         self.settings.products.openapi = yes;
         self
@@ -64,6 +145,17 @@ impl Builder {
     /// Each change that breaks clients, by the rules of [`compat`](crate::compat()), is an error at
     /// the source line that causes it. The error includes the command that accepts the change by
     /// replacing the baseline. Nothing is compared while the service has other errors.
+    ///
+    /// The check compares meaning, so these spellings are equivalent:
+    ///
+    /// - Any names of schemas, operations, path parameters and security schemes.
+    /// - Schemas: inline, `$ref` or `allOf`; all forms of `null`; an enum or a `oneOf` of
+    ///   constants; nested or reordered unions; a discriminator or constant fields.
+    /// - Numbers: a format or its bounds; no format or 64 bits.
+    /// - Strings: `\d` or `[0-9]` and similar patterns; with or without a custom format such as
+    ///   `password`.
+    /// - Operations: a base path in `servers` or in the paths; a status, a range or `default` with
+    ///   the same body; a media type or its range; OAuth 2 or bearer.
     pub fn compatible_with(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.compatible_with = Some(path.into());
         self
@@ -170,6 +262,15 @@ impl Builder {
     /// build of the package with a message.
     ///
     /// The path is relative to the package or to its `src` directory.
+    ///
+    /// - rustc reports a syntax error, and the previous generated code is kept.
+    /// - An error in the trait, such as an unknown type or colliding routes, is underlined in its
+    ///   file. The other methods are generated.
+    /// - rustc reports an error in a type, with the source line in the message. The rest is
+    ///   generated.
+    /// - cargo reports a missing file or directory, or an invalid option, in one line.
+    ///
+    /// Nothing is printed but instructions for cargo.
     pub fn compile(self, path: impl AsRef<Path>) {
         let result = generate::run(&self.settings, path.as_ref(), true);
         cargo::report(result.map(|output| output.diagnostics));

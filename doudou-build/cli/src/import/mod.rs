@@ -2,6 +2,61 @@
 //!
 //! `document` loads it, `read` translates it to the `model`, `overlap` completes unions, `names`
 //! assigns identifiers, `write` produces the source, and `verify` simplifies what the generator refuses.
+//!
+//! # Translation
+//!
+//! - `operationId`: the method's name in snake case. Without one: `get_books_by_id`.
+//! - Descriptions: doc comments. Code blocks are marked as text.
+//! - Four or more query parameters or form fields: one struct. In a service, files stay parameters,
+//!   and so does a form with a comma-separated list.
+//! - A request that is JSON or a form with the same fields: one value, which the server reads from
+//!   either. Files that only the multipart form has are optional parameters.
+//! - A JSON object that is also declared as `text/plain` or `application/octet-stream`: the server
+//!   reads JSON under each of these types.
+//! - A response that is JSON or an event stream: an enum `…Reply` with a variant for each.
+//! - Several success statuses, or headers: an enum or struct `…Reply`.
+//! - Error statuses: an enum `…Error`, shared by operations with equal errors.
+//! - The body of a rejection: `#[errors]` for the most common one, and `#[from_problem]` on the
+//!   variants with another.
+//! - 422 responses, and no 400: `#[invalid(422)]`.
+//! - Bounds, lengths, patterns, `uniqueItems`, `email`, `uri`: garde rules.
+//! - `date-time`, `date`, `uuid`, `byte`, `ip`, `ipv4`, `ipv6`: types of chrono, uuid, doudou and
+//!   std. A `date-time` keeps its offset.
+//! - An optional, nullable property of a request: `Maybe<T>`.
+//! - A scalar `default`: applied by the server, except in PATCH bodies and on nullable values.
+//!   Others are in the doc comment.
+//! - A required `readOnly` or `writeOnly` property: two types: `Book` and `BookInput`.
+//! - An array with a type for each position: a tuple struct.
+//! - `allOf`: one struct with all properties.
+//! - `oneOf`, `anyOf`: an enum, tagged if a string property selects the variant. If a value may fit
+//!   several variants, their structs keep the others' properties in a field `extra`.
+//! - OAuth 2, OpenID Connect: `#[security(bearer)]`.
+//!
+//! # Approximations and omissions
+//!
+//! `IMPORT.md` names each occurrence. The import also runs the generator on its result. A part that
+//! the generator refuses loses its rules, then its type, and is left out last.
+//!
+//! - A second format of one body, such as XML, or a form with other fields, beside JSON: left out;
+//!   JSON is kept.
+//! - A body that is only XML, CSV or named events: unparsed text or bytes.
+//! - WebSockets, OPTIONS, TRACE, QUERY, callbacks, webhooks, a GET body, a query object with free
+//!   keys: left out.
+//! - Nested values in a body that is only a urlencoded form: unparsed text; in the style
+//!   `deepObject`, a field for each key.
+//! - The required fields of an optional form: optional.
+//! - A tab-separated list, or separators that OpenAPI 3 lacks in a header or a part: unparsed text.
+//! - A rejection whose body can't be made from a message, such as a list or a code from a fixed
+//!   set: the runtime's errors have the most common body, or are problem details.
+//! - A security scheme that isn't declared: the header parameter with its name, such as
+//!   `X-Session-Token` for `sessionToken`; otherwise a bearer token.
+//! - OAuth scopes: not checked; listed in the doc comment.
+//! - Several credentials at once: one is authenticated; other API keys are parameters.
+//! - `multipleOf`, `not`, `if`, look-around in patterns, formats such as `duration`: not checked.
+//!   Patterns and formats stay in the document.
+//! - A tuple whose length varies: a list of a union.
+//! - Subtypes that only a `discriminator` names: the parent, with their properties in `extra`.
+//! - A remote or missing `$ref`: `serde_json::Value` for a schema; other parts are left out.
 
 mod client;
 mod client_forms;

@@ -49,6 +49,30 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 /// Nothing is boxed. Implementations write plain `async fn`.
 ///
 /// Errors in the trait are reported at their source location.
+///
+/// # The work limit of decoding
+///
+/// serde tries the variants of an untagged enum in order. If two variants read the same nested
+/// value, each level doubles the work. Flattened fields can behave the same way. A work limit
+/// therefore applies to every type that recurses through an untagged enum or a flattened field, or
+/// nests four of them. Before such a type is decoded, an extra pass over the JSON computes the
+/// worst case, in which every variant is tried. Other types skip this pass.
+///
+/// | Counted | Budget |
+/// |---|---|
+/// | Values visited or copied | 1,024 per byte for the first 4 KiB, then 16 per byte |
+/// | Copied values in memory at once | 1,048,576, plus 2 per byte |
+/// | Values in the result | 1,024, plus 2 per byte |
+///
+/// A long string counts as several values. If the variants have different keys or JSON types, a
+/// small tree can use all 127 levels; it is rejected only if it is both large and deep.
+///
+/// | JSON over budget in | Result |
+/// |---|---|
+/// | a request body or part | 400 |
+/// | a response | `ClientError::Decode` |
+/// | an event | `StreamError::Decode` |
+/// | a field or the body of an error | `ClientError::Problem` instead of the typed error |
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {

@@ -49,6 +49,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Calls that wait for `Retry-After` return one at a time, and more slowly if refused again.
 ///
 /// A retry sends the whole body again. A streamed response is not retried after its head arrives.
+///
+/// After a broken connection, the retry opens a new one, because other idle connections may be
+/// stale too. Your own `reqwest::Client` keeps using its pool.
 #[must_use = "a builder does nothing until its client is built"]
 pub struct ClientBuilder {
     service: Arc<str>,
@@ -104,7 +107,8 @@ impl ClientBuilder {
     /// start. Default: 10 s.
     ///
     /// The node starts at a tenth of its share, or higher if the other nodes would get more than
-    /// 1.2 times theirs. [`Balance::ConsistentHash`] has no slow start.
+    /// 1.2 times theirs. [`Balance::ConsistentHash`] has no slow start, and neither have the nodes
+    /// that are found in the first 10 s.
     pub fn slow_start(mut self, time: Duration) -> Self {
         self.options.slow_start = Some(time);
         self

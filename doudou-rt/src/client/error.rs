@@ -92,6 +92,10 @@ pub enum ClientError<E = Error> {
     #[error("the service answered {0}")]
     Problem(Problem),
     /// The call succeeded, but the response does not match the method's return type.
+    ///
+    /// A body of `null` is accepted for a list or map. A method without a response body gets this
+    /// error for an HTML page. JSON, an empty body and a status phrase such as `OK` are not pages,
+    /// whatever their content type.
     #[error("couldn't decode the response with status {}: {source}", .status.as_u16())]
     Decode {
         /// The response status.

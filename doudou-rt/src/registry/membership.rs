@@ -17,6 +17,34 @@ use crate::config::{Config, Mode};
 /// A node's view of its cluster. Clones share the same state.
 ///
 /// It can be read and passed to clients before the node starts. Their calls wait for the node.
+///
+/// # The address of a node
+///
+/// A node advertises `GDD_MEM_HOST`, or else `GDD_HOST` if that is a single address. With neither,
+/// it prefers its local addresses in this order, within `GDD_MEM_CIDRS_ALLOWED`:
+///
+/// - An address that is listed as a seed.
+/// - The address that leads to a peer on another machine.
+/// - The address that leads to a seed. A standalone server uses `GDD_ETCD_ENDPOINTS` as its seeds.
+/// - The address of the default route, or else of any interface.
+///
+/// The node checks this every second, so it follows a network that comes up late or changes.
+///
+/// A node can't use a link-local `GDD_HOST`, and warns of a link-local `GDD_MEM_HOST`. A node that
+/// starts with an IPv4 address gossips over IPv4 only. To use IPv6 on machines that have both, list
+/// IPv6 addresses in `GDD_MEM_SEED` on every node, including the first.
+///
+/// A name in `GDD_MEM_HOST` is resolved every minute, or every 3 s while it does not point to this
+/// machine. While the name does not exist, the node advertises its address instead. Gossip also
+/// uses that address if the name points to loopback, as a machine's own name does on Debian.
+///
+/// # The gossip port
+///
+/// A seed without a port means port 56199. Without `GDD_MEM_PORT`, a node takes that port if one of
+/// its seeds uses it, or if it has no seeds and listens beyond loopback. Otherwise, or if the port
+/// is in use, it takes a free one. It also moves to a free port when `doudou seed`, or another node
+/// with `GDD_MEM_PORT=56199`, starts on the same machine. Any local process can request that move;
+/// set `GDD_MEM_PORT` to keep the port fixed.
 #[derive(Clone, Default)]
 pub struct Registry(pub(crate) node::Registry);
 

@@ -32,7 +32,8 @@ impl Download {
     ///
     /// The name is sanitized like [that of an upload](crate::Upload::file_name). If it is taken, a
     /// number is added: `report.csv`, `report-2.csv`. The file appears only when it is complete.
-    /// Dropping the future removes the partial file.
+    /// Dropping the future removes the partial file. A download without a name is called
+    /// `download`.
     ///
     /// # Errors
     ///

@@ -1,7 +1,7 @@
 //! Computes an upper bound of serde's work by following its derived code through a document.
 //!
 //! A step is one visit to a value or one copy of it. The walk stops when the budget is spent, so
-//! its own cost is within the limit too. `docs/reference/limits.md` states the numbers.
+//! its own cost is within the limit too. The docs of `#[service]` state the numbers.
 
 use super::node::{Entry, Node, Value};
 use super::{Member, Shape};

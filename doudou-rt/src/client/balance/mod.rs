@@ -35,6 +35,15 @@ use snapshot::Snapshot;
 /// With every strategy, a suspect node gets a tenth of its share, draining and zero-weight nodes
 /// are only fallbacks, and failing nodes are ejected temporarily. New nodes have a
 /// [slow start](super::ClientBuilder::slow_start).
+///
+/// A node is ejected after a failed connection, after five failures in a row, or when it fails much
+/// more often than the others. The ejection lasts 1 s and doubles up to 32 s. At most half of the
+/// nodes are ejected.
+///
+/// `LeastLatency` compares nodes per method, for up to 64 methods; further ones share their
+/// statistics. It avoids a node for 250 ms after a failure, or for its `Retry-After` up to 5 s. A
+/// node that looks slow gets a probe after at most 2 s and eight skipped turns, and one fast
+/// response restores its share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum Balance {

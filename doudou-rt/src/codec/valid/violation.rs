@@ -9,6 +9,18 @@ use super::{Location, Violation};
 ///
 /// By default the response is a 400. To respond with an error of your own, implement
 /// `From<Violations>` for the method's error enum, in the enum's module.
+///
+/// # Large values
+///
+/// garde keeps every violation in memory, at about 200 bytes each. A value with 1,000 or more items
+/// and nested values is therefore validated in parts first. If those have more than 100 violations,
+/// the rest is only counted, up to 100,000, and the `custom` rules of the large containers
+/// themselves don't run.
+///
+/// This needs generated code to reach the items: through `pub` or `pub(crate)` fields of visible
+/// types, without `cfg`, `dive(ctx)`, `adapt`, `rename` or a generic enum. Rules in `inner(…)` must
+/// be built-in ones with literal or constant arguments. For other types, and for a handwritten
+/// `Validate`, bound the memory with a `#[limit]`.
 #[derive(Debug)]
 pub struct Violations(pub(super) Vec<Violation>);
 

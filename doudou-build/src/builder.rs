@@ -91,7 +91,7 @@ impl Builder {
     ///
     /// - Integers: `int32` or `int64`, with only the bounds that the format doesn't imply. `u64`
     ///   has `x-go-type: uint64`; 128-bit integers are `int128` and `uint128`.
-    /// - `Decimal`: a string of the format `decimal`. With rust_decimal's feature `serde-float`,
+    /// - `Decimal`: a string of the format `decimal`. With its crate's feature `serde-float`,
     ///   describe it with `extern_type`.
     /// - The rule `alphanumeric`: a pattern with `\p{L}`. Python's `re` lacks it, so
     ///   openapi-spec-validator needs the package `regress`.
@@ -262,6 +262,8 @@ impl Builder {
     /// build of the package with a message.
     ///
     /// The path is relative to the package or to its `src` directory.
+    ///
+    /// # Where errors appear
     ///
     /// - rustc reports a syntax error, and the previous generated code is kept.
     /// - An error in the trait, such as an unknown type or colliding routes, is underlined in its

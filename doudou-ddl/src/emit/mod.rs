@@ -20,8 +20,8 @@
 //! - A field's type lacks a standard trait, as `f64` lacks `Eq`: the struct loses that derive.
 //! - A field gets another type: it loses the attributes that need the old one, such as `sqlx(json)`
 //!   and `serde(with)`.
-//! - A column is dropped: the marked field's type gets `Default`, or else becomes an `Option`. The
-//!   mark goes if the column returns with that type.
+//! - A column is dropped: its field is marked with `skip`, and the type gets `Default` or else
+//!   becomes an `Option`. The mark goes if the column returns with that type.
 //! - An embedded column changes: the embedded struct is edited if all its tables agree.
 //! - An `ENUM` column of MySQL or SQLite: it gets an enum of its own. A variant that the column
 //!   loses is marked.
@@ -29,9 +29,9 @@
 //!   added, moved and removed to match the type.
 //! - A PostgreSQL type without a Rust type, such as a range: the field is a `String` with
 //!   `type = "…"`.
-//! - A partition: it is a struct without fields: `pub struct Event2025;`.
-//! - `user` and `auth.user`; `user` and `"User"`: `User` and `AuthUser`; `User` and `User2`.
-//! - `created_at` and `"createdAt"`: `created_at` and `created_at_2`, with `#[sqlx(rename)]`.
+//! - A partition is a struct without fields: `pub struct Event2025;`.
+//! - Beside a table `user`, the table `auth.user` becomes `AuthUser`, and `"User"` becomes `User2`.
+//! - Beside a column `created_at`, `"createdAt"` becomes `created_at_2`, with `#[sqlx(rename)]`.
 //!
 //! # Types that fit the rows
 //!

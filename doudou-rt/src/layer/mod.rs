@@ -59,23 +59,6 @@
 //! | [`timeout()`]: time limit for handlers | 504 |
 //! | [`concurrency_limit`]: concurrent requests | 503 and `retry-after` |
 //! | [`rate_limit`], [`rate_limit_per_client`], [`rate_limit_per`] | 429 and `retry-after` |
-//!
-//! # The server's own errors
-//!
-//! The server's own errors pass the layers too, so they have CORS headers: the 500 after a panic of
-//! the service, the 404 outside of `GDD_ROUTE_ROOT_PATH`, and the response to a refused head. A
-//! refused request has its full path and an unreadable body, and may lack headers. It never reaches
-//! the service, and a layer can't change its status. If a layer itself fails or panics, the 500
-//! bypasses the other layers.
-//!
-//! # Layers in other servers
-//!
-//! - `timeout`: always uses its default.
-//! - `rate_limit_per_client`: needs the request extension `doudou_rt::Peer`; in axum, copy it from
-//!   `ConnectInfo`. Without it, the layer logs an error and responds with 500.
-//! - `decompression`: reading fails above the limit. A generated server responds with 413; other
-//!   handlers choose their own status.
-//! - `otel`: spans have no `http.route`. `client.address` comes from `Peer`.
 #![cfg_attr(feature = "cors", doc = "| [`cors()`] (feature `cors`): cross-origin requests | |")]
 #![cfg_attr(
     feature = "compression",
@@ -112,6 +95,23 @@
 //!
 //! To replace the built-in processing, use [`Server::bare`](crate::Server::bare) with layers such
 //! as `SetRequestIdLayer` and `TraceLayer` of tower-http.
+//!
+//! # The server's own errors
+//!
+//! The server's own errors pass the layers too, so they have CORS headers: the 500 after a panic of
+//! the service, the 404 outside of `GDD_ROUTE_ROOT_PATH`, and the response to a refused head. A
+//! refused request has its full path and an unreadable body, and may lack headers. It never reaches
+//! the service, and a layer can't change its status. If a layer itself fails or panics, the 500
+//! bypasses the other layers.
+//!
+//! # Layers in other servers
+//!
+//! - `timeout`: always uses its default.
+//! - `rate_limit_per_client`: needs the request extension `doudou_rt::Peer`; in axum, copy it from
+//!   `ConnectInfo`. Without it, the layer logs an error and responds with 500.
+//! - `decompression`: reading fails above the limit. A generated server responds with 413; other
+//!   handlers choose their own status.
+//! - `otel`: spans have no `http.route`. `client.address` comes from `Peer`.
 
 mod answer;
 mod any_body;

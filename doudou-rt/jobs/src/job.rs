@@ -121,6 +121,11 @@ impl Later {
     /// Stores nothing if a job of the same method with this key is waiting or running.
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
+    ///
+    /// On MySQL and MariaDB, a duplicate locks the existing job until its transaction ends. There,
+    /// a key also has a row in `doudou_keys` for up to two days. If the transaction that creates
+    /// that row is rolled back, one that waited for it can delay other new keys, and two can
+    /// deadlock.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
     pub fn unique(self, key: impl fmt::Display) -> Self {
         Self { unique: Some(key.to_string()), ..self }

@@ -23,6 +23,40 @@
 //! ```
 //!
 //! The guide `docs/guides/jobs.md` in the repository states each guarantee and its limit.
+//!
+//! # Warnings about schedules
+//!
+//! A warning is logged for an expression without a future tick, with a step beyond its field
+//! (`*/90`), or with another meaning in Vixie cron (`0 0 */2 * 1`) or Quartz (`0 0 12 ? * 2`).
+//!
+//! # The stored format
+//!
+//! Later releases will keep reading the stored rows, and a worker leaves a `format` that it doesn't
+//! know alone. Times are milliseconds since 1970. `doudou_jobs` has these columns:
+//!
+//! - `id`, `kind`: a UUID, and the job's name.
+//! - `format`: 1 for a job; 10 and 11 with a high and low priority; 12 in the line of its key, and
+//!   13 before it joins that; 14 for a schedule, 15 for an ended job, 16 for a pause.
+//! - `payload`: a JSON object with a member per argument.
+//! - `context`: a JSON object with any of `request_id`, `traceparent`, `tracestate`, `tick`,
+//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures` and
+//!   `has_snoozed`.
+//! - `unique_key`: the unique key, or `NULL`; for a stored call, a digest of its route and key.
+//! - `created_at`: the time at which the job was stored.
+//! - `due_at`: the time of the next attempt, or the end of the lease; `NULL` if the job has failed.
+//! - `lease`: a random number while a worker holds the job, otherwise `NULL`.
+//! - `attempts`: the number of attempts that have begun.
+//! - `errors`: `NULL`, or a JSON array of objects with `attempt`, `at` and `error`.
+//!
+//! `doudou_turns` has a row per job in a line, and the workers remove those of deleted jobs.
+//! `doudou_schedules` has a row per declared schedule: `kind`, `cron`, `zone` and `stored_until`. A
+//! second row, whose `kind` begins with `current `, has the rule of the latest version.
+//!
+//! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
+//! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until
+//! it is numbered, and with its random `mark` forms its id. The last expired event of a topic stays
+//! as an empty row; don't delete or change rows by hand. A subscription has the id of its
+//! `last_event`.
 
 mod arguments;
 mod metrics;

@@ -112,6 +112,13 @@
 //! - `decompression`: reading fails above the limit. A generated server responds with 413; other
 //!   handlers choose their own status.
 //! - `otel`: spans have no `http.route`. `client.address` comes from `Peer`.
+//!
+//! # Incomplete responses
+//!
+//! The access log counts the bytes that the operating system accepted. It marks an incomplete
+//! response as `aborted`. Without `Server::cancel_on_disconnect`, the server notices that an HTTP/1
+//! client has left only when a write fails, so a small response counts as complete and a quiet
+//! stream is logged late.
 
 mod answer;
 mod any_body;

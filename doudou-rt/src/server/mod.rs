@@ -400,6 +400,19 @@ impl<S> Server<S> {
     /// Startup, shutdown and limits are unchanged. `GDD_MAX_CONNECTIONS` applies to all cores
     /// together, and may be exceeded by one per additional core. [`on_shutdown`](Self::on_shutdown)
     /// hooks and a separate management port use the runtime that calls [`run`](Self::run).
+    ///
+    /// # Response buffers
+    ///
+    /// If all services are generated and send only JSON, and in per-core mode, HTTP/1 connections
+    /// copy a response into one buffer. That is cheaper than a vectored write for small bodies, but
+    /// slows down large ones, and the connection keeps a buffer of about 64 KiB. After a body above
+    /// 16 KiB, connections that open within about three seconds therefore use vectored writes.
+    /// Other servers always use them, and so do those with an access log or, outside per-core mode,
+    /// a fallback.
+    ///
+    /// From its second large JSON response on, a thread reuses the buffer if it has at most 4 MiB.
+    /// It frees the buffer after 64 JSON responses in a row that fill less than a quarter of it. An
+    /// idle thread keeps it.
     #[cfg(unix)]
     #[must_use]
     pub fn per_core(mut self) -> Self {

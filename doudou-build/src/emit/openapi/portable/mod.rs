@@ -2,7 +2,7 @@
 //!
 //! Where generators disagree, the form that loses no data wins, then the most used generator. A
 //! simplified schema keeps its original, so that two documents can still be compared exactly.
-//! `docs/guides/other-languages.md` lists the forms.
+//! The docs of `Builder::openapi` list the forms.
 
 mod components;
 mod errors;

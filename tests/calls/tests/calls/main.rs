@@ -21,9 +21,9 @@ macro_rules! on_each {
     };
 }
 
+mod callers;
 #[path = "../../../data/tests/data/counter.rs"]
 mod counter;
-mod callers;
 mod keys;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;

@@ -97,7 +97,9 @@ impl Statements {
     }
 
     pub(super) fn forget_one(&mut self, text: &SqlStr) {
-        let removed = self.known.remove(text).filter(|_| self.are_kept);
+        let removed = self.known.remove(text);
+        self.is_driver_outdated |= removed.is_some();
+        let removed = removed.filter(|_| self.are_kept);
         self.closing.extend(removed.map(|(statement, _)| statement.name.clone()));
     }
 

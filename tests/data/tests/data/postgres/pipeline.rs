@@ -231,7 +231,7 @@ async fn another_session_of_a_pooler_may_give_a_statement_other_columns() {
 async fn a_cursor_with_a_former_name_skips_no_row() {
     let database = servers()[0].database("cursor").await;
     let (urls, _poolers) = entrances(&database, "");
-    for url in &urls[1..] {
+    for url in &urls {
         let db = start(url, SINGLE).await.unwrap();
         for ty in ["int4", "int8"] {
             let first = db.transaction(async |db| {

@@ -40,7 +40,7 @@
 //! - A second format of one body, such as XML, or a form with other fields, beside JSON: left out;
 //!   JSON is kept.
 //! - A body that is only XML, CSV or named events: unparsed text or bytes.
-//! - WebSockets, OPTIONS, TRACE, QUERY, callbacks, webhooks, a GET body, a query object with free
+//! - A `WebSocket`, OPTIONS, TRACE, QUERY, callbacks, webhooks, a GET body, a query object with free
 //!   keys: left out.
 //! - Nested values in a body that is only a urlencoded form: unparsed text; in the style
 //!   `deepObject`, a field for each key.

@@ -322,7 +322,9 @@ class Scenario:
         self.kubectl("apply -f stock/stock_deployment.yaml")
         Path("other.yaml").write_text(released)
         shell("timeout 100 doudou deploy -k other.yaml --env prod --timeout 1h", 'secret "stock" not found', code=2)
-        self.kubectl("create secret generic stock --from-literal DATABASE_URL=mysql://shop:password@db.example.com/stock")
+        # The image has `#[callers]`, and this manifest gives it no keys.
+        keys = self.kubectl("get secret stock.keys -o go-template='{{.data.JWT_SERVICE_PUBLIC_KEYS | base64decode}}'")
+        self.kubectl(f"create secret generic stock --from-literal JWT_SERVICE_PUBLIC_KEYS={keys} --from-literal DATABASE_URL=mysql://shop:password@db.example.com/stock")
         self.kubectl("rollout status deployment/stock")
 
         Path("stock/.env.prod").write_text("DB_SYNC=off\nGDD_ACCESS_LOG=on\n")

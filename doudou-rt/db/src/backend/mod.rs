@@ -24,6 +24,95 @@ use crate::options::{Options, Target};
 use crate::sql::Builder;
 
 /// A kind of database.
+///
+/// `docs/reference/databases.md` in the repository lists the differences between the databases. The
+/// rules for rarer cases follow.
+///
+/// # Triggers
+///
+/// - If a trigger fails with `RAISE` or `SIGNAL`: `Error::Raised`, with its message and SQLSTATE,
+///   unless that state has a variant of its own. It aborts a transaction.
+/// - If a trigger changes the key of a new row, such as to lower case: an upsert updates the row
+///   with the changed key. On MySQL and MariaDB, the primary key must be one integer. Finding the
+///   row takes inserts that are undone, and uses up ids.
+/// - If a trigger skips an update or a delete, as for a soft delete: `Error::Unreturned`, or
+///   `NotFound` if the row is no longer visible. `update_where` and `delete_where` succeed. So does
+///   an update on PostgreSQL whose row has the new values.
+/// - If a trigger stores a new row in a child table on PostgreSQL: `insert` reads the row back if
+///   its key is `auto`; behind a pooler, only in a transaction. Otherwise it is `Unreturned`.
+/// - If a trigger skips a new row, or stores it elsewhere: `insert` fails with `Error::Unreturned`.
+///   `insert_many` succeeds, and doesn't count the row.
+///
+/// # PostgreSQL
+///
+/// - Explicit ids: before a write sets an `auto` column, its sequence is moved past that id, even
+///   if the write then fails. The role needs `USAGE` on the sequence, and `UPDATE` to skip more
+///   than 1,000 ids. Handwritten SQL and descending sequences are left alone. Setting a column with
+///   `auto = "always"` is `Error::Invalid`.
+/// - Locks: `for_update` takes `FOR UPDATE`. Upserts and `set_links` take at most
+///   `FOR NO KEY UPDATE`, so others can still refer to their rows. A row that is locked and then
+///   updated gets a multixact, because of the savepoints.
+/// - Partial indexes: a typed statement that compares an argument with a column in the `where` of a
+///   declared index is planned anew each time, so that the index serves. Without `db-pipeline`,
+///   that costs one more round trip. For handwritten SQL, write the value as a literal.
+/// - Upserts: as with `ON CONFLICT`, the `FOR EACH STATEMENT` triggers of both the insert and the
+///   update may fire.
+///
+/// Where the server would infer text for an argument of handwritten SQL, an integer or a `bool`
+/// keeps its own type if the statement allows that, as in `greatest(?, ?)`. Otherwise it becomes
+/// `7` or `true`, and the server logs the refused attempt once per connection. In a `Vec<Bound>`,
+/// write `Bound::Bool`.
+///
+/// # SQLite tables of other tools
+///
+/// Their times, decimals, booleans and UUIDs are compared by value: times in ISO 8601 with a `T` or
+/// a space and an optional offset, booleans as numbers or as `t`, `f`, `true` and `false`, and
+/// UUIDs as bytes or as text with or without hyphens. An index then serves only the comparison of
+/// numbers and the equality of UUIDs. A value that its field can't read, such as a time in Unix
+/// seconds, makes the statement fail with `Error::Decode`. A UUID is written as the column's type
+/// suggests, and other values in doudou's forms, so a unique index doesn't catch the same time in
+/// two spellings. Such a `decimal` column is a float, and keeps 15 digits.
+///
+/// # Shared commits on SQLite
+///
+/// These writes share a commit if they arrive together: `insert`, `patch`, `update`, `delete`,
+/// `upsert` and their variants, `insert_many` of up to 100 rows, handwritten `INSERT`, `UPDATE` and
+/// `DELETE`, and storing a job. A write that fails is undone alone. If it ends the shared
+/// transaction, the others are repeated one by one; that happens after `OR ROLLBACK`, a trigger's
+/// `RAISE`, a full disk, a time limit, or a future that is dropped while its statement runs.
+///
+/// A transaction queues for a commit of its own, because its closure can't be repeated. So do
+/// `upsert_many`, `set_links`, a method with an idempotency key, a larger `insert_many`, and
+/// handwritten `CREATE`, `ALTER` and `DROP`. Reads, `PRAGMA` and `VACUUM` don't queue.
+///
+/// No commit is shared if a table has a foreign key that is `INITIALLY DEFERRED`, as Django's are,
+/// because one write could hide the violation of another.
+///
+/// # Prepared statements
+///
+/// A connection keeps up to 100 statements prepared. Those with more than 100 arguments stay only
+/// up to 16,384 arguments in all and, except on PostgreSQL, only if they come twice in a row. A
+/// statement whose table has changed is prepared again, also inside a transaction.
+///
+/// # Limits
+///
+/// - A `bool` column with an index is compared with 0 and 1, so that the index serves. Without one,
+///   every number but 0 is true.
+/// - MariaDB compares the escapes in JSON as written: `"\u00e9"` is not `"é"`. Before 10.7, it
+///   compares the whole text.
+/// - An `upsert` by a partial index uses up an `auto` id even if it only updates, unless the
+///   condition just ignores deleted rows. So does any in a serializable transaction on MySQL and
+///   MariaDB, and an `insert_or_ignore` that inserts nothing on a server. For an index on an
+///   expression or a generated column, the row must set each column that this uses, or leave it
+///   `NULL`. MySQL may not use an index on `md5(…)` to find the row; index a generated column
+///   instead.
+/// - `upsert_many` writes row by row for such an index, for a computed value, for a key that is
+///   `NULL` or generated, and for a batch that meets a concurrent insert or has two spellings of
+///   one key.
+/// - `includes` finds no element that is an array, an object or `null`; these are
+///   `Error::Unsupported`.
+/// - On PostgreSQL, `eq` fails on a composite type and on an array of a domain, and `contains` on a
+///   nondeterministic collation. A JSON `null` in a `jsonb[]` is written as `NULL`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Backend {

@@ -73,6 +73,121 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 /// | a response | `ClientError::Decode` |
 /// | an event | `StreamError::Decode` |
 /// | a field or the body of an error | `ClientError::Problem` instead of the typed error |
+///
+/// # Paths that overlap
+///
+/// If several paths match, the first segment in which they differ decides, in this order:
+///
+/// - a literal segment
+/// - a segment with text and parameters; more text first
+/// - a parameter
+/// - a rest parameter; the segments after it are then compared from the right
+///
+/// The HTTP method is chosen after the path. Two kinds of ambiguous paths are build errors: a tie
+/// between segments with text (`/a{x}` and `/{x}b`), and paths that differ only in a `*`.
+///
+/// # A body as a form
+///
+/// - `age=7`: a number or a string, as the field's type says. A number if it can be both; a string
+///   in a `serde_json::Value`.
+/// - `tags=a&tags=b`, `tags[]=a`, `tags[0]=a`: a list. A required list that is absent is empty.
+/// - `owner[name]=Ada`, `owner.name=Ada`, `owner={"name":"Ada"}`: an object.
+/// - `age=`: nothing, unless the field is written as a string.
+/// - A part with a JSON content type: that JSON value, which may be `null`.
+///
+/// # Response headers
+///
+/// A list is sent as one header line per item. The client also splits lines at commas outside of
+/// quotes and angle brackets, so an item with such a comma is a 500. `set-cookie`,
+/// `www-authenticate` and `proxy-authenticate` are never split.
+///
+/// # Names
+///
+/// Names may be raw identifiers or non-ASCII, except that header and cookie names must be ASCII.
+/// OpenAPI restricts schema keys, so the type `用户` gets the key `U7528U6237` and keeps its name as
+/// the title.
+///
+/// # Attributes for one direction
+///
+/// The generated client uses the same types as the server, in the opposite direction. That limits
+/// attributes that apply to one direction:
+///
+/// - `skip_serializing`: only in responses, on an `Option` or with `default`. With
+///   `.client(false)`: anywhere; documented as `writeOnly`.
+/// - `skip_deserializing`: only in requests. With `.client(false)`: anywhere; documented as
+///   `readOnly`.
+/// - `serialize_with` alone: only if it keeps the JSON type; a warning for dates, times and your
+///   own types. With `.client(false)`: also with any format in responses.
+/// - `deserialize_with` alone: the same. With `.client(false)`: also with any format in requests.
+///
+/// # Decoding requests
+///
+/// The server reads JSON as the document describes it, also where serde alone would not:
+///
+/// - An array for a struct, a number for a tag, `{"A": null}` for `"A"`: 400.
+/// - A number outside its type's range; `NaN` or `inf` as a parameter: 400.
+/// - A missing field: 400, whose `pointer` names the field.
+/// - `1.0` or `1e3` for an integer: accepted below 2^53; a larger one might be rounded and gets a
+///   400.
+/// - A UTF-8 byte order mark: ignored.
+///
+/// This takes one more pass over a body whose type has `tag`, `untagged`, `flatten`, a `Duration`,
+/// `nullable = false` or `required`. Other types skip it. These differences remain:
+///
+/// - Dates, times, URLs, decimals and declared wire types accept whatever their deserializer
+///   accepts.
+/// - A flattened `Option` whose fields are invalid is `None`.
+/// - In an untagged enum, serde reads a valid array as an earlier struct variant if its items fit
+///   the fields. Put list variants first.
+/// - A part with `Content-Transfer-Encoding: base64` or `quoted-printable` is decoded, and its
+///   limit applies to the decoded bytes. Invalid data or an unknown encoding is a 400.
+/// - An `Upload` needs no file name (RFC 7578). After `curl -F file=a.png` without `@`, its content
+///   is that text and its `file_name()` is `None`.
+///
+/// # Unsupported types
+///
+/// Each of these is a build error with a suggested fix:
+///
+/// - plain tuples, variants with several unnamed fields, unit structs, references, lifetimes, const
+///   generics, and generics that contain themselves with ever larger arguments
+/// - types more than 256 levels deep once their aliases are expanded
+/// - recursive types without a finite value; newtypes and untagged enums that directly contain
+///   themselves
+/// - parameters and results without the `Serialize` or `Deserialize` that the server or client
+///   needs
+/// - set items and map keys without `Hash` or `Ord`
+/// - a manual `Serialize` or `Deserialize` in the type's module, unless `#[schema]` or build.rs
+///   gives the schema
+/// - `Upload`, `Download`, `EventStream`, `bytes::Bytes` and result structs and enums inside JSON
+///   types
+/// - names that differ between serializing and deserializing; variants skipped in one direction
+/// - `skip_serializing_if` on a required field
+/// - `flatten` on anything but a struct, an `Option` of one, a tagged enum, or one final map with
+///   `String` keys; `flatten` combined with `deny_unknown_fields`
+/// - two fields or tags with the same name in one object
+/// - an internal tag on a variant whose value isn't an object or `()`; `untagged` or `with` on a
+///   variant; `other` in an enum that has data but no tag
+/// - 128-bit integers and maps with numeric keys inside untagged enums, internally tagged enums or
+///   flattened fields, where serde can't read them
+/// - rules of fields that would never run: in a type that doesn't derive `Validate`, or behind a
+///   field without `dive`
+///
+/// # Warnings
+///
+/// These declarations are mistakes too, but the server can run with them, so the build only warns:
+///
+/// - a field or header that only the generated client can't handle; `.client(false)` removes the
+///   warning
+/// - `#[serde_as]` without `#[schema]`, `#[serde_with::apply]`, a derive such as
+///   `SerializeDisplay`, and serde's traits implemented in another module. The document then shows
+///   the Rust type, which may not be what is sent
+/// - `:id`, `<id>`, `[id]` or `*rest` in a path, which is literal text; HEAD with a JSON result;
+///   non-ASCII header and cookie names
+/// - `with` or a one-way `skip` on the field of an error, and attributes that have no effect there
+/// - a key that a flattened or nested enum repeats
+/// - rules that can't hold or don't run: `min` above `max`, an invalid pattern on a parameter, a
+///   rule on the keys of a map, and a rule on a whole type that lacks `dive`
+/// - `serde_json::Number` as a text parameter, and an invalid `ExternType`
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {

@@ -42,6 +42,19 @@ const DEFAULT_LIFETIME: Duration = Duration::from_secs(300);
 ///
 /// Clones share their token. [`scope`](Self::scope) and [`parameter`](Self::parameter) return
 /// credentials with a token of their own.
+///
+/// # Renewal
+///
+/// - Concurrent calls share one request for the token. The provider gets at most one such request
+///   per second.
+/// - After half of the token's lifetime, a call renews it in the background. The old token serves
+///   until shortly before its expiry, so a short outage goes unnoticed. Without `expires_in`, the
+///   lifetime is 5 minutes.
+/// - A 401 is returned to the caller, and discards the token.
+/// - Without a token, a call fails with `ClientError::Token`, which has the provider's reason. The
+///   wait counts toward the call's own timeout and its deadline.
+/// - The secret is sent as Basic credentials, or in the form if the provider's metadata excludes
+///   those.
 #[derive(Clone)]
 pub struct ClientCredentials(Arc<Tokens>);
 

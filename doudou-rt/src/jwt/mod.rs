@@ -60,6 +60,24 @@ use token::Token;
 /// ```
 ///
 /// Clones are cheap and share their keys.
+///
+/// # The keys of a provider
+///
+/// If the metadata puts the keys below its issuer, they are first fetched below `JWT_PROVIDER`.
+/// Numbers may have padding, standard Base64 and leading zeros. Keys for encryption, symmetric keys
+/// and those of unsupported kinds (P-521, Ed448) are skipped. Redirects aren't followed. A provider
+/// without `https` causes a warning, unless it is on loopback.
+///
+/// # ID tokens
+///
+/// Unless `JWT_ACCEPT_ID_TOKENS` is on, a provider's token must show that it is an access token, by
+/// the first of these that applies:
+///
+/// - The header's `typ` is other than `JWT`, `JWS` or `JOSE`. It must be `at+jwt` (RFC 9068).
+/// - It has the claim `typ` or `token_use`. That must be `Bearer` or `access`.
+/// - It has no `at_hash`, and one of `scope`, `scp`, `client_id`, `gty`, `appid`, `azpacr` and
+///   `kubernetes.io`, or `session_id` with `aal`, or no `aud`. `client_id` doesn't count if `azp`
+///   is among the audiences and the token has `auth_time`, `nonce` or `amr`.
 pub struct Jwt<C> {
     shared: Arc<Shared>,
     claims: PhantomData<fn() -> C>,

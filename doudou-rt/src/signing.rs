@@ -1,4 +1,4 @@
-//! What the tokens of users and of services share.
+//! The cryptography and the test secret for the tokens of users and of services.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::OnceLock;

@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
   doudou routes --format typescript > web/src/api.ts
   doudou routes --format nginx --upstream stock=10.0.0.1:6061,10.0.0.2:6061")]
 pub(crate) struct Routes {
-    /// What to print
+    /// Format of the output
     #[arg(long, default_value = "table", ignore_case = true)]
     pub(crate) format: Format,
     /// Profile: the settings are in .env.PROFILE [default: prod]

@@ -21,7 +21,7 @@ pub(crate) struct Pattern {
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Escapes {
     Kept,
-    /// Those that aren't delimiters may be decoded, as Traefik does.
+    /// All escapes except delimiters may be decoded, as Traefik does.
     Either,
 }
 

@@ -1,4 +1,4 @@
-//! What is wrong now, in the whole cluster.
+//! Collects the current problems of the whole cluster.
 //!
 //! Each node reports on itself when it is asked, and the asking node joins the reports. A member
 //! without a report is a problem, so that silence never looks like health.

@@ -15,7 +15,7 @@ use crate::manage::Health;
 use crate::metrics::{Metrics, Reading};
 use crate::recording::{Peers, Question, Records};
 
-/// The parts of a server that know of its troubles.
+/// The parts of a server that a report reads.
 pub(crate) struct Sources {
     pub(crate) service: String,
     pub(crate) peers: Option<Arc<Peers>>,

@@ -1,4 +1,4 @@
-//! Who is calling.
+//! The claims of a login, and their check.
 
 use doudou_rt::idempotency::{CallerId, CallerTenant};
 use doudou_rt::{Authenticate, Error, Jwt, db::Db};

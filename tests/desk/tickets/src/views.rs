@@ -1,4 +1,4 @@
-//! What a member sees of an organisation's rows. A customer sees only its own tickets, without notes.
+//! Selects the rows that a member may see. A customer sees only its own tickets, without notes.
 
 use doudou_rt::db::{self, Condition, Db, Tenant, children, parent};
 

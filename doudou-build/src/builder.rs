@@ -82,6 +82,21 @@ impl Builder {
         self
     }
 
+    /// Serves the trait as gRPC, gRPC-Web and Connect too, and keeps the `.proto` file at `path` up
+    /// to date. It needs the feature `grpc` of doudou-rt. Default: off.
+    ///
+    /// ```no_run
+    /// doudou_build::configure().proto("proto/users/v1/users.proto").compile("svc.rs");
+    /// ```
+    ///
+    /// The folders below `proto` give the package of a new file: `users.v1`. Commit the file, because
+    /// it keeps the numbers of the fields. The build fails if it is missing, if a field gets an
+    /// incompatible type, or if a method without `#[grpc(skip)]` can't be mapped.
+    pub fn proto(mut self, path: impl Into<PathBuf>) -> Self {
+        self.settings.proto = Some(path.into());
+        self
+    }
+
     /// Generates the OpenAPI document and the constant `OPENAPI`. Default: `true`.
     ///
     /// # Forms in the document

@@ -14,6 +14,8 @@ mod handover;
 pub mod model;
 mod parse;
 mod project;
+#[cfg(feature = "grpc")]
+mod proto;
 mod public;
 mod source;
 mod stored_jobs;

@@ -12,6 +12,8 @@ use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 use crate::project::Manifest;
+#[cfg(feature = "grpc")]
+pub use crate::proto::Proto;
 pub use crate::public::{Member, PublicApi};
 use crate::source::Sources;
 pub use crate::stored_jobs::StoredJob;
@@ -120,6 +122,11 @@ pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
 /// Whether a builder generates a server.
 pub fn has_server(builder: &crate::Builder) -> bool {
     builder.settings.products.server
+}
+
+/// Returns the path of a builder's `.proto` file. An adopted builder never writes it.
+pub fn proto_path(builder: &crate::Builder) -> Option<&Path> {
+    builder.settings.proto.as_deref()
 }
 
 /// Removes the option `typescript` from a builder and returns its path.

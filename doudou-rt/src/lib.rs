@@ -11,6 +11,9 @@ pub mod codec;
 pub mod config;
 mod context;
 mod error;
+#[cfg(feature = "grpc")]
+#[doc(hidden)]
+pub mod grpc;
 #[cfg(feature = "jobs")]
 pub mod idempotency;
 #[cfg(feature = "identity")]

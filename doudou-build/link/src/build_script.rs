@@ -226,6 +226,7 @@ impl Interpreter {
             (name, _) if IRRELEVANT.contains(&name) => builder,
             ("cfg", [Text(option), Value::Flag(is_set)]) => builder.cfg(option, *is_set),
             ("typescript", [Text(path)]) => builder.typescript(path),
+            ("proto", [Text(path)]) => builder.proto(path),
             ("module", [Text(path)]) => builder.module(path),
             ("extern_type", [Text(path), Type(ty)]) => builder.extern_type(path, ty.clone()),
             (name, [Variant(variant)]) => match (name, &**variant) {

@@ -22,6 +22,7 @@ fn inline(service: &Service, method: &Method) -> Option<String> {
     let [param] = &method.params[..] else { return None };
     let has_no_rules = !rules::may_have_rules(param);
     match param.place {
+        Place::Body if method.reads_message(service) => None,
         Place::Body if has_no_rules && !reads_parts(param) && !param.is_optional_body() => {
             Some(super::shapes::read_body(service, &param.ty.ty, "bytes"))
         }
@@ -83,6 +84,7 @@ pub(super) fn push_bindings(
         if head.iter().any(|param| is_body(param)) {
             arguments.push("bytes".to_owned());
         }
+        arguments.extend(method.reads_message(service).then(|| "rpc".to_owned()));
         lines!(code, "let {} = decode_{name}({})?;", pattern(false), arguments.join(", "));
     }
     if !form.is_empty() {
@@ -162,6 +164,9 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
     if params.iter().any(|param| is_body(param)) {
         arguments.push(format!("{}: ::doudou_rt::codec::Bytes", names.bytes));
     }
+    if method.reads_message(service) {
+        arguments.push(format!("{}: ::doudou_rt::grpc::Call", names.rpc));
+    }
     push_signature(service, method, "decode", &arguments, params, code);
     let (pairs, single): (Vec<&Param>, Vec<&Param>) =
         params.iter().partition(|param| matches!(param.place, Place::Query | Place::Form));
@@ -176,6 +181,7 @@ struct Locals {
     bytes: String,
     key: String,
     value: String,
+    rpc: String,
 }
 
 impl Locals {
@@ -186,6 +192,7 @@ impl Locals {
             bytes: fresh("bytes"),
             key: fresh("key"),
             value: fresh("value"),
+            rpc: fresh("rpc"),
         }
     }
 }
@@ -206,7 +213,8 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
             keys => format!("::doudou_rt::codec::query_without({parts}.uri.query(), &{keys:?})?"),
         },
         Place::Body | Place::Text | Place::Bytes => {
-            return request::push_body_decoder(service, param, [parts, bytes], code);
+            let rpc = method.reads_message(service).then_some(&*names.rpc);
+            return request::push_body_decoder(service, param, [parts, bytes], rpc, code);
         }
         Place::Header => {
             let read = if is_list(param) { "headers" } else { "header" };
@@ -246,7 +254,7 @@ fn push_pairs(service: &Service, params: &[&Param], names: &Locals, code: &mut C
     if params.is_empty() {
         return;
     }
-    let Locals { parts, bytes, key, value } = names;
+    let Locals { parts, bytes, key, value, .. } = names;
     let mut pairs = format!("::doudou_rt::codec::query_fields({parts}.uri.query())");
     if params.iter().any(|param| param.place == Place::Form) {
         pairs.push_str(&format!(".chain(::doudou_rt::codec::form_fields(&{bytes}))"));

@@ -160,7 +160,7 @@ fn push_encoder(service: &Service, envelope: &TypeRef, code: &mut Code) {
         envelope.rust
     );
     match service.reply_of(envelope) {
-        Some(reply) => encode::push_reply(reply, "status", Access::Struct, code),
+        Some(reply) => encode::push_reply(reply, "status", Access::Struct, false, code),
         None => code.push("::doudou_rt::codec::reply(status, &reply)"),
     }
     code.push("};\nencode().unwrap_or_else(::doudou_rt::codec::Rejection::into_response)\n}");

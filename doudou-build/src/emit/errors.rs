@@ -103,7 +103,7 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
     }
     let function = if variant.is_problem { "with_head" } else { "with_response" };
     lines!(code, ".with_detail(self)\n.{function}(|| {{");
-    encode::push_response(variant.response(), Access::Borrowed, code);
+    encode::push_response(variant.response(), Access::Borrowed, false, code);
     code.push("})");
     code.dedent();
     code.push("}");

@@ -3,6 +3,7 @@
 //! They write text, because quoting, parsing and formatting tokens costs about seven times as much
 //! in an unoptimised build script.
 
+pub(crate) mod arguments;
 mod client;
 pub(crate) mod code;
 mod decode;

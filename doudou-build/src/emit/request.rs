@@ -45,11 +45,13 @@ pub(super) fn strings(param: &Param, received: &str) -> String {
     }
 }
 
-/// Emits the statements that decode a whole body from the variable `bytes`.
+/// Emits the statements that decode a whole body from the variable `bytes`. `rpc` is the variable
+/// of the gRPC call, if they may be its message.
 pub(super) fn push_body_decoder(
     service: &Service,
     param: &Param,
     [parts, bytes]: [&str; 2],
+    rpc: Option<&str>,
     code: &mut Code,
 ) {
     if !param.media_types.is_empty() {
@@ -75,6 +77,12 @@ pub(super) fn push_body_decoder(
             format!("{CODEC}::optional_json(&{bytes}, || {})?", value.trim_end_matches('?'))
         }
         _ => format!("if {bytes}.is_empty() {{ None }} else {{ Some({value}) }}"),
+    };
+    let value = match rpc {
+        Some(rpc) => {
+            format!("match {rpc}.body(&{bytes})? {{\nSome(body) => body,\nNone => {value},\n}}")
+        }
+        None => value,
     };
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
 }

@@ -24,6 +24,10 @@ const GROUP: usize = 16;
 /// The result for a request without a method.
 const NOT_FOUND: &str = "Err(::doudou_rt::codec::RouteError::NotFound.into())";
 
+/// The function of `Service` that returns the tables of gRPC.
+const RPCS: &str =
+    "\n\nfn rpcs() -> ::core::option::Option<&'static ::doudou_rt::grpc::Rpcs> {\nSome(&RPCS)\n}";
+
 /// Methods of prelude traits that would make `service.name(…)` ambiguous.
 const PRELUDE_METHODS: [&str; 5] = ["clone", "clone_into", "into", "to_owned", "try_into"];
 
@@ -275,7 +279,7 @@ impl<'a> Server<'a> {
 
                 fn route(method: &::doudou_rt::http::Method, path: &str) -> ::core::option::Option<usize> {{
                     LOOKUP.route(method, path)
-                }}{envelope}{tools}
+                }}{envelope}{tools}{rpcs}
 
                 fn call(
                     self,
@@ -321,6 +325,7 @@ impl<'a> Server<'a> {
             envelope = envelope::service_function(service),
             tools = super::tools::service_function(service),
             dispatch = self.dispatch(),
+            rpcs = if service.has_rpcs { RPCS } else { "" },
             openapi = if products.openapi { "Some(OPENAPI)" } else { "None" },
             peer = self.contexts || self.secured,
         );
@@ -423,8 +428,23 @@ impl<'a> Server<'a> {
             code.push("let route = ::doudou_rt::codec::entry(ROUTES, operation);");
             lines!(code, "let {call}(&*server.auth, route, parts).await?;");
         }
+        let mut kind = "*::doudou_rt::codec::entry(&BODY_KINDS, operation)".to_owned();
+        if self.service.has_rpcs {
+            let is_used = methods
+                .iter()
+                .any(|method| takes_body(method) || method.writes_message(self.service));
+            lines!(
+                code,
+                "let {}rpc = ::doudou_rt::grpc::Call::of(parts)?;",
+                unused_unless(is_used)
+            );
+            kind = format!("rpc.kind({kind})");
+        }
         if methods.iter().any(takes_body) {
-            code.push("let bytes = ::doudou_rt::codec::read(*::doudou_rt::codec::entry(&BODY_KINDS, operation), &parts.headers, body).await?;");
+            lines!(
+                code,
+                "let bytes = ::doudou_rt::codec::read({kind}, &parts.headers, body).await?;"
+            );
         }
     }
 
@@ -463,6 +483,8 @@ impl<'a> Server<'a> {
         let Method { name, ident, status, .. } = method;
         let encode = format!("encode_{name}");
         let mut locals = vec!["service", "parts", &encode];
+        let rpc = method.writes_message(self.service).then_some("rpc");
+        locals.extend(rpc);
         if method.context.is_some() {
             locals.extend(["caller", "context", "headers", "operation"]);
         }
@@ -509,6 +531,9 @@ impl<'a> Server<'a> {
             Some(Type::Download) => {
                 format!("{CODEC}::download(&parts.method, {headers}, {status}, {output})")
             }
+            Some(Type::Events(_)) if rpc.is_some() => {
+                format!("rpc.events(subscriber, {status}, {output})")
+            }
             Some(Type::Events(_)) => format!("subscriber.events({status}, {output})"),
             Some(_) if method.reply(self.service).is_some() => {
                 let mut arguments = vec![output];
@@ -516,8 +541,10 @@ impl<'a> Server<'a> {
                     arguments.extend(["&parts.method", headers]);
                 }
                 arguments.extend(has_events.then_some("subscriber"));
+                arguments.extend(rpc);
                 format!("{encode}({})", arguments.join(", "))
             }
+            Some(_) if rpc.is_some() => format!("rpc.answer({status}, result, parts)"),
             Some(_) => format!("{CODEC}::Answer::json({status}, result)"),
         };
         if method.idempotency_key.is_none() {
@@ -552,7 +579,7 @@ fn sends_only_json(service: &Service) -> bool {
 
 /// Whether the method's arm gives an `Answer` instead of a response.
 fn is_answer(service: &Service, method: &Method) -> bool {
-    is_plain(service, method) && method.idempotency_key.is_none()
+    is_plain(service, method) && method.idempotency_key.is_none() && !method.writes_message(service)
 }
 
 /// Whether the response is empty or JSON, without custom headers.

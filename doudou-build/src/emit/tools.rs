@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::arguments::location;
 use super::openapi::tools::{Definitions, is_object};
 use super::server::scheme;
 use crate::model::tools::Argument;
-use crate::model::{BodyFormat, Method, Place, Service, Type};
+use crate::model::{BodyFormat, Method, Service};
 
 const MODULE: &str = "::doudou_rt::mcp";
 
@@ -26,7 +27,7 @@ pub(super) fn service_function(service: &Service) -> String {
                 output: {MODULE}::Output::{output},
             }},\n",
             definition = literal(&definitions.of(name, method)),
-            arguments = String::from_iter(method.arguments(service).iter().map(location)),
+            arguments = String::from_iter(method.arguments(service).iter().map(line)),
             output = output(service, method),
         );
     }
@@ -75,32 +76,8 @@ fn literal(text: &str) -> String {
 }
 
 /// Returns the line of an argument in the table.
-fn location(argument: &Argument<'_>) -> String {
-    let Argument { name, ty, param, .. } = argument;
-    let arity = match ty.without_option() {
-        Type::List(..) => format!(
-            "{MODULE}::Arity::List {{ separator: {:?}, needs_items: {} }}",
-            param.separator,
-            argument.needs_items()
-        ),
-        _ => format!("{MODULE}::Arity::One"),
-    };
-    let body = |default_type| {
-        format!(
-            "Body {{ media_type: {:?}, is_text: {}, is_required: {} }}",
-            param.sent_media_type().unwrap_or(default_type),
-            param.place == Place::Text,
-            !param.is_optional_body()
-        )
-    };
-    let location = match param.place {
-        Place::Path => "Path".to_owned(),
-        Place::Form => format!("Form({arity})"),
-        Place::Body => body("application/json"),
-        Place::Text => body("text/plain"),
-        _ => format!("Query({arity})"),
-    };
-    format!("({name:?}, {MODULE}::Location::{location}),\n")
+fn line(argument: &Argument<'_>) -> String {
+    format!("({:?}, {}),\n", argument.name, location(argument, &format!("{MODULE}::")))
 }
 
 fn output(service: &Service, method: &Method) -> &'static str {

@@ -24,6 +24,7 @@ pub(crate) struct Settings {
     pub(crate) options: Options,
     pub(crate) out_dir: Option<PathBuf>,
     pub(crate) typescript: Option<PathBuf>,
+    pub(crate) proto: Option<PathBuf>,
     pub(crate) root: Option<PathBuf>,
     pub(crate) module: Option<String>,
     pub(crate) name: Option<String>,
@@ -39,6 +40,15 @@ impl Settings {
     pub(super) fn check(&self) -> Result<(), Error> {
         if self.products.yaml && !self.products.openapi {
             return Err(Error::YamlWithoutDocument);
+        }
+        if cfg!(not(feature = "grpc"))
+            && self.proto.is_some()
+            && self.products.server
+            && !self.detached
+        {
+            return Err(Error::option(
+                "`.proto(…)` needs a feature; run `cargo add doudou-rt --features grpc`".to_owned(),
+            ));
         }
         let is_plain = |it: char| it.is_alphanumeric() || it == '_' || it == '-';
         match &self.name {

@@ -62,3 +62,16 @@ pub(super) fn claim(error: &ErrorDef, paths: &Paths, modules: &mut Modules) -> b
     }
     claimed
 }
+
+/// Fails if another service of this build script has written the file of an `option` to `path`.
+pub(super) fn claim_file(path: &Path, source: &Path, option: &str) -> Result<(), Error> {
+    static OWNERS: Mutex<BTreeMap<PathBuf, PathBuf>> = Mutex::new(BTreeMap::new());
+    let mut owners = OWNERS.lock().unwrap_or_else(PoisonError::into_inner);
+    if owners.entry(path.to_owned()).or_insert_with(|| source.to_owned()) == source {
+        return Ok(());
+    }
+    Err(Error::option(format!(
+        "two services write {}: give each its own `.{option}(…)`",
+        path.display()
+    )))
+}

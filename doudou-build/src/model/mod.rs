@@ -17,6 +17,7 @@ pub(crate) mod names;
 mod path;
 mod replies;
 mod request;
+mod rpc;
 mod rules;
 pub(crate) mod tools;
 pub(crate) mod types;
@@ -87,6 +88,8 @@ pub struct Service {
     pub(crate) query_keys: OnceLock<BTreeSet<String>>,
     /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
     pub(crate) may_lack_garde: bool,
+    /// Whether the server also takes gRPC calls.
+    pub(crate) has_rpcs: bool,
 }
 
 impl Service {
@@ -175,6 +178,8 @@ pub struct Method {
     /// Whether the method is omitted from the OpenAPI document.
     pub hidden: bool,
     pub(crate) exposure: Exposure,
+    /// Whether the method has `#[grpc(skip)]`.
+    pub(crate) skips_grpc: bool,
     /// Whether the method has `#[deprecated]`.
     pub deprecated: bool,
     /// The HTTP method.

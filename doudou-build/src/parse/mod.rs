@@ -111,6 +111,7 @@ fn assemble(
     methods: Vec<Method>,
 ) -> Service {
     Service {
+        has_rpcs: false,
         name: ident_text(&item.ident),
         rust: String::new(),
         span: types.modules.span(root, item.ident.span()),

@@ -74,7 +74,7 @@ enum Source {
 }
 
 /// Answers a bridged request after the layers, in place of the router.
-#[cfg(feature = "mcp")]
+#[cfg(any(feature = "grpc", feature = "mcp"))]
 pub(crate) type Receiver =
     Box<dyn FnOnce(Parts, crate::Body) -> crate::service::BoxFuture<crate::Response> + Send + Sync>;
 
@@ -90,7 +90,7 @@ struct Extra {
     found: Option<(Match, Method, PathAndQuery)>,
     /// Whether the request goes to the fallback because its path is outside the root path.
     is_outside_root: bool,
-    #[cfg(feature = "mcp")]
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
     receiver: Option<Receiver>,
 }
 
@@ -121,7 +121,7 @@ impl Incoming {
     }
 
     /// Creates the body of a request that the server sends to itself.
-    #[cfg(feature = "mcp")]
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
     pub(crate) fn bridged(
         bytes: Bytes,
         receiver: Receiver,
@@ -139,7 +139,7 @@ impl Incoming {
     }
 
     /// Takes the receiver of a bridged request.
-    #[cfg(feature = "mcp")]
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
     #[inline]
     pub(crate) fn take_receiver(&mut self) -> Option<Receiver> {
         self.extra.as_mut()?.receiver.take()
@@ -202,7 +202,7 @@ impl Incoming {
             found: self.extra.as_ref().and_then(|extra| extra.found.clone()),
             is_outside_root: self.is_outside_root(),
             // A bridged request has no content encoding.
-            #[cfg(feature = "mcp")]
+            #[cfg(any(feature = "grpc", feature = "mcp"))]
             receiver: None,
         }));
         let source = Source::Layer { body: Box::pin(remake(self)), limit };

@@ -18,7 +18,7 @@ pub(crate) mod upload;
 
 pub use error::BodyError;
 pub use incoming::Incoming;
-#[cfg(feature = "mcp")]
+#[cfg(any(feature = "grpc", feature = "mcp"))]
 pub(crate) use incoming::Receiver;
 pub(crate) use incoming::ServerConnection;
 

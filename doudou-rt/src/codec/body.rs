@@ -14,7 +14,7 @@ use http_body_util::BodyExt;
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 
-const FORM: &str = "application/x-www-form-urlencoded";
+pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
 const TEXT: &str = "text/plain";
 
 /// Maximum number of bytes reserved in advance based on `content-length`.
@@ -37,6 +37,9 @@ enum Content {
     Form,
     Text,
     Bytes,
+    /// The request message of a gRPC call.
+    #[cfg(feature = "grpc")]
+    Message,
 }
 
 impl BodyKind {
@@ -57,6 +60,11 @@ impl BodyKind {
 
     const fn all_of(content: Content) -> Self {
         Self { content, limit: u64::MAX }
+    }
+
+    #[cfg(feature = "grpc")]
+    pub(crate) const fn as_message(self) -> Self {
+        Self { content: Content::Message, ..self }
     }
 
     /// Sets the maximum size in bytes. The server's limit applies too.
@@ -95,6 +103,8 @@ pub fn read(
                 input::keep_fields(Fields::Json, &bytes);
             }
             Content::Form => input::keep_fields(Fields::Form, &bytes),
+            #[cfg(feature = "grpc")]
+            Content::Message => {}
             _ => input::keep_raw(&bytes),
         }
         match kind.content {
@@ -269,7 +279,7 @@ fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection
 }
 
 /// Reads a body to its end. A body that arrives in one frame isn't copied.
-async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Rejection> {
+pub(crate) async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Rejection> {
     let mut first = Bytes::new();
     let mut buffer = BytesMut::new();
     let too_large = || Problem::from(&BodyError::TooLarge { limit });

@@ -90,6 +90,17 @@ impl Subscriber {
         status: u16,
         events: EventStream<T>,
     ) -> Result<Response, Rejection> {
+        self.check_start(&events)?;
+        respond(status, events, Some(self))
+    }
+
+    /// Is ready once the client's credentials have ended.
+    pub(crate) fn poll_expiry(&mut self, context: &mut Context<'_>) -> Poll<Problem> {
+        self.expiry.as_mut().map_or(Poll::Pending, |expiry| expiry.as_mut().poll(context))
+    }
+
+    /// Fails for a topic's stream that doesn't continue after the client's last event.
+    pub(crate) fn check_start<T>(&self, events: &EventStream<T>) -> Result<(), Rejection> {
         if let (Some(start), Some(last_id)) = (&events.start, &self.last_id)
             && start.requested.as_deref().map(str::as_bytes) != Some(last_id)
         {
@@ -97,7 +108,7 @@ impl Subscriber {
                            `#[header] last_event_id: Option<String>`, and pass it to the topic";
             return Err(Problem::internal(&*BoxError::from(mistake)).into());
         }
-        respond(status, events, Some(self))
+        Ok(())
     }
 
     /// Returns the `end` event. An `EventSource` dispatches only events with data, while other
@@ -236,8 +247,8 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
         if *this.ended {
             return Poll::Ready(None);
         }
-        if let Some(Subscriber { expiry: Some(expiry), .. }) = this.subscriber
-            && let Poll::Ready(problem) = expiry.as_mut().poll(context)
+        if let Some(subscriber) = this.subscriber
+            && let Poll::Ready(problem) = subscriber.poll_expiry(context)
         {
             *this.ended = true;
             // Without the reserved id, the client reconnects and resumes.

@@ -6,6 +6,8 @@
 //! "detail": …}` for a parameter and `{"pointer": "/page/size", "detail": …}` for a JSON body.
 //! Violations of `#[garde(…)]` are reported together, and each names its rule: `"rule": "length"`.
 
+#[cfg(any(feature = "grpc", feature = "mcp"))]
+pub(crate) mod arguments;
 mod authenticate;
 mod body;
 mod conform;
@@ -15,7 +17,7 @@ mod events;
 mod expiry;
 mod formats;
 pub(crate) mod header_out;
-mod json;
+pub(crate) mod json;
 mod lookup;
 mod media_type;
 mod multipart;
@@ -47,6 +49,8 @@ pub use crate::service::RouteError;
 pub use ::bytes::Bytes;
 #[doc(hidden)]
 pub use authenticate::{admit, admit_with_validity, authenticate, known};
+#[cfg(feature = "grpc")]
+pub(crate) use body::collect;
 #[doc(hidden)]
 pub use body::{
     BodyKind, form_pairs, from_json, from_json_checked, from_json_limited, from_text, is_form,

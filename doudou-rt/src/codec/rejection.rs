@@ -31,6 +31,14 @@ impl Rejection {
         Self(Kind::Problem(Box::new(Refusal { problem, headers, is_invalid_request: false })))
     }
 
+    #[cfg(feature = "grpc")]
+    pub(crate) fn into_problem(self) -> Problem {
+        match self.0 {
+            Kind::Problem(refusal) => refusal.problem,
+            Kind::RouteError(_) => RouteError::not_found(),
+        }
+    }
+
     /// Builds the response.
     pub fn into_response(self) -> Response {
         match self.0 {

@@ -42,6 +42,15 @@ pub(crate) enum Fields {
     Form(Bytes),
     /// A value whose name is secret.
     Secret(String),
+    /// A binary body with its format, and the limit in bytes of its JSON form.
+    #[cfg(feature = "grpc")]
+    Message(Bytes, &'static dyn Format, u64),
+}
+
+/// A binary format whose values have names.
+#[cfg(feature = "grpc")]
+pub(crate) trait Format: Sync {
+    fn to_json(&self, message: &[u8], limit: u64) -> Vec<u8>;
 }
 
 #[derive(Default)]
@@ -154,6 +163,8 @@ impl Fields {
         match self {
             Self::Json(bytes) | Self::Form(bytes) => bytes.len(),
             Self::Secret(value) => value.len(),
+            #[cfg(feature = "grpc")]
+            Self::Message(bytes, ..) => bytes.len(),
         }
     }
 }
@@ -176,6 +187,10 @@ impl Buffers {
                 Fields::Json(bytes) => drop(redactor.text(&String::from_utf8_lossy(bytes))),
                 Fields::Form(bytes) => drop(redactor.pairs(&String::from_utf8_lossy(bytes))),
                 Fields::Secret(value) => redactor.values().insert(value),
+                #[cfg(feature = "grpc")]
+                Fields::Message(bytes, format, limit) => {
+                    redactor.text(&String::from_utf8_lossy(&format.to_json(bytes, *limit)));
+                }
             }
         }
         redactor.text(error);
@@ -237,6 +252,12 @@ fn keep(add: impl FnOnce(&mut Buffers)) {
 /// Adds a body of the given format to the current request's input, without copying it.
 pub(crate) fn keep_fields(format: fn(Bytes) -> Fields, body: &Bytes) {
     keep(|buffers| buffers.fields.push(format(body.clone())));
+}
+
+/// Like [`keep_fields`], for a binary body.
+#[cfg(feature = "grpc")]
+pub(crate) fn keep_message(body: &Bytes, format: &'static dyn Format, limit: u64) {
+    keep(|buffers| buffers.fields.push(Fields::Message(body.clone(), format, limit)));
 }
 
 /// Adds the start of a text or binary body to the current request's input.

@@ -131,6 +131,11 @@ impl Health {
         Readiness { state: if has_failed { State::Failing } else { state }, outcomes }
     }
 
+    #[cfg(feature = "grpc")]
+    pub(crate) async fn is_ready(&self) -> bool {
+        self.verdict().await.state == State::Ready
+    }
+
     /// Returns the name and the error of each failing check.
     pub(super) async fn failures(&self) -> Vec<(&str, String)> {
         let outcomes = self.verdict().await.outcomes;

@@ -199,6 +199,12 @@ impl Manage {
         self.access.is_open()
     }
 
+    /// Returns the status for a caller that may not see the pages.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn refusal_status(&self, head: &Parts, peer: IpAddr) -> Option<StatusCode> {
+        self.access.refuse(head, peer).map(|response| response.status())
+    }
+
     /// Answers a request from `peer`.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
         let (method, path) = (&head.method, head.uri.path());

@@ -5,6 +5,7 @@
 //! streams and schema macros that would stay unused, and its releases would set the pace of ours.
 
 mod access;
+pub(crate) mod arguments;
 mod message;
 mod result;
 mod sign_in;
@@ -13,7 +14,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-pub use crate::service::tools::{Arity, Guard, Location, Output, Tool, Tools};
+pub use crate::service::arguments::{Arity, Location};
+pub use crate::service::tools::{Guard, Output, Tool, Tools};
 pub use access::guard;
 pub(crate) use message::{Call, Message};
 

@@ -143,6 +143,13 @@ impl Listening {
             has_tools: services.tool_route().is_some(),
             serves_health: overrides.health_enabled()? && (config.manage_enable || !has_own_health),
         };
+        #[cfg(feature = "grpc")]
+        let rpcs = crate::grpc::endpoint::Endpoint::new(
+            &services.router.rpcs,
+            overrides.health_enabled()?,
+            config.body_limit,
+        )
+        .map_err(ServeError::Grpc)?;
         config.publish_output();
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
@@ -245,6 +252,8 @@ impl Listening {
         let shared = Shared::new(config, pipeline, here, health, peer, options, tls);
         #[cfg(feature = "mcp")]
         let shared = shared.with_tools(tools);
+        #[cfg(feature = "grpc")]
+        let shared = shared.with_rpcs(rpcs);
         let shared = Arc::new(shared);
         let manage = elsewhere;
         Ok(Self {

@@ -28,6 +28,10 @@ pub enum ServeError {
     #[cfg(feature = "mcp")]
     #[error("{0}")]
     Tools(String),
+    /// The `.proto` files of two services define the same name.
+    #[cfg(feature = "grpc")]
+    #[error("{0}")]
+    Grpc(String),
     /// A route's `timeout` annotation is not a valid duration.
     #[error("{0}")]
     Timeout(WrongAnnotation),

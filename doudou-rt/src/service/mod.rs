@@ -1,10 +1,14 @@
 //! The interface between the server and a service: description, routing and request handling.
 
 pub(crate) mod admission;
+#[cfg(any(feature = "grpc", feature = "mcp"))]
+pub(crate) mod arguments;
 pub(crate) mod auth;
 pub(crate) mod hook;
 mod route_error;
 mod router;
+#[cfg(feature = "grpc")]
+pub(crate) mod rpc;
 #[cfg(feature = "mcp")]
 pub(crate) mod tools;
 mod tuple;
@@ -242,6 +246,13 @@ pub trait Service: Clone + Send + Sync + 'static {
     #[cfg(feature = "mcp")]
     #[doc(hidden)]
     fn tools(&self) -> Option<tools::Tools> {
+        None
+    }
+
+    /// Returns the gRPC form of the service.
+    #[cfg(feature = "grpc")]
+    #[doc(hidden)]
+    fn rpcs() -> Option<&'static rpc::Rpcs> {
         None
     }
 

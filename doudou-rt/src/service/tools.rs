@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use http::request::Parts;
 
+use super::arguments::Location;
 use super::{BoxFuture, Response, Route};
 
 /// The tools of one service.
@@ -37,40 +38,6 @@ pub struct Tool {
     pub arguments: &'static [(&'static str, Location)],
     /// The kind of a successful response.
     pub output: Output,
-}
-
-/// The location of an argument in the method's HTTP request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Location {
-    /// The path parameter of the same name.
-    Path,
-    /// A query parameter.
-    Query(Arity),
-    /// A field of a urlencoded form.
-    Form(Arity),
-    /// The whole body.
-    Body {
-        /// The value of `content-type`.
-        media_type: &'static str,
-        /// Whether the body is the content of a string instead of JSON.
-        is_text: bool,
-        /// Whether a call must have the argument.
-        is_required: bool,
-    },
-}
-
-/// The number of values of a query parameter or form field.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Arity {
-    /// At most one value.
-    One,
-    /// Any number of values.
-    List {
-        /// The character at which the server splits each value.
-        separator: Option<char>,
-        /// Whether the method would get `None` or a default in place of an empty list.
-        needs_items: bool,
-    },
 }
 
 /// The kind of a method's response body.

@@ -28,6 +28,10 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
     if method.may_send(service, BodyFormat::Events) {
         params += ", subscriber: ::doudou_rt::codec::Subscriber";
     }
+    let has_rpc = method.writes_message(service);
+    if has_rpc {
+        params += ", rpc: ::doudou_rt::grpc::Call";
+    }
     lines!(code, "\n/// Encodes the response headers and body of `{name}`.");
     push_deprecation(service, method, code);
     lines!(
@@ -35,7 +39,7 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
         "fn encode_{name}({params}) -> ::core::result::Result<::doudou_rt::Response, {CODEC}::Rejection> {{"
     );
     if first.variant.is_none() {
-        push_response(*first, Access::Struct, code);
+        push_response(*first, Access::Struct, has_rpc, code);
         return code.push("}");
     }
     code.push("match reply {");
@@ -43,7 +47,7 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
         let fields = bindings(response.reply).join(", ");
         let fields = if fields.is_empty() { ".." } else { &fields };
         lines!(code, "{} {{ {fields} }} => {{", super::path(output, response));
-        push_response(response, Access::Owned, code);
+        push_response(response, Access::Owned, has_rpc, code);
         code.push("}");
     }
     code.push("}\n}");
@@ -63,10 +67,16 @@ pub(in crate::emit) fn bindings(reply: &Reply) -> Vec<String> {
         .collect()
 }
 
-/// Emits statements that evaluate to the `Result` of a response.
-pub(in crate::emit) fn push_response(response: Response<'_>, access: Access, code: &mut Code) {
+/// Emits statements that evaluate to the `Result` of a response. With `has_rpc`, the variable `rpc`
+/// selects the format of its body.
+pub(in crate::emit) fn push_response(
+    response: Response<'_>,
+    access: Access,
+    has_rpc: bool,
+    code: &mut Code,
+) {
     if let Statuses::Exact(status) = response.statuses {
-        return push_reply(response.reply, &status.to_string(), access, code);
+        return push_reply(response.reply, &status.to_string(), access, has_rpc, code);
     }
     let star = if access == Access::Borrowed { "*" } else { "" };
     lines!(
@@ -74,11 +84,17 @@ pub(in crate::emit) fn push_response(response: Response<'_>, access: Access, cod
         "let status = {CODEC}::status_in({star}status, {:?})?;",
         response.statuses.range()
     );
-    push_reply(response.reply, "status", access, code);
+    push_reply(response.reply, "status", access, has_rpc, code);
 }
 
 /// Like [`push_response`], with an expression for the status.
-pub(in crate::emit) fn push_reply(reply: &Reply, status: &str, access: Access, code: &mut Code) {
+pub(in crate::emit) fn push_reply(
+    reply: &Reply,
+    status: &str,
+    access: Access,
+    has_rpc: bool,
+    code: &mut Code,
+) {
     let value = |field: &str, variable: &str| match access {
         Access::Struct => format!("reply.{field}"),
         Access::Owned | Access::Borrowed => variable.to_owned(),
@@ -88,6 +104,8 @@ pub(in crate::emit) fn push_reply(reply: &Reply, status: &str, access: Access, c
     let mut content_type = content_type(reply);
     let call = match reply.format {
         BodyFormat::None => format!("{CODEC}::empty({status})"),
+        BodyFormat::Json if has_rpc => format!("rpc.reply({status}, {borrow}{body})"),
+        BodyFormat::Events if has_rpc => format!("rpc.events(subscriber, {status}, {body})"),
         BodyFormat::Json => format!("{CODEC}::reply({status}, {borrow}{body})"),
         BodyFormat::Text | BodyFormat::Bytes => format!("{CODEC}::raw({status}, {body}{clone})"),
         BodyFormat::Events => format!("subscriber.events({status}, {body})"),

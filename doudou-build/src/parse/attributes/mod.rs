@@ -137,6 +137,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "#[hidden]",
         "Omits the method from the OpenAPI document. The server and client still have it.",
     ),
+    spec("grpc", &[Target::Method], "#[grpc(skip)]", "Omits the method from gRPC."),
     spec(
         "expose",
         &[Target::Trait, Target::Method],

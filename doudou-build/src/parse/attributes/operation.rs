@@ -34,6 +34,7 @@ pub(crate) struct OperationSyntax {
     pub(crate) tool: Option<String>,
     pub(crate) summary: Option<String>,
     pub(crate) hidden: bool,
+    pub(crate) skips_grpc: bool,
 }
 
 impl OperationSyntax {
@@ -99,6 +100,14 @@ impl OperationSyntax {
                 }
                 Ok(())
             }
+            "grpc" => match &attribute.meta {
+                Meta::List(list) if list.tokens.to_string() == "skip" => {
+                    self.skips_grpc = true;
+                    Ok(())
+                }
+                _ => Err(Finding::over(attribute, "`#[grpc]` takes only `skip`", "")
+                    .with_help("`.proto(…)` in build.rs serves all other methods as gRPC")),
+            },
             "hidden" => match attribute.meta {
                 Meta::Path(_) => {
                     self.hidden = true;

@@ -196,6 +196,7 @@ fn read_method(
         },
         hidden: operation.hidden,
         exposure: operation.exposure.unwrap_or_default(),
+        skips_grpc: operation.skips_grpc,
         context,
         security: operation.security.clone().unwrap_or_default(),
         anonymous: operation.has_none && operation.security != Some(Vec::new()),

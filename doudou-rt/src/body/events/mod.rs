@@ -75,6 +75,9 @@ pub(crate) struct Source {
 /// The response header that marks the stream of a topic. It has the id before the first event.
 pub(crate) const X_STREAM_START: &str = "x-stream-start";
 
+/// The media type of a gRPC stream inside the server.
+pub(crate) const MESSAGES: &str = "application/x-doudou-messages";
+
 type IdOf<T> = Box<dyn FnMut(&T) -> String + Send>;
 
 type Items<T> = Pin<Box<dyn Stream<Item = Result<Item<T>, StreamError>> + Send>>;

@@ -23,8 +23,8 @@ const DEPTH_LIMIT: isize = 128;
 const VERBATIM: &str = "$serde_json::private::";
 
 /// A serializer that appends compact JSON to a buffer.
-pub(super) struct Writer {
-    pub(super) buffer: Vec<u8>,
+pub(crate) struct Writer {
+    pub(crate) buffer: Vec<u8>,
     /// Whether the next string is already JSON.
     is_verbatim: bool,
     /// The offset of the latest value in an `Option`, where a client accepts `null`.
@@ -51,7 +51,7 @@ impl fmt::Write for Writer {
 }
 
 impl Writer {
-    pub(super) fn new(buffer: Vec<u8>) -> Self {
+    pub(crate) fn new(buffer: Vec<u8>) -> Self {
         Self { buffer, is_verbatim: false, optional_at: usize::MAX, levels_left: DEPTH_LIMIT - 1 }
     }
 

@@ -38,6 +38,8 @@ pub(crate) struct Shared {
     pub(crate) fallback: Option<Fallback>,
     #[cfg(feature = "mcp")]
     pub(crate) tools: Option<Arc<crate::mcp::Endpoint>>,
+    #[cfg(feature = "grpc")]
+    pub(crate) rpcs: Option<Arc<crate::grpc::endpoint::Endpoint>>,
     /// Set during shutdown. Each HTTP/1 response then closes its connection.
     pub(crate) draining: AtomicBool,
     /// Becomes true when the server stops listening, which ends the event streams.
@@ -95,6 +97,8 @@ impl Shared {
             fallback,
             #[cfg(feature = "mcp")]
             tools: None,
+            #[cfg(feature = "grpc")]
+            rpcs: None,
             draining,
             stop_streams: watch::Sender::new(false),
             connection_limit,
@@ -108,6 +112,14 @@ impl Shared {
         self.is_direct &=
             !tools.as_ref().is_some_and(|tools| tools.overlaps(&self.pipeline.router));
         Self { tools: tools.map(Arc::new), ..self }
+    }
+
+    /// Adds the gRPC methods. Their paths precede routes with parameters.
+    #[cfg(feature = "grpc")]
+    pub(crate) fn with_rpcs(mut self, rpcs: Option<crate::grpc::endpoint::Endpoint>) -> Self {
+        let is_route = |path: &String| self.pipeline.router.has_path(&http::Method::POST, path);
+        self.is_direct &= !rpcs.as_ref().is_some_and(|rpcs| rpcs.paths().any(is_route));
+        Self { rpcs: rpcs.map(Arc::new), ..self }
     }
 
     /// Returns `http` or `https`.

@@ -19,6 +19,10 @@ impl Shared {
         {
             return endpoint.all_tools().all(|tool| tool.route.is_exposed);
         }
+        #[cfg(feature = "grpc")]
+        if let Some(target) = self.rpcs.as_ref().and_then(|rpcs| rpcs.target(root, path)) {
+            return matches!(target, crate::grpc::protocols::Target::Method(rpc) if rpc.route.is_exposed);
+        }
         match self.pipeline.route(self.pipeline.index(method, path)) {
             Some(route) => route.is_exposed,
             None => {

@@ -377,7 +377,7 @@ impl Pipeline {
 
 impl Arrival {
     /// Returns the state of a request that is neither counted nor logged.
-    #[cfg(feature = "mcp")]
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
     pub(super) fn unobserved() -> Self {
         Self { start: None, route: None, current: Current::NOTHING, notes: None }
     }

@@ -1,4 +1,4 @@
-//! Sends the stream of a topic over HTTP/1 without hyper.
+//! Sends the stream of a topic or of a gRPC method over HTTP/1 without hyper.
 //!
 //! hyper keeps 16 KiB of buffers per connection, and such a stream stays open for hours. So once its
 //! head is sent, the body fails with an error that contains the body itself, and hyper returns the
@@ -27,7 +27,9 @@ pub(crate) async fn send(
 ) -> Result<(), BoxError> {
     loop {
         let next = poll_fn(|context| {
-            if body.in_flight.connection.shared.cancel_on_disconnect {
+            if body.in_flight.connection.shared.cancel_on_disconnect
+                || body.observers.as_ref().is_some_and(|observers| observers.is_silent)
+            {
                 check_open(&mut stream, context)?;
             }
             poll_ready_frames(&mut body, context)

@@ -109,6 +109,10 @@ impl hyper::service::Service<Request> for Dispatcher {
         let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
         let (input, present) = pipeline.input(&request);
         let Some(found) = self.steps.direct_route(&request, present) else {
+            #[cfg(feature = "grpc")]
+            if let Some((endpoint, target)) = self.steps.rpc_for(&request, present) {
+                return self.steps.call_rpc(request, endpoint, target);
+            }
             #[cfg(feature = "mcp")]
             if let Some((endpoint, target)) = self.steps.tools_for(&request, present) {
                 return self.steps.call_tools(request, endpoint, target);

@@ -13,7 +13,13 @@ use crate::service::BoxFuture;
 const FLUSH_TIME: Duration = Duration::from_millis(500);
 
 /// The media types of live feeds. NDJSON is omitted because it also carries finite exports.
-const TYPES: [&str; 2] = ["text/event-stream", "multipart/x-mixed-replace"];
+const TYPES: [&str; 3] =
+    [crate::body::events::MESSAGES, "text/event-stream", "multipart/x-mixed-replace"];
+
+/// A response extension for a body that passes an inner event stream on, and ends when that does.
+#[cfg(feature = "grpc")]
+#[derive(Clone)]
+pub(super) struct Relayed;
 
 /// Whether these are the headers of an event stream of unknown length.
 pub(crate) fn is_event_stream(headers: &HeaderMap) -> bool {

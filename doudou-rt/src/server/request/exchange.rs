@@ -13,7 +13,8 @@ use http_body::Body as _;
 
 use super::event_streams::{StreamStop, is_event_stream};
 use super::outgoing::{InFlight, LogContext, Observers, Outgoing};
-use crate::body::events::X_STREAM_START;
+use crate::body::events::{MESSAGES, X_STREAM_START};
+use crate::body::media_type;
 use crate::codec::disable_buffering;
 use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID};
@@ -203,14 +204,19 @@ impl State {
             in_flight.mark_event_stream();
             disable_buffering(response.headers_mut());
         }
+        #[cfg(feature = "grpc")]
+        if response.extensions().get::<super::event_streams::Relayed>().is_some() {
+            observers.is_silent = true;
+            in_flight.mark_event_stream();
+        }
         let has_body = self.allows_body(status) && !response.body().is_end_stream();
         let Connection { activity, is_http_10, .. } = &*in_flight.connection;
-        if observers.stop.is_some()
-            && has_body
+        let is_topic = observers.stop.is_some()
             && response.headers().contains_key(X_STREAM_START)
             && self.method == Method::GET
-            && !activity.is_multiplexed()
-        {
+            // The inner response of a gRPC call has no socket.
+            && media_type::of(response.headers()) != MESSAGES;
+        if (is_topic || observers.is_silent) && has_body && !activity.is_multiplexed() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
             // hyper announces the framing by this version.
             *response.version_mut() = if is_http_10.load(Ordering::Relaxed) {

@@ -1,11 +1,13 @@
 //! The way of one request from hyper to the service, and of its response back.
 
-#[cfg(feature = "mcp")]
+#[cfg(any(feature = "grpc", feature = "mcp"))]
 mod bridge;
 pub(super) mod detached;
 pub(super) mod dispatch;
 mod event_streams;
 mod exchange;
 pub(super) mod outgoing;
+#[cfg(feature = "grpc")]
+mod rpc;
 #[cfg(feature = "mcp")]
 mod tools;

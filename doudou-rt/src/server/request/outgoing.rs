@@ -81,6 +81,8 @@ pub(crate) struct Observers {
     pub(crate) request: Option<LogContext>,
     /// Whether the body leaves hyper once the head is sent.
     pub(crate) detaches: bool,
+    /// Whether the body has no keep-alive, so that only reading shows that the client has left.
+    pub(crate) is_silent: bool,
     pieces: Pieces,
 }
 
@@ -171,24 +173,41 @@ impl fmt::Debug for Detached {
 }
 
 impl Outgoing {
-    /// Reads a body that stays in the process, and so waits for no socket. The logs count it as sent.
-    #[cfg(feature = "mcp")]
-    pub(super) async fn read(mut self, limit: u64) -> Result<Bytes, BoxError> {
-        let mut observers = self.observers.take().unwrap_or_default();
+    /// Returns the data of a body that stays in the process, and so waits for no socket. The logs
+    /// count it as sent.
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
+    pub(super) fn into_data(
+        self,
+    ) -> impl futures_util::Stream<Item = Result<Bytes, BoxError>> + Unpin {
+        let Self { mut body, observers, in_flight } = self;
+        let mut observers = observers.unwrap_or_default();
         let record = observers.watch.as_ref().and_then(Watch::record);
-        let pipeline = &self.in_flight.connection.shared.pipeline;
-        let mut bytes = Vec::new();
-        while let Some(frame) =
-            std::future::poll_fn(|context| observers.poll(&mut self.body, pipeline, context)).await
+        let shared = in_flight.connection.shared.clone();
+        futures_util::stream::poll_fn(move |context| {
+            observers.poll(&mut body, &shared.pipeline, context).map_ok(|frame| {
+                let data = frame.into_data().unwrap_or_default();
+                record.iter().for_each(|record| record.add_sent(data.len()));
+                data
+            })
+        })
+    }
+
+    /// Collects [`into_data`](Self::into_data), up to `limit` bytes.
+    #[cfg(any(feature = "grpc", feature = "mcp"))]
+    pub(super) async fn read(mut self, limit: u64) -> Result<Bytes, BoxError> {
+        if self.observers.is_none()
+            && self.body.size_hint().lower() <= limit
+            && let Some(bytes) = self.body.take_bytes()
         {
-            let data = frame?.into_data().unwrap_or_default();
+            return Ok(bytes);
+        }
+        let mut all = self.into_data();
+        let mut bytes = Vec::new();
+        while let Some(data) = futures_util::TryStreamExt::try_next(&mut all).await? {
             if (bytes.len() + data.len()) as u64 > limit {
                 return Err(crate::body::BodyError::TooLarge { limit }.into());
             }
             bytes.extend_from_slice(&data);
-        }
-        if let Some(record) = record {
-            record.add_sent(bytes.len());
         }
         Ok(bytes.into())
     }

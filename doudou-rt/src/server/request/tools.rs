@@ -3,12 +3,26 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use super::bridge::Bridge;
+use http::header::{ACCEPT, HeaderValue};
+
+use super::bridge::{Bridge, buffer};
 use super::dispatch::{Request, Steps};
 use super::exchange::Exchange;
-use crate::mcp::{Call, Endpoint, Message, Target};
+use crate::mcp::{Call, Endpoint, Message, Target, arguments};
 use crate::server::pipeline::headers::Present;
 use crate::{Body, Response};
+
+/// The headers that concern one request. A client sends the same headers with each call, so an
+/// idempotency key would make a second write a replay of the first.
+const SINGLE_USE: [&str; 7] = [
+    "idempotency-key",
+    "if-match",
+    "if-modified-since",
+    "if-none-match",
+    "if-range",
+    "if-unmodified-since",
+    "range",
+];
 
 impl Steps {
     /// Returns the endpoint if a request is for it. The usual steps refuse a malformed head.
@@ -27,10 +41,13 @@ impl Steps {
     #[cold]
     pub(super) fn call_tools(
         &self,
-        request: Request,
+        mut request: Request,
         endpoint: Arc<Endpoint>,
         target: Target,
     ) -> Exchange {
+        for name in SINGLE_USE {
+            request.headers_mut().remove(name);
+        }
         Bridge::serve(self, request, async move |bridge, body| match target {
             Target::Messages => answer(endpoint, bridge, body).await,
             Target::Metadata => {
@@ -57,10 +74,16 @@ async fn answer(endpoint: Arc<Endpoint>, bridge: Bridge, body: Body) -> Response
     response
 }
 
-async fn call_tool(endpoint: &Arc<Endpoint>, bridge: Bridge, call: &Call<'_>) -> Response {
+async fn call_tool(endpoint: &Arc<Endpoint>, mut bridge: Bridge, call: &Call<'_>) -> Response {
     let tool = call.tool;
-    let response = match bridge.encode(tool.route, tool.arguments, &call.arguments) {
-        Ok(request) => bridge.call(request, endpoint.limit).await,
+    let encoded = arguments::encode(tool, &call.arguments);
+    let response = match encoded.and_then(|encoded| bridge.prepare(tool.route, encoded)) {
+        Ok(request) => {
+            bridge.head.headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
+            let exchange = bridge
+                .start(request, |router, found, head, body| router.call(Some(found), head, body));
+            buffer(exchange, endpoint.limit).await
+        }
         Err(rejection) => {
             let endpoint = endpoint.clone();
             // As on the route, credentials are checked before arguments.

@@ -34,7 +34,7 @@ impl tower_service::Service<Request<Incoming>> for Handler {
         if let Some(problem) = refusal::of(&request) {
             return Answer(Box::pin(ready(problem.clone().into_response())));
         }
-        #[cfg(feature = "mcp")]
+        #[cfg(any(feature = "grpc", feature = "mcp"))]
         if let Some(receiver) = request.body_mut().take_receiver() {
             let (parts, body) = request.into_parts();
             return Answer(receiver(parts, Body::new(body)));

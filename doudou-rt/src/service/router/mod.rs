@@ -76,6 +76,8 @@ pub struct Router {
     /// The tools of the members that have any.
     #[cfg(feature = "mcp")]
     pub(crate) tools: Vec<super::tools::Tools>,
+    #[cfg(feature = "grpc")]
+    pub(crate) rpcs: Vec<&'static super::rpc::Rpcs>,
 }
 
 impl Router {
@@ -97,6 +99,8 @@ impl Router {
             sends_only_json: true,
             #[cfg(feature = "mcp")]
             tools: Vec::new(),
+            #[cfg(feature = "grpc")]
+            rpcs: Vec::new(),
         }
     }
 
@@ -105,6 +109,8 @@ impl Router {
         self.sends_only_json &= T::SENDS_ONLY_JSON;
         #[cfg(feature = "mcp")]
         self.tools.extend(service.tools());
+        #[cfg(feature = "grpc")]
+        self.rpcs.extend(T::rpcs());
         let offset = self.routes.len();
         for description in T::descriptions() {
             self.routes.extend(description.routes);

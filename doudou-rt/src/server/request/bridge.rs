@@ -4,16 +4,14 @@
 //! layers, metrics, logs and the recording see each message once. A message that calls no method
 //! passes them too, because a layer may guard the whole server.
 
-mod encode;
-
 use std::future::ready;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use http::request::Parts;
 use http::uri::PathAndQuery;
-use http::{HeaderValue, Method, Uri};
+use http::{HeaderName, Method, Uri};
 
 use super::dispatch::{Payload, Request, Steps};
 use super::exchange::{Exchange, State};
@@ -21,33 +19,24 @@ use super::outgoing::InFlight;
 use crate::body::tee::Tee;
 use crate::body::{Incoming, Receiver};
 use crate::codec::Rejection;
+use crate::codec::arguments::{self, Content, Encoded};
 use crate::context::input::Input;
 use crate::manage::Manage;
 use crate::server::connection::Connection;
 use crate::server::connection::head::HeadLimit;
+use crate::server::connection::port::Shared;
 use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
-use crate::service::tools::Location;
-use crate::service::{BoxFuture, Match};
+use crate::service::{BoxFuture, Match, Router};
 use crate::{Body, BoxError, Problem, Response, Route};
-use encode::{Arguments, Content};
 
-/// The headers that describe only the outer message. A client sends the same headers with each
-/// call, so an idempotency key would make a second write a replay of the first.
-const OUTER_HEADERS: [&str; 14] = [
+/// The headers that describe only the outer message.
+const OUTER_HEADERS: [&str; 6] = [
     "accept-encoding",
     "content-digest",
     "content-encoding",
     "content-length",
-    "content-type",
     "expect",
-    "idempotency-key",
-    "if-match",
-    "if-modified-since",
-    "if-none-match",
-    "if-range",
-    "if-unmodified-since",
-    "range",
     "transfer-encoding",
 ];
 
@@ -89,18 +78,21 @@ impl Bridge {
         Exchange::new(work, InFlight::begin(steps.connection.clone()), state)
     }
 
-    /// Builds the request for a route. Fails if it can't carry an argument, or if it would reach
-    /// another route, as the id `me` in `/users/{id}` may.
-    pub(super) fn encode(
+    pub(super) fn shared(&self) -> &Shared {
+        &self.steps.connection.shared
+    }
+
+    /// Builds the request for a route. Fails if it is too long, or if it would reach another route,
+    /// as the id `me` in `/users/{id}` may.
+    pub(super) fn prepare(
         &self,
         route: &'static Route,
-        locations: &[(&str, Location)],
-        arguments: &Arguments<'_>,
+        Encoded { path, mut query, content }: Encoded,
     ) -> Result<MethodRequest, Rejection> {
-        let shared = &*self.steps.connection.shared;
-        let keys = encode::api_keys(route, self.head.uri.query().unwrap_or_default());
-        let (query, content) = encode::query_and_body(keys, locations, arguments)?;
-        let path = encode::path(route.path, arguments)?;
+        let shared = self.shared();
+        if let Some(outer) = self.head.uri.query() {
+            arguments::append_api_keys(&mut query, route, outer);
+        }
         let method = route.method.parse().unwrap_or_default();
         let is_intended = |found: &Match| {
             shared.pipeline.router.route(*found) == Some(route) && !Manage::owns(&path)
@@ -115,11 +107,14 @@ impl Bridge {
         Ok(MethodRequest { found, method, target, content })
     }
 
-    /// Calls a method, and reads at most `limit` bytes of its response.
-    pub(super) async fn call(mut self, request: MethodRequest, limit: u64) -> Buffered {
+    /// Passes a request through the steps and the layers to `call`, which calls its method.
+    pub(super) fn start(
+        mut self,
+        request: MethodRequest,
+        call: impl FnOnce(&Router, Match, Parts, Body) -> BoxFuture<Response> + Send + Sync + 'static,
+    ) -> Exchange {
         let MethodRequest { found, method, target, content } = request;
         self.head.method = method;
-        self.head.headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
         self.set_target(target);
         let router = self.steps.connection.shared.pipeline.router.clone();
         let receiver = move |head: Parts, body| -> BoxFuture<Response> {
@@ -129,9 +124,9 @@ impl Bridge {
             {
                 return Box::pin(ready(other_route(route).into_response()));
             }
-            router.call(Some(found), head, body)
+            call(&router, found, head, body)
         };
-        self.send(content, Box::new(receiver), limit).await
+        self.send(content, Box::new(receiver))
     }
 
     /// Passes the outer head through the steps and the layers to `answer`.
@@ -146,7 +141,7 @@ impl Bridge {
         {
             self.set_target(target);
         }
-        self.send(None, Box::new(|head, _| Box::pin(answer(head))), u64::MAX).await
+        buffer(self.send(None, Box::new(|head, _| Box::pin(answer(head)))), u64::MAX).await
     }
 
     /// Like [`pass`](Self::pass), for a response that goes to the client as it is.
@@ -167,28 +162,35 @@ impl Bridge {
         self.head.uri = Uri::from_parts(parts).unwrap_or_else(|_| target.into());
     }
 
-    async fn send(self, content: Option<Content>, receiver: Receiver, limit: u64) -> Buffered {
+    fn send(self, content: Option<Content>, receiver: Receiver) -> Exchange {
         let Self { steps, mut head } = self;
-        for name in OUTER_HEADERS {
+        let is_outer = |name: &&HeaderName| OUTER_HEADERS.contains(&name.as_str());
+        while let Some(name) = head.headers.keys().find(is_outer).cloned() {
             head.headers.remove(name);
         }
         let mut bytes = Bytes::new();
-        if let Some(Content { media_type, text }) = content {
-            head.headers.extend(media_type.parse().map(|value| (CONTENT_TYPE, value)));
-            head.headers.insert(CONTENT_LENGTH, text.len().into());
-            bytes = text.into();
+        if let Some(content) = content {
+            head.headers.extend(content.media_type.parse().map(|value| (CONTENT_TYPE, value)));
+            head.headers.insert(CONTENT_LENGTH, content.bytes.len().into());
+            bytes = content.bytes;
+        } else {
+            head.headers.remove(CONTENT_TYPE);
         }
         let request = http::Request::from_parts(head, Inner { bytes, receiver });
         let (input, present) = steps.connection.shared.pipeline.input(&request);
-        let exchange = steps.call_in_steps(request, input, present);
-        let Ok(response) = exchange.await;
-        let (head, body) = response.into_parts();
-        Buffered::from_parts(head, body.read(limit).await)
+        steps.call_in_steps(request, input, present)
     }
 }
 
+/// Reads at most `limit` bytes of an inner response.
+pub(super) async fn buffer(exchange: Exchange, limit: u64) -> Buffered {
+    let Ok(response) = exchange.await;
+    let (head, body) = response.into_parts();
+    Buffered::from_parts(head, body.read(limit).await)
+}
+
 fn other_route(route: &Route) -> Rejection {
-    let names = Vec::from_iter(encode::pieces(route.path).filter_map(|(_, name)| name));
+    let names = Vec::from_iter(arguments::pieces(route.path).filter_map(|(_, name)| name));
     let detail = match names.join("` or `").replace('*', "") {
         names if names.is_empty() => "a layer of the server has changed the route".to_owned(),
         names => format!("the value of `{names}` is reserved for another route; use another value"),

@@ -1,0 +1,128 @@
+//! Maps each method to a request and a response message.
+
+use heck::ToUpperCamelCase;
+
+use super::map::{Mapper, Result, distinct};
+use super::schema::{Field, Form, Kind, Label, Rpc, Schema};
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::tools::Argument;
+use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type, Verb};
+
+pub(super) fn map<'a>(service: &'a Service, found: &mut Vec<Diagnostic>) -> Schema<'a> {
+    let name = service.name.to_upper_camel_case();
+    let mut mapper = Mapper::new(service, format!("{}Service", name.trim_end_matches("Service")));
+    let methods = || service.methods.iter().enumerate().filter(|(_, method)| method.is_rpc());
+    mapper.reserved.extend(methods().flat_map(|(_, method)| message_names(method)));
+    for (index, method) in methods() {
+        if let Err((span, reason)) = mapper.method(index, method).and(mapper.complete()) {
+            let message = format!("`{}` can't be served as gRPC", method.name);
+            let error = match span == method.span {
+                true => Diagnostic::error(message, span, reason),
+                false => Diagnostic::error(message, method.span, "").with_secondary(span, reason),
+            };
+            found.push(error.with_help("give the method `#[grpc(skip)]`; it keeps its HTTP route"));
+        }
+    }
+    mapper.schema
+}
+
+fn message_names(method: &Method) -> [String; 2] {
+    ["Request", "Response"].map(|suffix| method.name.to_upper_camel_case() + suffix)
+}
+
+impl<'a> Mapper<'a> {
+    fn method(&mut self, index: usize, method: &'a Method) -> Result<()> {
+        let refuse = |reason: &str| Err((method.span, reason.to_owned()));
+        let is_in_query = |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place: "query", .. });
+        if method.verb == Verb::Head {
+            return refuse("HEAD has no result");
+        } else if !method.name.is_ascii() {
+            return refuse("its name isn't ASCII");
+        } else if !method.security.is_empty() && method.security.iter().all(is_in_query) {
+            return refuse("a call has no query; accept the API key in a header too");
+        }
+        let arguments = method.arguments(self.service);
+        let request =
+            arguments.iter().map(|argument| self.argument(argument)).collect::<Result<_>>()?;
+
+        let is_stream = method.may_send(self.service, BodyFormat::Events);
+        let responses = method.responses(self.service);
+        let mut fields = Vec::new();
+        let mut results = Vec::new();
+        for response in &responses {
+            let Some(variant) = response.variant else { break };
+            let statuses = response.statuses.range();
+            if is_stream {
+                return refuse("a stream can't be a variant of the result");
+            } else if results.iter().any(|(earlier, _)| *earlier == statuses) {
+                return Err((response.span, "two variants have this status".to_owned()));
+            }
+            let kind = match (&response.reply.body, response.reply.format) {
+                (None, _) => Kind::EMPTY,
+                (_, BodyFormat::Bytes) => Kind::BYTES,
+                (Some(body), _) => self.single(&body.ty.ty, body.span, 0)?,
+            };
+            let field = Field::new(variant, variant, response.span, (Label::Variant, kind));
+            fields.push(field.described(response.docs, &[]));
+            results.push((statuses, response.reply.format == BodyFormat::Json));
+        }
+        let form = if fields.is_empty() { Form::Struct } else { Form::External };
+        if fields.is_empty() {
+            results.push((
+                method.status..=method.status,
+                method.may_send(self.service, BodyFormat::Json),
+            ));
+            fields = self.result(method)?;
+        }
+
+        let [request_name, response_name] = message_names(method);
+        let messages = [
+            self.add(request_name, Form::Struct, distinct(request)?),
+            self.add(response_name, form, distinct(fields)?),
+        ];
+        let name = method.name.to_upper_camel_case();
+        self.schema.rpcs.push(Rpc { name, method, index, messages, results, is_stream });
+        Ok(())
+    }
+
+    fn result(&mut self, method: &'a Method) -> Result<Vec<Field>> {
+        let span: Span = method.output.as_ref().map_or(method.span, |output| output.span);
+        let field = |name, ty| Field::new(name, "", span, ty);
+        Ok(match method.result_body(self.service) {
+            None => Vec::new(),
+            Some(Type::Events(event)) => {
+                let docs =
+                    "The id of the event, if it has one. Send it as `last-event-id` to resume.";
+                let id = field("event_id", (Label::Plain, Kind::STRING)).described(docs, &[]);
+                vec![field("result", self.plain(event, span, 0)?), id]
+            }
+            Some(ty) => vec![field("result", self.plain(ty, span, 0)?)],
+        })
+    }
+
+    fn argument(&mut self, argument: &Argument<'a>) -> Result<Field> {
+        let Argument { name, span, ty, param, field } = *argument;
+        if param.place == Place::Part || param.is_form_only() || param.takes_parts() {
+            return Err((span, "a form with files or parts needs HTTP".to_owned()));
+        } else if field.is_some_and(|field| field.flatten) {
+            return Err((span, "only a struct can be flattened into a message".to_owned()));
+        }
+        let has_default = field.map_or(param.default.is_some(), |field| !field.required);
+        let ty = match ty.without_option() {
+            // A query can't tell an empty list from an absent one either.
+            list @ Type::List(..) if !param.is_whole_body() => self.plain(list, span, 0)?,
+            _ if has_default || matches!(ty, Type::Option(_)) => self.optional(ty, span)?,
+            _ => self.plain(ty, span, 0)?,
+        };
+        Ok(match field {
+            Some(own) => {
+                Field { deprecated: own.deprecated, ..Field::new(name, &own.name, span, ty) }
+                    .described(&own.docs, &own.aliases)
+            }
+            None => {
+                Field { deprecated: param.deprecated, ..Field::new(name, &param.name, span, ty) }
+                    .described(&param.docs, &[])
+            }
+        })
+    }
+}

@@ -1,0 +1,77 @@
+//! The gRPC form of a service: its `.proto` file, and the tables that the runtime needs.
+//!
+//! `map` and `methods` give the messages, `lock` takes their numbers from the previous file, and
+//! `text` and `tables` write them. protox compiles the result, so an invalid file is never written.
+
+mod compile;
+mod lock;
+mod map;
+mod methods;
+mod schema;
+mod tables;
+mod text;
+
+use std::path::Path;
+
+use crate::diagnostics::{Diagnostic, Severity};
+use crate::model::Service;
+use lock::Lock;
+
+/// The `.proto` file of a service.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Proto {
+    /// The content of the file.
+    pub text: String,
+    /// The name of each method in the trait, with its path, such as `/users.v1.UsersService/GetUser`.
+    pub paths: Vec<(String, String)>,
+    /// Whether a field or value has a number that the previous file lacks.
+    pub(crate) has_new_numbers: bool,
+    /// An encoded `FileDescriptorSet`.
+    pub(crate) descriptors: Vec<u8>,
+    /// The Rust code of the static `RPCS`. It needs the constant `DESCRIPTORS`.
+    pub(crate) tables: String,
+}
+
+impl Proto {
+    /// Generates the file at `path`, as build.rs spells it, with the numbers of its `previous` text.
+    /// Returns `None` after adding an error to `found`.
+    pub fn new(
+        service: &Service,
+        path: &Path,
+        previous: &str,
+        found: &mut Vec<Diagnostic>,
+    ) -> Option<Self> {
+        let fail = |message: String, help: &str| {
+            Diagnostic::error(format!("{}: {message}", path.display()), service.span, "")
+                .with_help(help)
+        };
+        let has_errors =
+            |found: &[Diagnostic]| found.iter().any(|own| own.severity == Severity::Error);
+        let lock = Lock::read(path, previous)
+            .map_err(|(message, help)| found.push(fail(message, help)))
+            .ok()?;
+        let mut schema = methods::map(service, found);
+        if has_errors(found) {
+            return None;
+        }
+        let has_new_numbers = lock.apply(&mut schema, found);
+        if has_errors(found) {
+            return None;
+        }
+        let text = text::emit(service, &schema, &lock);
+        let help = "rename one of them in Rust, or leave the method out with `#[grpc(skip)]`";
+        let descriptors = compile::descriptors(&lock.file_name(), &text)
+            .map_err(|reason| {
+                found.push(fail(format!("the new file would be invalid: {reason}"), help));
+            })
+            .ok()?;
+        let name = format!("{}.{}", lock.package, schema.service);
+        let paths = schema
+            .rpcs
+            .iter()
+            .map(|rpc| (rpc.method.name.clone(), format!("/{name}/{}", rpc.name)));
+        let tables = tables::emit(service, &schema, &name);
+        Some(Self { text, paths: paths.collect(), has_new_numbers, descriptors, tables })
+    }
+}

@@ -1,0 +1,159 @@
+//! A `.proto` file as plain data. The runtime's `service::rpc` explains the forms and labels.
+
+use std::ops::RangeInclusive;
+
+use heck::ToSnakeCase;
+
+use crate::diagnostics::Span;
+use crate::model::Method;
+
+pub(super) struct Schema<'a> {
+    /// The name of the service, without the package.
+    pub(super) service: String,
+    pub(super) rpcs: Vec<Rpc<'a>>,
+    pub(super) types: Vec<Definition>,
+}
+
+pub(super) struct Rpc<'a> {
+    pub(super) name: String,
+    pub(super) method: &'a Method,
+    /// The index of the method in the trait.
+    pub(super) index: usize,
+    /// The indices of the request and the response in [`Schema::types`].
+    pub(super) messages: [usize; 2],
+    /// The statuses of each result, and whether its body is JSON.
+    pub(super) results: Vec<(RangeInclusive<u16>, bool)>,
+    pub(super) is_stream: bool,
+}
+
+/// A message or an enum.
+#[derive(Default)]
+pub(super) struct Definition {
+    pub(super) name: String,
+    pub(super) docs: String,
+    pub(super) form: Form,
+    /// The fields of a message, or the values of an enum without their common prefix.
+    pub(super) fields: Vec<Field>,
+    pub(super) retired: Vec<Numbered>,
+    /// Whether only the previous file has it. It stays, for the sake of its numbers.
+    pub(super) is_unused: bool,
+}
+
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
+pub(super) enum Form {
+    #[default]
+    Struct,
+    Tuple,
+    Wrapper,
+    External,
+    Internal(String),
+    Adjacent(String, String),
+    /// The key and the value of a map. The file doesn't show it.
+    Entry,
+    Enum {
+        is_numeric: bool,
+        other: Option<String>,
+    },
+}
+
+#[derive(Clone)]
+pub(super) struct Field {
+    pub(super) name: String,
+    /// The name in serde.
+    pub(super) key: String,
+    /// The names that the field may have in the previous file.
+    pub(super) aliases: Vec<String>,
+    pub(super) docs: String,
+    pub(super) span: Span,
+    pub(super) deprecated: bool,
+    pub(super) read_only: bool,
+    pub(super) label: Label,
+    pub(super) kind: Kind,
+    pub(super) number: u32,
+}
+
+impl Field {
+    /// Creates a field that is named after its `key`, or after `rust` if that isn't made of words.
+    pub(super) fn new(key: &str, rust: &str, span: Span, (label, kind): (Label, Kind)) -> Self {
+        let is_words = key.starts_with(|first: char| first.is_ascii_alphabetic())
+            && key.chars().all(|letter| letter.is_ascii_alphanumeric() || "_- .".contains(letter));
+        Self {
+            name: if is_words { key } else { rust }.to_snake_case(),
+            key: key.to_owned(),
+            aliases: Vec::new(),
+            docs: String::new(),
+            span,
+            deprecated: false,
+            read_only: false,
+            label,
+            kind,
+            number: 0,
+        }
+    }
+
+    pub(super) fn described(self, docs: &str, aliases: &[String]) -> Self {
+        let aliases = aliases.iter().map(|alias| alias.to_snake_case()).collect();
+        Self { docs: docs.to_owned(), aliases, ..self }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Label {
+    Plain,
+    Optional,
+    OrNull,
+    Nullable,
+    /// The field that stands for `null`. It follows its `Nullable`.
+    Null,
+    Variant,
+    UnitVariant,
+    Repeated,
+    Map,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A type's name in the file, and its variant of the runtime's `Kind`.
+    Known(&'static str, &'static str),
+    /// An index into [`Schema::types`].
+    Defined(usize),
+}
+
+impl Kind {
+    pub(super) const STRING: Self = Self::Known("string", "String");
+    pub(super) const BYTES: Self = Self::Known("bytes", "Base64");
+    pub(super) const JSON: Self = Self::Known("string", "Json");
+    pub(super) const EMPTY: Self = Self::Known("google.protobuf.Empty", "Message(&EMPTY)");
+    /// The kind of an enum's values.
+    pub(super) const VALUE: Self = Self::Known("value", "");
+}
+
+/// A field, value or reservation of the previous file.
+#[derive(Clone)]
+pub(super) struct Numbered {
+    pub(super) numbers: RangeInclusive<u32>,
+    /// Empty for a reservation that was written by hand.
+    pub(super) name: String,
+    pub(super) signature: String,
+}
+
+impl Schema<'_> {
+    pub(super) fn name_of(&self, kind: Kind) -> &str {
+        match kind {
+            Kind::Known(name, _) => name,
+            Kind::Defined(index) => &self.types[index].name,
+        }
+    }
+
+    /// Returns the type of a field as the file spells it, without `optional`.
+    pub(super) fn signature(&self, field: &Field) -> String {
+        match (field.label, field.kind) {
+            (Label::Map, Kind::Defined(entry)) => {
+                let name = |index: usize| self.name_of(self.types[entry].fields[index].kind);
+                format!("map<{}, {}>", name(0), name(1))
+            }
+            (Label::Repeated, kind) => format!("repeated {}", self.name_of(kind)),
+            (_, kind) => self.name_of(kind).to_owned(),
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Writes the `.proto` file, in the form that `buf format` gives it.
+
+use std::collections::BTreeSet;
+
+use heck::ToShoutySnakeCase;
+
+use super::lock::{Lock, MARKER};
+use super::schema::{Definition, Field, Form, Kind, Label, Numbered, Rpc, Schema};
+use crate::model::{Place, Service};
+
+pub(super) fn emit(service: &Service, schema: &Schema<'_>, lock: &Lock) -> String {
+    let kinds =
+        schema.types.iter().flat_map(|own| &own.fields).map(|field| schema.name_of(field.kind));
+    let imports = BTreeSet::from_iter(kinds.filter_map(|name| {
+        let file = name.strip_prefix("google.protobuf.")?.replace("NullValue", "struct");
+        Some(format!("import \"google/protobuf/{}.proto\";\n", file.to_lowercase()))
+    }));
+    let rpcs = String::from_iter(schema.rpcs.iter().map(|own| rpc(schema, own)));
+    let mut parts = vec![
+        format!(
+            "{MARKER}. Commit this file: it keeps the numbers that callers depend on.\n\
+             // Its numbers, its options, its package and the name of its service survive a build.\n\
+             syntax = \"proto3\";\n\npackage {};\n",
+            lock.package
+        ),
+        String::from_iter(imports),
+        String::from_iter(lock.options.iter().map(|option| format!("{option}\n"))),
+        comment(&service.docs) + &block(&format!("service {}", schema.service), &rpcs),
+    ];
+    let mut types = Vec::from_iter(schema.types.iter().filter(|own| own.form != Form::Entry));
+    // In this order, an edit of the trait moves nothing.
+    types.sort_by_key(|own| (own.is_unused, &own.name));
+    parts.extend(types.into_iter().map(|own| definition(schema, own)));
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
+}
+
+fn comment(docs: &str) -> String {
+    let line =
+        |line: &str| format!("// {}", line.replace(char::is_control, " ")).trim_end().to_owned();
+    docs.trim().lines().map(|own| line(own) + "\n").collect()
+}
+
+fn block(head: &str, content: &str) -> String {
+    let lines = String::from_iter(content.lines().map(|line| format!("  {line}\n")));
+    format!("{head} {{{}{lines}}}\n", if lines.is_empty() { "" } else { "\n" })
+}
+
+fn rpc(schema: &Schema<'_>, Rpc { name, method, messages, is_stream, .. }: &Rpc<'_>) -> String {
+    let [request, response] = messages.map(|index| &schema.types[index].name);
+    let headers = method.params_in(Place::Header).map(|param| param.wire.to_lowercase());
+    let cookies = method.params_in(Place::Cookie).map(|param| format!("cookie: {}", param.wire));
+    let key = method.idempotency_key.map(|_| "idempotency-key".to_owned());
+    let docs = match Vec::from_iter(headers.chain(cookies).chain(key)).join("`, `") {
+        names if names.is_empty() => comment(&method.docs),
+        names => comment(&format!("{}\n\nMetadata: `{names}`.", method.docs)),
+    };
+    let head = format!(
+        "rpc {name}({request}) returns ({}{response})",
+        if *is_stream { "stream " } else { "" }
+    );
+    docs + &if method.deprecated { block(&head, "option deprecated = true;") } else { head + ";\n" }
+}
+
+fn definition(schema: &Schema<'_>, own: &Definition) -> String {
+    let is_enum = matches!(own.form, Form::Enum { .. });
+    let spell = |name: &str| match is_enum {
+        true => format!("{}_{}", own.name.to_shouty_snake_case(), name.to_uppercase()),
+        false => name.to_owned(),
+    };
+    let oneof = |mut name: String, content: &str| {
+        while own.fields.iter().any(|field| field.name == name) {
+            name += "_of";
+        }
+        block(&format!("oneof {name}"), content)
+    };
+    let mut content =
+        if is_enum { format!("{} = 0;\n", spell("unspecified")) } else { String::new() };
+    for (index, one) in own.fields.iter().enumerate() {
+        content += &match one.label {
+            _ if is_enum => {
+                format!("{}{} = {};\n", comment(&one.docs), spell(&one.name), one.number)
+            }
+            Label::Nullable => {
+                let both = field(schema, one) + &field(schema, &own.fields[index + 1]);
+                oneof(format!("{}_or_null", one.name), &both)
+            }
+            Label::Null => continue,
+            _ => field(schema, one),
+        };
+    }
+    if matches!(own.form, Form::External | Form::Internal(_) | Form::Adjacent(..))
+        && !content.is_empty()
+    {
+        content = oneof("variant".to_owned(), &content);
+    }
+    let mut retired = Vec::from_iter(&own.retired);
+    retired.sort_by_key(|gone| gone.numbers.start());
+    let mut names = BTreeSet::new();
+    for Numbered { numbers, name, signature } in retired {
+        let end = if numbers.end() > numbers.start() {
+            format!(" to {}", numbers.end())
+        } else {
+            String::new()
+        };
+        let was =
+            if name.is_empty() { String::new() } else { format!(" // was {signature} {name}") };
+        content += &format!("reserved {}{end};{was}\n", numbers.start());
+        if !name.is_empty()
+            && own.fields.iter().all(|field| field.name != *name)
+            && names.insert(name)
+        {
+            content += &format!("reserved \"{}\";\n", spell(name));
+        }
+    }
+    let docs = if own.is_unused { "Unused. Delete it once no caller knows it." } else { &own.docs };
+    comment(docs)
+        + &block(&format!("{} {}", if is_enum { "enum" } else { "message" }, own.name), &content)
+}
+
+fn field(schema: &Schema<'_>, field: &Field) -> String {
+    let Field { name, number, docs, .. } = field;
+    let docs = comment(docs) + if field.kind == Kind::JSON { "// JSON text.\n" } else { "" };
+    let label =
+        if matches!(field.label, Label::Optional | Label::OrNull) { "optional " } else { "" };
+    let options = if field.deprecated { " [deprecated = true]" } else { "" };
+    format!("{docs}{label}{} {name} = {number}{options};\n", schema.signature(field))
+}

@@ -1,0 +1,102 @@
+//! Puts the arguments of a call of another protocol into the path and the query of a request.
+//!
+//! It refuses only what a request can't carry. The method's own decoder checks types and rules, so
+//! that its refusals are those of the route.
+
+use std::borrow::Cow;
+
+use bytes::Bytes;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::Rejection;
+pub(crate) use super::body::FORM;
+use crate::path::template::last_separator;
+use crate::service::arguments::Arity;
+use crate::{KeyPlace, Problem, Route, Scheme};
+
+/// Everything but the unreserved characters of RFC 3986.
+const IN_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const IN_REST: &AsciiSet = &IN_SEGMENT.remove(b'/');
+
+/// The parts of a request that hold the arguments.
+pub(crate) struct Encoded {
+    /// The path, without the root path.
+    pub(crate) path: String,
+    pub(crate) query: String,
+    pub(crate) content: Option<Content>,
+}
+
+/// The body of a request.
+pub(crate) struct Content {
+    pub(crate) media_type: &'static str,
+    pub(crate) bytes: Bytes,
+}
+
+pub(crate) fn refuse(name: &str, reason: &str) -> Rejection {
+    Problem::new(400).with_detail(format_args!("the argument `{name:.64}` {reason}")).into()
+}
+
+/// Splits a template into its literal texts, each with the parameter that follows it.
+pub(crate) fn pieces(template: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
+    let pieces = template.split('}');
+    pieces
+        .map(|piece| piece.split_once('{').map_or((piece, None), |(text, name)| (text, Some(name))))
+}
+
+/// Fills a route's template.
+pub(crate) fn path<'a>(
+    template: &str,
+    mut text_of: impl FnMut(&str) -> Result<Option<Cow<'a, str>>, Rejection>,
+) -> Result<String, Rejection> {
+    let mut path = String::new();
+    for (literal, parameter) in pieces(template) {
+        let start = path.len();
+        path.push_str(literal);
+        let Some(parameter) = parameter else { break };
+        let name = parameter.trim_start_matches('*');
+        let text = text_of(name)?.ok_or_else(|| refuse(name, "is missing"))?;
+        if matches!(&*text, "" | "." | "..") {
+            return Err(refuse(name, "can't be empty, `.` or `..`"));
+        }
+        path.extend(utf8_percent_encode(
+            &text,
+            if name == parameter { IN_SEGMENT } else { IN_REST },
+        ));
+        if !literal.contains('/') && last_separator(&path[start..], literal) != Some(0) {
+            return Err(refuse(name, &format!("can't contain `{literal}`")));
+        }
+    }
+    Ok(path)
+}
+
+/// Appends the part of a query that holds credentials for the route.
+pub(crate) fn append_api_keys(pairs: &mut String, route: &Route, query: &str) {
+    let is_key = |key: &str| {
+        route.security.iter().any(
+            |scheme| matches!(scheme, Scheme::ApiKey { place: KeyPlace::Query, name } if *name == key),
+        )
+    };
+    let keys = form_urlencoded::parse(query.as_bytes()).filter(|(key, _)| is_key(key));
+    form_urlencoded::Serializer::for_suffix(pairs, 0).extend_pairs(keys);
+}
+
+/// Appends one pair per value to a query or form. The server accepts that for every list.
+pub(crate) fn append(
+    pairs: &mut String,
+    name: &str,
+    arity: Arity,
+    texts: &[Cow<'_, str>],
+) -> Result<(), Rejection> {
+    for text in texts {
+        if let Arity::List { separator: Some(separator), .. } = arity
+            && (text.is_empty() || text.contains(separator))
+        {
+            return Err(refuse(
+                name,
+                &format!("has an item that is empty or contains `{separator}`"),
+            ));
+        }
+        form_urlencoded::Serializer::for_suffix(&mut *pairs, 0).append_pair(name, text);
+    }
+    Ok(())
+}

@@ -1,0 +1,236 @@
+//! Writes the values of JSON as protobuf fields, in one pass.
+//!
+//! A message gets one byte for its length, and moves if it needs more. Nothing here is generic, so
+//! a service compiles it once.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use prost::encoding::{self, WireType};
+use prost_reflect::prost_types::Timestamp;
+
+use super::error::{Error, Result};
+use super::{Field, Form, Kind, Label, Message};
+
+/// `serde_json`'s limit of nested lists and objects.
+pub(super) const MAX_DEPTH: u8 = 127;
+
+impl Kind {
+    pub(super) fn wire_type(self) -> WireType {
+        match self {
+            Self::Bool
+            | Self::Int32
+            | Self::Int64
+            | Self::Uint32
+            | Self::Uint64
+            | Self::Enum(_) => WireType::Varint,
+            Self::Float => WireType::ThirtyTwoBit,
+            Self::Double => WireType::SixtyFourBit,
+            _ => WireType::LengthDelimited,
+        }
+    }
+}
+
+impl Message {
+    /// Returns the field that has this name in serde, with its index.
+    pub(super) fn find(&self, key: &str) -> Result<(usize, &'static Field)> {
+        let found = self.1.iter().enumerate().find(|(_, field)| field.key == key);
+        found.ok_or_else(|| Error::new(format_args!("`{key}` isn't in the declared type")))
+    }
+}
+
+/// Refuses a time that `timestamp.proto` forbids.
+pub(super) fn check_range(time: Timestamp) -> Result<Timestamp> {
+    let is_valid = (-62_135_596_800..=253_402_300_799).contains(&time.seconds)
+        && (0..1_000_000_000).contains(&time.nanos);
+    if is_valid { Ok(time) } else { Err(Error::new("it isn't a time in the years 1 to 9999")) }
+}
+
+#[inline]
+fn varint(out: &mut Vec<u8>, number: u64) {
+    if number < 0x80 { out.push(number as u8) } else { encoding::encode_varint(number, out) }
+}
+
+#[inline]
+fn key(out: &mut Vec<u8>, number: u32, wire_type: WireType) {
+    varint(out, u64::from(number) << 3 | wire_type as u64);
+}
+
+/// Begins a field of unknown length, and returns the start of its content.
+#[inline]
+pub(super) fn open(out: &mut Vec<u8>, field: &Field) -> usize {
+    key(out, field.number, WireType::LengthDelimited);
+    out.push(0);
+    out.len()
+}
+
+/// Writes the length of the content since `start`.
+pub(super) fn close(out: &mut Vec<u8>, start: usize) {
+    let end = out.len();
+    let length = (end - start) as u64;
+    out[start - 1] = length as u8;
+    if length >= 0x80 {
+        out[start - 1] |= 0x80;
+        varint(out, length >> 7);
+        let added = out.len() - end;
+        out[start..].rotate_right(added);
+    }
+}
+
+/// Removes the field whose content begins at `start`.
+pub(super) fn discard(out: &mut Vec<u8>, field: &Field, start: usize) {
+    out.truncate(start - 1 - encoding::key_len(field.number));
+}
+
+#[derive(PartialEq, Eq)]
+pub(super) enum Written {
+    Value,
+    Null,
+}
+
+/// The place of one value in a message.
+pub(super) struct Slot<'a> {
+    pub(super) out: &'a mut Vec<u8>,
+    pub(super) field: &'static Field,
+    /// Whether the value is an item of the field's list.
+    pub(super) is_item: bool,
+    /// The number of messages that may still be nested.
+    pub(super) depth: u8,
+}
+
+impl<'a> Slot<'a> {
+    pub(super) fn new(out: &'a mut Vec<u8>, field: &'static Field) -> Self {
+        Self { out, field, is_item: false, depth: MAX_DEPTH }
+    }
+
+    pub(super) fn at(self, depth: u8) -> Self {
+        Self { depth, ..self }
+    }
+
+    pub(super) fn inner_depth(&self) -> Result<u8> {
+        self.depth.checked_sub(1).ok_or_else(|| Error::new("it is nested too deeply"))
+    }
+
+    /// Whether the value is a whole list or map.
+    pub(super) fn is_collection(&self) -> bool {
+        !self.is_item && matches!(self.field.label, Label::Repeated | Label::Map)
+    }
+
+    pub(super) fn is_optional(&self) -> bool {
+        matches!(self.field.label, Label::Optional | Label::OrNull | Label::Nullable(_))
+    }
+
+    /// Reports that a handwritten `Serialize` or a `#[schema]` differs from the declared type.
+    #[cold]
+    pub(super) fn mismatch<T>(&self, found: &str) -> Result<T> {
+        Err(Error::new(format_args!("the type of `{}` can't hold {found}", self.field.name)))
+    }
+
+    pub(super) fn null(self) -> Result<Written> {
+        match (self.field.label, self.field.kind) {
+            (Label::Nullable(number), _) => encoding::int32::encode(number, &0, self.out),
+            _ if self.is_optional() || self.is_collection() => {}
+            (_, Kind::Message(Message(Form::Unit, _))) => _ = open(self.out, self.field),
+            _ => return self.mismatch("null"),
+        }
+        Ok(Written::Null)
+    }
+
+    /// Writes a number. Those of a list are packed, and so have no key.
+    #[inline]
+    fn bits(self, wire_type: WireType, bits: u64) -> Written {
+        if bits != 0 || self.field.label != Label::Plain {
+            if !self.is_item {
+                key(self.out, self.field.number, wire_type);
+            }
+            match wire_type {
+                WireType::Varint => varint(self.out, bits),
+                WireType::ThirtyTwoBit => self.out.extend_from_slice(&bits.to_le_bytes()[..4]),
+                _ => self.out.extend_from_slice(&bits.to_le_bytes()),
+            }
+        }
+        Written::Value
+    }
+
+    #[inline]
+    pub(super) fn bytes(self, bytes: &[u8]) -> Written {
+        if !bytes.is_empty() || self.field.label != Label::Plain {
+            key(self.out, self.field.number, WireType::LengthDelimited);
+            varint(self.out, bytes.len() as u64);
+            self.out.extend_from_slice(bytes);
+        }
+        Written::Value
+    }
+
+    pub(super) fn boolean(self, value: bool) -> Result<Written> {
+        match self.field.kind {
+            Kind::Bool => Ok(self.bits(WireType::Varint, value.into())),
+            _ => self.mismatch("a boolean"),
+        }
+    }
+
+    pub(super) fn integer(self, number: i128) -> Result<Written> {
+        let fits = match self.field.kind {
+            Kind::Int32 => i32::try_from(number).is_ok(),
+            Kind::Int64 => i64::try_from(number).is_ok(),
+            Kind::Uint32 => u32::try_from(number).is_ok(),
+            Kind::Uint64 => u64::try_from(number).is_ok(),
+            Kind::Octets if let (true, Ok(byte)) = (self.is_item, u8::try_from(number)) => {
+                self.out.push(byte);
+                return Ok(Written::Value);
+            }
+            Kind::Float | Kind::Double => return self.float(number as f64),
+            Kind::String | Kind::Digits | Kind::Enum(_) => return self.text(&number.to_string()),
+            _ => false,
+        };
+        if fits {
+            Ok(self.bits(WireType::Varint, number as u64))
+        } else {
+            self.mismatch("this number")
+        }
+    }
+
+    pub(super) fn float(self, number: f64) -> Result<Written> {
+        match self.field.kind {
+            // As on the JSON route.
+            _ if !number.is_finite() && self.is_optional() => self.null(),
+            _ if !number.is_finite() => self.mismatch("NaN or infinity; use an `Option`"),
+            Kind::Float => Ok(self.bits(WireType::ThirtyTwoBit, (number as f32).to_bits().into())),
+            Kind::Double => Ok(self.bits(WireType::SixtyFourBit, number.to_bits())),
+            Kind::String => self.text(&number.to_string()),
+            _ => self.mismatch("a fraction"),
+        }
+    }
+
+    pub(super) fn text(self, text: &str) -> Result<Written> {
+        match self.field.kind {
+            Kind::String | Kind::Digits => Ok(self.bytes(text.as_bytes())),
+            _ => self.parsed(text),
+        }
+    }
+
+    /// Writes a value that is a string only in JSON.
+    #[inline(never)]
+    fn parsed(self, text: &str) -> Result<Written> {
+        match self.field.kind {
+            Kind::Base64 => Ok(self.bytes(&BASE64_STANDARD.decode(text).map_err(Error::new)?)),
+            Kind::Timestamp => {
+                let time = check_range(text.parse().map_err(Error::new)?)?;
+                encoding::message::encode(self.field.number, &time, self.out);
+                Ok(Written::Value)
+            }
+            Kind::Enum(names) => match names.values.iter().find(|(_, name)| *name == text) {
+                Some((number, _)) => Ok(self.bits(WireType::Varint, (*number).into())),
+                None => self.mismatch("this variant"),
+            },
+            Kind::Message(variants @ Message(Form::External, _)) => {
+                let start = open(self.out, self.field);
+                Slot::new(self.out, variants.find(text)?.1).null()?;
+                close(self.out, start);
+                Ok(Written::Value)
+            }
+            // The keys of a map.
+            _ if let Ok(value) = text.parse() => self.boolean(value),
+            _ if let Ok(number) = text.parse() => self.integer(number),
+            _ => self.mismatch("a string"),
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! The gRPC methods of a server by path, with their descriptors.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use connectrpc::{CodecFormat, ConnectError};
+use fnv::FnvHashMap;
+use futures_util::StreamExt as _;
+use prost::Message as _;
+use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, MethodDescriptor};
+
+use super::Rpcs;
+use super::protocols::{Messages, Protocols, Reply, Target};
+use crate::Problem;
+use crate::path::RootPath;
+
+const HEALTH: &str = "grpc.health.v1.Health";
+
+pub(crate) struct Endpoint {
+    targets: FnvHashMap<String, Target>,
+    /// The full names of the services.
+    pub(super) services: BTreeSet<&'static str>,
+    pub(super) pool: DescriptorPool,
+    pub(crate) protocols: Protocols,
+}
+
+impl Endpoint {
+    /// Returns `None` without any service. Fails if two define the same name.
+    pub(crate) fn new(
+        all: &[&'static Rpcs],
+        serves_health: bool,
+        body_limit: u64,
+    ) -> Result<Option<Self>, String> {
+        let mut targets = FnvHashMap::default();
+        let mut services = BTreeSet::new();
+        let mut pool = DescriptorPool::new();
+        for Rpcs { name, descriptors, methods } in all.iter().copied() {
+            let conflict = |reason: &str| {
+                format!("can't serve `{name}` as gRPC: {reason}; give each service its own package")
+            };
+            pool.decode_file_descriptor_set(*descriptors)
+                .map_err(|error| conflict(&error.to_string()))?;
+            if !services.insert(*name) || pool.get_service_by_name(name).is_none() {
+                return Err(conflict("another service has its name, or that of its file"));
+            }
+            targets.extend(
+                methods.iter().map(|rpc| (format!("/{name}/{}", rpc.name), Target::Method(rpc))),
+            );
+        }
+        if serves_health {
+            services.insert(HEALTH);
+            targets.insert(format!("/{HEALTH}/Check"), Target::HealthCheck);
+            targets.insert(format!("/{HEALTH}/Watch"), Target::HealthWatch);
+        }
+        for version in ["v1", "v1alpha"] {
+            let path = format!("/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo");
+            targets.insert(path, Target::Reflection);
+        }
+        Ok((!all.is_empty()).then(|| Self {
+            targets,
+            services,
+            pool,
+            protocols: Protocols::new(body_limit),
+        }))
+    }
+
+    /// Finds the target of a path, with or without the root path. Many clients can't add a prefix.
+    pub(crate) fn target(&self, root: &RootPath, path: &str) -> Option<Target> {
+        self.targets
+            .get(path)
+            .or_else(|| self.targets.get(path.strip_prefix(root.as_str())?))
+            .copied()
+    }
+
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &String> {
+        self.targets.keys()
+    }
+
+    /// Returns the codec for the path of a target.
+    pub(crate) fn codec(&self, path: &str, format: CodecFormat) -> Codec {
+        let descriptor = || {
+            let mut segments = path.rsplit('/');
+            let method = segments.next()?;
+            let service = segments.next()?;
+            self.pool.get_service_by_name(service)?.methods().find(|own| own.name() == method)
+        };
+        Codec((format == CodecFormat::Json).then(descriptor).flatten())
+    }
+}
+
+/// Converts protobuf's own JSON form, if the caller uses that, to and from the binary one.
+pub(crate) struct Codec(Option<MethodDescriptor>);
+
+impl Codec {
+    pub(crate) fn request(&self, message: Bytes) -> Result<Bytes, Problem> {
+        let Some(method) = &self.0 else { return Ok(message) };
+        let read = |is_strict| {
+            let options = DeserializeOptions::new().deny_unknown_fields(is_strict);
+            let mut json =
+                serde_json::Deserializer::from_slice(crate::body::shape::without_bom(&message));
+            let read =
+                DynamicMessage::deserialize_with_options(method.input(), &mut json, &options)?;
+            json.end().map(|()| read.encode_to_vec().into())
+        };
+        // Older callers send removed fields. But that option also drops misspelled enum values.
+        let is_field =
+            |error: &serde_json::Error| error.to_string().starts_with("unrecognized field");
+        read(true)
+            .or_else(|error| if is_field(&error) { read(false) } else { Err(error) })
+            .map_err(|error| Problem::new(400).with_detail(error))
+    }
+
+    pub(crate) fn reply(self, mut reply: Reply) -> Result<Reply, ConnectError> {
+        let Some(method) = self.0 else { return Ok(reply) };
+        let convert = move |message: Bytes| {
+            let json = || -> Result<Bytes, crate::BoxError> {
+                Ok(serde_json::to_vec(&DynamicMessage::decode(method.output(), message)?)?.into())
+            };
+            json().map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
+        };
+        reply.body = match reply.body {
+            Messages::One(message) => Messages::One(convert(message)?),
+            Messages::Many(all) => {
+                Messages::Many(Box::pin(all.map(move |message| convert(message?))))
+            }
+        };
+        Ok(reply)
+    }
+}

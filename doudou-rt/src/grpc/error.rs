@@ -1,0 +1,94 @@
+//! The error of reading or writing a message.
+
+use std::fmt::{self, Display};
+
+use crate::Problem;
+use crate::codec::Rejection;
+
+pub(super) type Result<T> = std::result::Result<T, Error>;
+
+/// It is boxed, because each value returns a result.
+#[derive(Debug)]
+pub(super) struct Error(Box<Fault>);
+
+#[derive(Debug)]
+struct Fault {
+    status: u16,
+    /// The way to the value, such as `.items[2].name`.
+    path: String,
+    reason: String,
+}
+
+/// The place of a value in the one that contains it.
+#[derive(Clone, Copy)]
+pub(super) enum Step {
+    Field(&'static str),
+    Index(usize),
+}
+
+impl Error {
+    #[cold]
+    pub(super) fn new(reason: impl Display) -> Self {
+        Self(Box::new(Fault { status: 400, path: String::new(), reason: reason.to_string() }))
+    }
+
+    pub(super) fn too_large() -> Self {
+        let mut error = Self::new("as JSON, the message would be larger than the limit of a body");
+        error.0.status = 413;
+        error
+    }
+
+    #[cold]
+    pub(super) fn within(mut self, step: Step) -> Self {
+        let step = match step {
+            Step::Field(name) => format!(".{name}"),
+            Step::Index(index) => format!("[{index}]"),
+        };
+        self.0.path.insert_str(0, &step);
+        self
+    }
+
+    fn field(&self) -> &str {
+        self.0.path.trim_start_matches('.')
+    }
+
+    /// Blames the caller.
+    pub(super) fn rejection(self) -> Rejection {
+        let finding = serde_json::json!({ "field": self.field(), "detail": self.0.reason });
+        Problem::new(self.0.status).with_detail(&self).with("errors", [finding]).into()
+    }
+
+    /// Logs that a result can't be sent.
+    pub(super) fn internal(self) -> Problem {
+        Problem::internal(&Self::new(format_args!("can't send the result as protobuf: {self}")))
+    }
+}
+
+impl Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.field() {
+            "" => f.write_str(&self.0.reason),
+            field => write!(f, "`{field:.200}`: {}", self.0.reason),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<prost::DecodeError> for Error {
+    fn from(error: prost::DecodeError) -> Self {
+        Self::new(error)
+    }
+}
+
+impl serde::de::Error for Error {
+    fn custom<T: Display>(reason: T) -> Self {
+        Self::new(reason)
+    }
+}
+
+impl serde::ser::Error for Error {
+    fn custom<T: Display>(reason: T) -> Self {
+        Self::new(reason)
+    }
+}

@@ -1,0 +1,78 @@
+//! The service `grpc.health.v1.Health`, which follows the server's readiness.
+//!
+//! Its messages have one field with the number 1, as prost's `String` and `i32` do.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use connectrpc::ConnectError;
+use futures_util::{Stream, stream};
+use prost::Message as _;
+use tokio::sync::watch;
+
+use super::endpoint::Endpoint;
+use crate::manage::Health;
+
+const SERVING: i32 = 1;
+const NOT_SERVING: i32 = 2;
+const SERVICE_UNKNOWN: i32 = 3;
+
+/// The time between two looks at the readiness, for a caller that watches it.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The subject of a request.
+#[derive(Clone)]
+pub(crate) enum Probe {
+    Liveness,
+    Readiness(Arc<Health>),
+    Unknown,
+}
+
+impl Probe {
+    pub(crate) fn new(endpoint: &Endpoint, health: &Arc<Health>, request: Bytes) -> Self {
+        match String::decode(request).as_deref() {
+            Ok("liveness") => Self::Liveness,
+            Ok(name) if name.is_empty() || endpoint.services.contains(name) => {
+                Self::Readiness(health.clone())
+            }
+            _ => Self::Unknown,
+        }
+    }
+
+    async fn status(&self) -> i32 {
+        match self {
+            Self::Unknown => SERVICE_UNKNOWN,
+            Self::Readiness(health) if !health.is_ready().await => NOT_SERVING,
+            _ => SERVING,
+        }
+    }
+
+    pub(crate) async fn check(self) -> Result<Bytes, ConnectError> {
+        match self.status().await {
+            SERVICE_UNKNOWN => Err(ConnectError::not_found(
+                "unknown service; name none for readiness, or `liveness`",
+            )),
+            status => Ok(status.encode_to_vec().into()),
+        }
+    }
+
+    /// Sends the status and each change, until `stop` is true.
+    pub(crate) fn watch(
+        self,
+        stop: watch::Receiver<bool>,
+    ) -> impl Stream<Item = Result<Bytes, ConnectError>> {
+        stream::try_unfold((self, stop, None), async |(probe, mut stop, sent)| {
+            loop {
+                let is_stopped = *stop.borrow() || stop.has_changed().is_err();
+                let status = probe.status().await;
+                if sent != Some(status) {
+                    return Ok(Some((status.encode_to_vec().into(), (probe, stop, Some(status)))));
+                } else if is_stopped {
+                    return Err(super::status::shutdown());
+                }
+                let _ = tokio::time::timeout(INTERVAL, stop.changed()).await;
+            }
+        })
+    }
+}

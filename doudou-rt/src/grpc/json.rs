@@ -1,0 +1,102 @@
+//! Converts between messages and the JSON of a route.
+//!
+//! An idempotency key compares and records JSON, so that a repeat may use another protocol or order
+//! its maps differently. The work limit and the redaction of errors read JSON too.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::de::{Deserializer as _, MapAccess, Visitor};
+use serde::ser::{Error as _, Serialize, Serializer};
+use serde_json::value::RawValue;
+
+use super::decode::{Children, Value};
+use super::error::{Error, Result};
+
+impl<'a> Value<'a> {
+    /// Appends the value as JSON.
+    pub(super) fn write_json(self, out: &mut Vec<u8>) -> Result<()> {
+        let written = match self {
+            Self::Null => serde_json::to_writer(out, &()),
+            Self::Bool(value) => serde_json::to_writer(out, &value),
+            Self::Signed(number) => serde_json::to_writer(out, &number),
+            Self::Unsigned(number) => serde_json::to_writer(out, &number),
+            Self::Digits(digits) => match digits.parse::<u128>() {
+                Ok(number) => serde_json::to_writer(out, &number),
+                Err(_) => serde_json::to_writer(out, &digits.parse::<i128>().map_err(Error::new)?),
+            },
+            Self::Float(number) => serde_json::to_writer(out, &number),
+            Self::Double(number) => serde_json::to_writer(out, &number),
+            Self::Text(text) => serde_json::to_writer(out, &text),
+            Self::Json(json) => serde_json::to_writer(out, json),
+            Self::List(items) => return write_children(items, *b"[]", out),
+            Self::Object(entries) => return write_children(entries, *b"{}", out),
+        };
+        written.map_err(Error::new)
+    }
+
+    /// Returns a scalar as it stands in a path, a query or a key.
+    pub(super) fn into_text(self) -> Result<Cow<'a, str>> {
+        if let Self::Text(text) = self {
+            return Ok(text);
+        }
+        let mut json = Vec::new();
+        self.write_json(&mut json)?;
+        String::from_utf8(json).map(Cow::Owned).map_err(Error::new)
+    }
+}
+
+fn write_children(children: Children<'_>, [open, close]: [u8; 2], out: &mut Vec<u8>) -> Result<()> {
+    out.push(open);
+    for (index, child) in children.enumerate() {
+        let child = child?;
+        out.extend((index > 0).then_some(b','));
+        if open == b'{' {
+            Value::Text(child.key.into_text()?).write_json(out)?;
+            out.push(b':');
+        }
+        child.value.write_json(out).map_err(|error| error.within(child.step))?;
+    }
+    out.push(close);
+    Ok(())
+}
+
+/// JSON text that serializes as its values. `serde_json::Value` would round 128-bit integers, and
+/// move the tag of an enum behind other keys.
+pub(super) struct Parsed<'a>(pub(super) &'a RawValue);
+
+impl Serialize for Parsed<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+        let text = self.0.get();
+        if text.starts_with('{') {
+            serializer.collect_map(self.0.deserialize_map(Entries).map_err(S::Error::custom)?)
+        } else if text.starts_with('[') {
+            let items: Vec<_> = serde_json::from_str(text).map_err(S::Error::custom)?;
+            serializer.collect_seq(items.into_iter().map(Parsed))
+        } else if let Ok(number) = text.parse() {
+            serializer.serialize_i128(number)
+        } else if let Ok(number) = text.parse() {
+            serializer.serialize_u128(number)
+        } else {
+            text.parse::<serde_json::Value>().map_err(S::Error::custom)?.serialize(serializer)
+        }
+    }
+}
+
+struct Entries;
+
+impl<'a> Visitor<'a> for Entries {
+    type Value = Vec<(String, Parsed<'a>)>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> std::result::Result<Self::Value, A::Error> {
+        let mut entries = Vec::new();
+        while let Some((key, value)) = map.next_entry()? {
+            entries.push((key, Parsed(value)));
+        }
+        Ok(entries)
+    }
+}

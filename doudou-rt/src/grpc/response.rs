@@ -1,0 +1,51 @@
+//! Turns the response of a route into a message and its metadata.
+
+use bytes::Bytes;
+use connectrpc::ConnectError;
+use http::header::{CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap};
+use http::response::Parts;
+
+use super::call::MESSAGE;
+use super::encode::Slot;
+use super::error::Error;
+use super::json::Parsed;
+use super::{Field, Rpc, status};
+
+impl Rpc {
+    /// Returns the field of the response for a status, and whether the route's body is JSON.
+    pub(super) fn result(&self, status: u16) -> Option<(&'static Field, bool)> {
+        let results = self.response.1.iter().zip(self.results);
+        let matching = results.filter(|(_, (statuses, _))| statuses.contains(&status));
+        let (field, (_, is_json)) = matching.min_by_key(|(_, (statuses, _))| statuses.len())?;
+        Some((field, *is_json))
+    }
+}
+
+/// Returns the response message, or the error that a response stands for.
+pub(crate) fn message(rpc: &Rpc, head: &Parts, body: Bytes) -> Result<Bytes, ConnectError> {
+    let code = head.status.as_u16();
+    if rpc.is_stream || !rpc.results.iter().any(|(statuses, _)| statuses.contains(&code)) {
+        return Err(status::of_response(Some(rpc), head, &body));
+    }
+    let mut message = Vec::new();
+    let has_message = head.headers.get(&CONTENT_TYPE).is_some_and(|own| own == MESSAGE);
+    match rpc.result(code) {
+        Some((_, true)) if has_message => return Ok(body),
+        Some((field, true)) => {
+            let json = serde_json::from_slice(&body).map_err(Error::new);
+            let written = json.and_then(|json| Slot::new(&mut message, field).put(&Parsed(json)));
+            written.map_err(|error| status::of_problem(None, &error.internal()))?;
+        }
+        Some((field, false)) => _ = Slot::new(&mut message, field).bytes(&body),
+        None => {}
+    }
+    Ok(message.into())
+}
+
+/// Removes the headers that describe only the route's response.
+pub(crate) fn metadata(mut headers: HeaderMap) -> HeaderMap {
+    for name in [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING, CONNECTION] {
+        headers.remove(name);
+    }
+    headers
+}

@@ -1,0 +1,371 @@
+//! Takes the values that serde would write as JSON, and finds the field of each.
+
+use std::mem;
+
+use prost::encoding::WireType;
+use serde::ser::{self, Impossible, Serialize, Serializer};
+
+use super::encode::{Slot, Written, close, discard, open};
+use super::error::{Error, Result};
+use super::{Field, Form, Kind, Label, Message};
+use crate::codec::json::Writer;
+
+/// The items of `Kind::Octets`.
+static OCTET: Field = Field::new(1, "byte", "", Label::Repeated, Kind::Octets);
+
+impl<'a> Slot<'a> {
+    #[inline]
+    pub(super) fn put<T: Serialize + ?Sized>(self, value: &T) -> Result<Written> {
+        match self.field.kind {
+            Kind::Json | Kind::Message(Message(Form::Wrapper, _)) if !self.is_collection() => {
+                self.put_enclosed(value)
+            }
+            _ => value.serialize(self),
+        }
+    }
+
+    /// Writes JSON text or a wrapper, and takes it back if an optional value proves to be `null`.
+    #[inline(never)]
+    fn put_enclosed<T: Serialize + ?Sized>(self, value: &T) -> Result<Written> {
+        let start = open(self.out, self.field);
+        let is_null = if let Kind::Message(Message(_, [inner])) = self.field.kind {
+            Slot::new(self.out, inner).at(self.depth).put(value)? == Written::Null
+        } else {
+            let mut json = Writer::new(mem::take(self.out));
+            value.serialize(&mut json).map_err(Error::new)?;
+            *self.out = json.buffer;
+            self.out[start..] == *b"null"
+        };
+        if is_null && self.is_optional() {
+            discard(self.out, self.field, start);
+            return self.null();
+        }
+        close(self.out, start);
+        Ok(Written::Value)
+    }
+
+    fn list(self) -> Result<List<'a>> {
+        let Self { field, .. } = self;
+        let (items, has_length) = match field.kind {
+            _ if field.label == Label::Map => return self.mismatch("a list"),
+            kind if self.is_collection() => {
+                (Items::Of(field), kind.wire_type() != WireType::LengthDelimited)
+            }
+            Kind::Octets => (Items::Of(&OCTET), true),
+            Kind::Message(Message(Form::Tuple, fields)) => (Items::Tuple(fields.iter()), true),
+            _ => return self.mismatch("a list"),
+        };
+        let start = has_length.then(|| open(self.out, field));
+        Ok(List { slot: self, items, start })
+    }
+
+    fn object(self) -> Result<Object<'a>> {
+        let Kind::Message(message) = self.field.kind else { return self.mismatch("an object") };
+        let map = (self.field.label == Label::Map).then_some(self.field);
+        let start = if map.is_some() { 0 } else { open(self.out, self.field) };
+        Ok(Object {
+            depth: self.inner_depth()?,
+            out: self.out,
+            message,
+            map,
+            start,
+            variant_start: None,
+            next: 0,
+            key: String::new(),
+        })
+    }
+}
+
+/// Returns the text of a key or a tag.
+fn name_of<T: Serialize + ?Sized>(value: &T) -> Result<String> {
+    static NAME: Field = Field::new(1, "key", "", Label::Plain, Kind::String);
+    let mut message = Vec::with_capacity(32);
+    value.serialize(Slot::new(&mut message, &NAME))?;
+    Ok(prost::Message::decode(&*message)?)
+}
+
+macro_rules! scalars {
+    ($($method:ident($type:ty) => $write:ident,)*) => {$(
+        fn $method(self, value: $type) -> Result<Written> {
+            self.$write(value.into())
+        }
+    )*};
+}
+
+type Name = &'static str;
+
+impl<'a> Serializer for Slot<'a> {
+    type Ok = Written;
+    type Error = Error;
+    type SerializeSeq = List<'a>;
+    type SerializeTuple = List<'a>;
+    type SerializeTupleStruct = List<'a>;
+    type SerializeTupleVariant = Impossible<Written, Error>;
+    type SerializeMap = Object<'a>;
+    type SerializeStruct = Object<'a>;
+    type SerializeStructVariant = Object<'a>;
+
+    scalars! {
+        serialize_bool(bool) => boolean,
+        serialize_i8(i8) => integer,
+        serialize_i16(i16) => integer,
+        serialize_i32(i32) => integer,
+        serialize_i64(i64) => integer,
+        serialize_i128(i128) => integer,
+        serialize_u8(u8) => integer,
+        serialize_u16(u16) => integer,
+        serialize_u32(u32) => integer,
+        serialize_u64(u64) => integer,
+        serialize_f32(f32) => float,
+        serialize_f64(f64) => float,
+        serialize_str(&str) => text,
+    }
+
+    fn serialize_u128(self, number: u128) -> Result<Written> {
+        self.text(&number.to_string())
+    }
+
+    fn serialize_char(self, value: char) -> Result<Written> {
+        self.text(value.encode_utf8(&mut [0; 4]))
+    }
+
+    fn serialize_bytes(self, bytes: &[u8]) -> Result<Written> {
+        self.collect_seq(bytes)
+    }
+
+    fn serialize_none(self) -> Result<Written> {
+        self.null()
+    }
+
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Written> {
+        value.serialize(self)
+    }
+
+    fn serialize_unit(self) -> Result<Written> {
+        self.null()
+    }
+
+    fn serialize_unit_struct(self, _: Name) -> Result<Written> {
+        self.null()
+    }
+
+    fn serialize_unit_variant(self, _: Name, _: u32, variant: Name) -> Result<Written> {
+        self.text(variant)
+    }
+
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: Name,
+        value: &T,
+    ) -> Result<Written> {
+        value.serialize(self)
+    }
+
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _: Name,
+        _: u32,
+        variant: Name,
+        value: &T,
+    ) -> Result<Written> {
+        let mut object = self.object()?;
+        object.add(variant, value)?;
+        Ok(object.finish())
+    }
+
+    fn serialize_seq(self, _: Option<usize>) -> Result<List<'a>> {
+        self.list()
+    }
+
+    fn serialize_tuple(self, _: usize) -> Result<List<'a>> {
+        self.list()
+    }
+
+    fn serialize_tuple_struct(self, _: Name, _: usize) -> Result<List<'a>> {
+        self.list()
+    }
+
+    fn serialize_tuple_variant(
+        self,
+        _: Name,
+        _: u32,
+        _: Name,
+        _: usize,
+    ) -> Result<Self::SerializeTupleVariant> {
+        self.mismatch("a tuple variant")
+    }
+
+    fn serialize_map(self, _: Option<usize>) -> Result<Object<'a>> {
+        self.object()
+    }
+
+    fn serialize_struct(self, _: Name, _: usize) -> Result<Object<'a>> {
+        self.object()
+    }
+
+    fn serialize_struct_variant(
+        self,
+        _: Name,
+        _: u32,
+        variant: Name,
+        _: usize,
+    ) -> Result<Object<'a>> {
+        let mut object = self.object()?;
+        object.choose(variant)?;
+        Ok(object)
+    }
+}
+
+pub(super) struct List<'a> {
+    slot: Slot<'a>,
+    items: Items,
+    /// The start of the content, unless each item has its own key and length.
+    start: Option<usize>,
+}
+
+enum Items {
+    Of(&'static Field),
+    Tuple(std::slice::Iter<'static, Field>),
+}
+
+impl List<'_> {
+    fn add<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
+        let (field, is_item) = match &mut self.items {
+            Items::Of(field) => (Some(*field), true),
+            Items::Tuple(fields) => (fields.next(), false),
+        };
+        let Some(field) = field else { return self.slot.mismatch("so many items") };
+        Slot { depth: self.slot.inner_depth()?, out: self.slot.out, field, is_item }
+            .put(value)
+            .map(drop)
+    }
+
+    fn finish(self) -> Written {
+        let Self { slot, items, start } = self;
+        let omits_empty = slot.is_collection()
+            || slot.field.label == Label::Plain && matches!(items, Items::Of(_));
+        match start {
+            Some(start) if start == slot.out.len() && omits_empty => {
+                discard(slot.out, slot.field, start);
+            }
+            Some(start) => close(slot.out, start),
+            None => {}
+        }
+        Written::Value
+    }
+}
+
+pub(super) struct Object<'a> {
+    out: &'a mut Vec<u8>,
+    /// The message that takes the next field. For a map, it is that of an entry.
+    message: &'static Message,
+    map: Option<&'static Field>,
+    /// The start of the message's content.
+    start: usize,
+    variant_start: Option<usize>,
+    depth: u8,
+    /// The index of the field that is expected next.
+    next: usize,
+    /// The key whose value follows, where serde passes them separately.
+    key: String,
+}
+
+impl Object<'_> {
+    #[inline]
+    fn add<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Result<()> {
+        match self.field(key)? {
+            Some(field) => Slot::new(self.out, field).at(self.depth).put(value).map(drop),
+            None => self.choose(&name_of(value)?),
+        }
+    }
+
+    /// Returns the field of a key, or `None` for the tag of an enum. serde writes a tag first.
+    fn field(&mut self, key: &str) -> Result<Option<&'static Field>> {
+        let (index, field) = match (self.message.0, self.message.1.get(self.next)) {
+            (Form::Struct, Some(field)) if field.key == key => (self.next, field),
+            (Form::Internal(tag) | Form::Adjacent(tag, _), _) if tag == key => return Ok(None),
+            (Form::Adjacent(_, content), Some(variant)) if content == key => (self.next, variant),
+            _ => self.message.find(key)?,
+        };
+        self.next = index + 1;
+        Ok(Some(field))
+    }
+
+    /// Continues with a variant of the enum.
+    fn choose(&mut self, name: &str) -> Result<()> {
+        let (index, variant) = self.message.find(name)?;
+        match (self.message.0, variant.label, variant.kind) {
+            (Form::Adjacent(..), Label::Variant, _) => self.next = index,
+            (.., Kind::Message(fields)) => {
+                self.variant_start = Some(open(self.out, variant));
+                self.message = fields;
+            }
+            _ => return Slot::new(self.out, variant).mismatch("fields"),
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> Written {
+        if let Some(start) = self.variant_start {
+            close(self.out, start);
+        }
+        if self.map.is_none() {
+            close(self.out, self.start);
+        }
+        Written::Value
+    }
+}
+
+macro_rules! compound {
+    ($($type:ident: $trait:ident::$method:ident($($key:ident)?),)*) => {$(
+        impl ser::$trait for $type<'_> {
+            type Ok = Written;
+            type Error = Error;
+
+            fn $method<T: Serialize + ?Sized>(&mut self, $($key: Name,)? value: &T) -> Result<()> {
+                self.add($($key,)? value)
+            }
+
+            fn end(self) -> Result<Written> {
+                Ok(self.finish())
+            }
+        }
+    )*};
+}
+
+compound! {
+    List: SerializeSeq::serialize_element(),
+    List: SerializeTuple::serialize_element(),
+    List: SerializeTupleStruct::serialize_field(),
+    Object: SerializeStruct::serialize_field(key),
+    Object: SerializeStructVariant::serialize_field(key),
+}
+
+/// A map, or a struct with flattened fields.
+impl ser::SerializeMap for Object<'_> {
+    type Ok = Written;
+    type Error = Error;
+
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<()> {
+        let Some(map) = self.map else {
+            self.key = name_of(key)?;
+            return Ok(());
+        };
+        self.start = open(self.out, map);
+        Slot::new(self.out, &self.message.1[0]).put(key).map(drop)
+    }
+
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
+        if self.map.is_none() {
+            let key = mem::take(&mut self.key);
+            return self.add(&key, value);
+        }
+        Slot::new(self.out, &self.message.1[1]).at(self.depth).put(value)?;
+        close(self.out, self.start);
+        Ok(())
+    }
+
+    fn end(self) -> Result<Written> {
+        Ok(self.finish())
+    }
+}

@@ -1,0 +1,168 @@
+//! Turns problem details into a gRPC status with details from `google/rpc/error_details.proto`.
+//!
+//! A status travels in metadata, of which most clients accept 8 KiB. Its parts are cut to fit.
+
+use std::collections::BTreeMap;
+
+use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
+use connectrpc::error::ErrorDetail;
+use connectrpc::{ConnectError, ErrorCode};
+use http::response::Parts;
+use prost::Message;
+use serde_json::Value;
+
+use super::{Field, Form, Kind, Label, Rpc};
+use crate::Problem;
+use crate::body::media_type;
+
+/// Maximum size in bytes of the message, which is sent twice, once with up to three bytes for one.
+const MAX_MESSAGE: usize = 512;
+
+/// Maximum size in bytes of each detail.
+const MAX_DETAIL: usize = 1536;
+
+#[derive(Message)]
+struct ErrorInfo {
+    #[prost(string, tag = "1")]
+    reason: String,
+    #[prost(btree_map = "string, string", tag = "3")]
+    metadata: BTreeMap<String, String>,
+}
+
+#[derive(Message)]
+struct BadRequest {
+    #[prost(message, repeated, tag = "1")]
+    field_violations: Vec<FieldViolation>,
+}
+
+#[derive(Message)]
+struct FieldViolation {
+    #[prost(string, tag = "1")]
+    field: String,
+    #[prost(string, tag = "2")]
+    description: String,
+    #[prost(string, tag = "3")]
+    reason: String,
+}
+
+pub(super) fn shutdown() -> ConnectError {
+    ConnectError::unavailable("the server is shutting down; call again")
+}
+
+/// Returns the status for a response that isn't a result of the method.
+#[cold]
+pub(crate) fn of_response(rpc: Option<&Rpc>, head: &Parts, body: &[u8]) -> ConnectError {
+    let is_problem = media_type::of(&head.headers) == "application/problem+json";
+    if is_problem && let Ok(problem) = serde_json::from_slice(body) {
+        return of_problem(rpc, &problem);
+    }
+    let original = head.extensions.get::<Problem>().cloned();
+    let mut problem = original.unwrap_or_else(|| Problem::new(head.status.as_u16()));
+    if let Ok(text) = str::from_utf8(body)
+        && !text.is_empty()
+    {
+        problem = problem.with("body", text);
+    }
+    of_problem(rpc, &problem)
+}
+
+pub(crate) fn of_problem(rpc: Option<&Rpc>, problem: &Problem) -> ConnectError {
+    let message = problem.detail.as_deref().unwrap_or(&problem.title);
+    let mut error = ConnectError::new(code(problem), cut(message));
+    let mut request = BadRequest::default();
+    let mut info = ErrorInfo::default();
+    for (name, value) in problem.extensions() {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let findings = value.as_array().filter(|_| name == "errors" && problem.code().is_none());
+        if name == "code" {
+            info.reason = cut(&text);
+        } else if let Some(findings) = findings {
+            for violation in findings.iter().map(|finding| violation(rpc, finding)) {
+                if request.encoded_len() + violation.encoded_len() < MAX_DETAIL {
+                    request.field_violations.push(violation);
+                }
+            }
+        } else if info.encoded_len() + name.len() + text.len() < MAX_DETAIL {
+            info.metadata.insert(name.to_owned(), text);
+        }
+    }
+    for (name, detail) in
+        [("ErrorInfo", info.encode_to_vec()), ("BadRequest", request.encode_to_vec())]
+    {
+        if !detail.is_empty() {
+            let value = Some(BASE64_STANDARD_NO_PAD.encode(detail));
+            error.details.push(ErrorDetail {
+                type_url: format!("google.rpc.{name}"),
+                value,
+                debug: None,
+            });
+        }
+    }
+    error
+}
+
+fn cut(text: &str) -> String {
+    text[..text.floor_char_boundary(MAX_MESSAGE)].to_owned()
+}
+
+/// Follows the HTTP mapping of `google/rpc/code.proto`.
+fn code(problem: &Problem) -> ErrorCode {
+    match (problem.status.as_u16(), problem.code()) {
+        (400 | 415 | 422, _) => ErrorCode::InvalidArgument,
+        (401, _) => ErrorCode::Unauthenticated,
+        (403, _) => ErrorCode::PermissionDenied,
+        (404, _) => ErrorCode::NotFound,
+        (408 | 504, _) => ErrorCode::DeadlineExceeded,
+        (409, Some("Duplicate" | "AlreadyExists")) => ErrorCode::AlreadyExists,
+        (409, Some("idempotency_key_in_use" | "Aborted")) => ErrorCode::Aborted,
+        (413 | 414 | 429 | 431, _) => ErrorCode::ResourceExhausted,
+        (416, _) => ErrorCode::OutOfRange,
+        (400..500, _) => ErrorCode::FailedPrecondition,
+        (501, _) => ErrorCode::Unimplemented,
+        (502 | 503, _) => ErrorCode::Unavailable,
+        (500.., _) => ErrorCode::Internal,
+        _ => ErrorCode::Unknown,
+    }
+}
+
+fn violation(rpc: Option<&Rpc>, finding: &Value) -> FieldViolation {
+    let text = |name: &str| finding[name].as_str().unwrap_or_default();
+    let argument = rpc.and_then(|rpc| match finding["pointer"] {
+        Value::String(_) => rpc.request.1.get(rpc.body_index()?),
+        _ => Some(rpc.request.find(text("parameter")).ok()?.1),
+    });
+    let field = match argument {
+        Some(argument) => field_path(argument, text("pointer")),
+        None => [text("field"), text("parameter")].concat(),
+    };
+    FieldViolation {
+        field: cut(&field),
+        description: cut(text("detail")),
+        reason: cut(text("rule")),
+    }
+}
+
+/// Spells a JSON pointer with the names of the `.proto` file, as far as they are known.
+fn field_path(mut field: &'static Field, pointer: &str) -> String {
+    let mut path = field.name.to_owned();
+    let mut keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
+    let mut descend = || {
+        match (field.label, field.kind) {
+            (Label::Repeated, _) => path += &format!("[{}]", keys.next()?),
+            (Label::Map, Kind::Message(entry)) => {
+                path += &format!("[{:?}]", keys.next()?);
+                field = &entry.1[1];
+            }
+            _ => {}
+        }
+        let Kind::Message(message) = field.kind else { return None };
+        field = match message.0 {
+            Form::Wrapper => &message.1[0],
+            _ => message.find(&keys.next()?).ok()?.1,
+        };
+        path.extend([".", field.name]);
+        Some(())
+    };
+    while descend().is_some() {}
+    path
+}

@@ -1,4 +1,7 @@
-//! The SQL lexer.
+//! The lexer for table definitions.
+//!
+//! It doesn't use `crate::lexer`, which accepts any text and leaves literals undecoded. Here a
+//! definition that isn't fully understood must be an error, and literals are compared by value.
 
 use std::borrow::Cow;
 

@@ -11,7 +11,8 @@ pub(crate) use crate::mysql::model::Mapping;
 use crate::mysql::model::{Flavor, Schema};
 pub use crate::plan::Waits;
 use crate::plan::{
-    ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement,
+    AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress,
+    Report, Statement,
 };
 use crate::target::Target;
 
@@ -246,21 +247,19 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        each!(self, own => own.apply(tables, &options.with_fields(tables), apply, progress).await)
+        self.apply_with(AdvisoryLock::Take, tables, options, apply, progress).await
     }
 
-    /// Like [`apply`](Self::apply), without the advisory lock. No other run may be active.
-    ///
-    /// # Errors
-    /// As [`apply`](Self::apply).
-    pub async fn apply_without_lock(
+    pub(crate) async fn apply_with(
         &mut self,
+        lock: AdvisoryLock,
         tables: &[Table],
         options: &Options,
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        each!(self, own => own.apply_without_lock(tables, &options.with_fields(tables), apply, progress).await)
+        let options = options.with_fields(tables);
+        each!(self, own => own.apply_with(lock, tables, &options, apply, progress).await)
     }
 
     /// Returns the names of the tables that [`apply`](Self::apply) would convert to a form that the

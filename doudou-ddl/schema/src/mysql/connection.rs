@@ -15,8 +15,8 @@ use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::matching::{Fate, Scope};
 use crate::plan::{
-    ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Waits,
-    Work,
+    AdvisoryLock, ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report,
+    Statement, Waits, Work,
 };
 
 /// A script can't drop a key again when it finds an orphan, so it leaves the check to the server.
@@ -83,24 +83,23 @@ impl Connection {
         self.0.blocking_work(statement, rows).await
     }
 
-    pub(crate) async fn apply(
+    pub(crate) async fn apply_with(
         &mut self,
+        lock: AdvisoryLock,
         tables: &[Table],
         options: &Options,
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        database::apply(&mut self.0, &model(tables)?, options, apply, progress).await
-    }
-
-    pub(crate) async fn apply_without_lock(
-        &mut self,
-        tables: &[Table],
-        options: &Options,
-        apply: &ApplyOptions,
-        progress: &mut dyn Progress,
-    ) -> Result<Report, Error> {
-        database::apply_without_lock(&mut self.0, &model(tables)?, options, apply, progress).await
+        let desired = model(tables)?;
+        match lock {
+            AdvisoryLock::Take => {
+                database::apply(&mut self.0, &desired, options, apply, progress).await
+            }
+            AdvisoryLock::Skip => {
+                database::apply_without_lock(&mut self.0, &desired, options, apply, progress).await
+            }
+        }
     }
 
     pub(crate) async fn inspect(&mut self, prefix: &str) -> Result<(Schema, Vec<Kept>), Error> {

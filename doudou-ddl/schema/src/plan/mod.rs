@@ -16,6 +16,8 @@ pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::{Conflict, Options};
 pub use policy::{admit, refused};
+#[cfg(feature = "connect")]
+pub(crate) use run::AdvisoryLock;
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage, Waits};
 pub use wording::{Effect, Object};
 

@@ -5,6 +5,16 @@ use std::time::Duration;
 
 use super::{Allow, Error, Plan, Statement};
 
+/// Whether a run takes the lock that serialises runs.
+#[cfg(feature = "connect")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AdvisoryLock {
+    /// Takes the lock, and releases it at the end.
+    Take,
+    /// The caller holds the lock, or ensures otherwise that no other run is active.
+    Skip,
+}
+
 /// Options for running a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApplyOptions {

@@ -18,8 +18,8 @@ use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::plan::blocking::COUNTING;
 use crate::plan::{
-    ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report, Statement, Work,
-    admit,
+    AdvisoryLock, ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report,
+    Statement, Work, admit,
 };
 
 /// The wait for a lock. It is below `deadlock_timeout`, so that no request fails as a victim.
@@ -207,26 +207,23 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        let result = match lock::begin(&mut self.session, apply.wait).await {
-            Ok(()) => self.plan_and_run(tables, options, apply, progress).await,
-            Err(error) => Err(error),
-        };
-        self.end().await;
-        result
+        self.apply_with(AdvisoryLock::Take, tables, options, apply, progress).await
     }
 
-    /// Like [`apply`](Self::apply). The caller must ensure that no other run changes the database.
-    ///
-    /// # Errors
-    /// As [`apply`](Self::apply), except for the lock.
-    pub async fn apply_without_lock(
+    pub(crate) async fn apply_with(
         &mut self,
+        lock: AdvisoryLock,
         tables: &[Table],
         options: &Options,
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        self.session.begin("READ COMMITTED").await.map_err(reading)?;
+        if lock == AdvisoryLock::Skip {
+            self.session.begin("READ COMMITTED").await.map_err(reading)?;
+        } else if let Err(error) = lock::begin(&mut self.session, apply.wait).await {
+            self.end().await;
+            return Err(error);
+        }
         let result = self.plan_and_run(tables, options, apply, progress).await;
         self.end().await;
         result

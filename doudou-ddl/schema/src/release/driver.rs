@@ -18,7 +18,9 @@ use super::link::Action;
 use super::{Learned, Mode, Pass, Recording, Release, Role, store};
 use crate::Connection;
 use crate::connection::Guard;
-use crate::plan::{Allow, ApplyOptions, Blocking, Conflict, Error, Object, Plan, Progress, Report};
+use crate::plan::{
+    AdvisoryLock, Allow, ApplyOptions, Blocking, Conflict, Error, Object, Plan, Progress, Report,
+};
 
 /// More passes than any sync needs: a rename of a table and a column that ends at once takes eight.
 const MAX_PASSES: usize = 24;
@@ -281,10 +283,8 @@ impl Release {
         let statements =
             pass.plan.statements.iter().map(|statement| statement.sql.clone()).collect();
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
-        let report = match turn.is_wanted() {
-            true => connection.apply(tables, &options, &apply, progress).await,
-            false => connection.apply_without_lock(tables, &options, &apply, progress).await,
-        };
+        let lock = if turn.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
+        let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
         entry.end_plan(connection, &report).await;
         report.inspect(|report| progress.applied(report))
     }

@@ -16,8 +16,8 @@ use crate::mysql::lower;
 use crate::mysql::model::{self, Mapping, Schema};
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
-    ApplyOptions, Cost, Effect, Error, Holder, Kept, Options, Plan, Progress, Report, Statement,
-    TableLock, Waits, Work, admit,
+    AdvisoryLock, ApplyOptions, Cost, Effect, Error, Holder, Kept, Options, Plan, Progress, Report,
+    Statement, TableLock, Waits, Work, admit,
 };
 
 /// The default wait for other connections.
@@ -189,8 +189,10 @@ impl Connection {
         Ok(Work::None)
     }
 
-    pub(crate) async fn apply(
+    /// SQLite's write lock is no advisory lock, so it is always taken.
+    pub(crate) async fn apply_with(
         &mut self,
+        _: AdvisoryLock,
         tables: &[Table],
         options: &Options,
         apply: &ApplyOptions,
@@ -203,17 +205,6 @@ impl Connection {
         }
         let admit = |plan: &Plan| admit(plan, apply);
         Ok(run::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
-    }
-
-    /// SQLite's write lock is no advisory lock, so it is taken all the same.
-    pub(crate) async fn apply_without_lock(
-        &mut self,
-        tables: &[Table],
-        options: &Options,
-        apply: &ApplyOptions,
-        progress: &mut dyn Progress,
-    ) -> Result<Report, Error> {
-        self.apply(tables, options, apply, progress).await
     }
 
     pub(crate) async fn describe(

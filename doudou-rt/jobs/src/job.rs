@@ -122,6 +122,9 @@ impl Later {
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     ///
+    /// Two open transactions with the same key wait for each other, as with any unique index, so
+    /// take several keys in a fixed order; `store_all` does.
+    ///
     /// On MySQL and MariaDB, a duplicate locks the existing job until its transaction ends. There,
     /// a key also has a row in `doudou_keys` for up to two days. If the transaction that creates
     /// that row is rolled back, one that waited for it can delay other new keys, and two can
@@ -134,6 +137,11 @@ impl Later {
     /// Gives the job a key, such as a customer. The jobs of a method with the same key run one at a
     /// time across all replicas, in the order in which they were stored, and keys take turns.
     /// `#[job(per_key = 3)]` lets three run at once. All calls of an outbox share their keys.
+    ///
+    /// The next job of a key goes behind the method's other due jobs of its priority; during a
+    /// backlog, up to 50 ms later. A delayed or retried job passes those of up to 32 flooding keys,
+    /// but waits while a query reads past them. If versions differ in `per_key`, the highest number
+    /// is the limit.
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]

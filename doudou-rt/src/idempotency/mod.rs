@@ -3,6 +3,16 @@
 //! Such a method runs in one transaction, which also records the key and the answer. The service
 //! names its database with `impl AsRef<Db>`, and a secured method tells its callers apart with
 //! [`CallerId`]. The manual's guide "Calls that arrive exactly once" has an example.
+//!
+//! A key has 1 to 255 printable ASCII characters, with or without quotes. Expired keys are deleted
+//! from the table `doudou_keys` while new ones are written.
+//!
+//! The repeat of a request that the method refused gets the same error. With the header
+//! `Idempotent-Rerun-Refused: N`, it runs the method unless the refused request had that number or
+//! a higher one. A stored call numbers its retries so.
+//!
+//! The build refuses the attribute on a GET or HEAD, and with a multipart form, a download or an
+//! event stream. An answer above 1 MiB is a 500, and is rolled back.
 
 mod fingerprint;
 mod record;

@@ -29,6 +29,29 @@
 //! A warning is logged for an expression without a future tick, with a step beyond its field
 //! (`*/90`), or with another meaning in Vixie cron (`0 0 */2 * 1`) or Quartz (`0 0 12 ? * 2`).
 //!
+//! # Lost workers
+//!
+//! Among the jobs that have lost two workers in a row, a process runs only one at a time. A job
+//! fails when it has lost five in a row, or a fifth of its `attempts` if that is more. It also
+//! fails if it loses one after three attempts more than `attempts`.
+//!
+//! # Beside version 0.1.7
+//!
+//! A worker of 0.1.7 can share the tables, and keeps its guarantees for plain jobs. Use the
+//! following only once you won't roll back to it.
+//!
+//! - Keys: it runs a job whose turn has come, but gives no job its turn. After a pause, a crash of
+//!   the database or a cancellation, its attempt can overlap the next job, and a cancelled one can
+//!   still commit. A job that fails for good there is retried outside its line. Its `--prune`
+//!   doesn't spare `doudou_turns`.
+//! - High and low priority, schedules at run time: it leaves them waiting
+//! - A pause, `keep`, `on_failure`: it ignores them for the jobs that it runs. Its page lists
+//!   pauses, kept jobs and schedules as waiting jobs.
+//! - Stored calls: it takes any success as the result. As a callee, it replays a refusal to each
+//!   retry.
+//! - `.unique` on stored calls: it doesn't see the calls that a later version stored, so it can
+//!   store a duplicate. A later version sees both.
+//!
 //! # The stored format
 //!
 //! Later releases will keep reading the stored rows, and a worker leaves a `format` that it doesn't
@@ -51,6 +74,9 @@
 //! `doudou_turns` has a row per job in a line, and the workers remove those of deleted jobs.
 //! `doudou_schedules` has a row per declared schedule: `kind`, `cron`, `zone` and `stored_until`. A
 //! second row, whose `kind` begins with `current `, has the rule of the latest version.
+//!
+//! The row of a removed method stays in `doudou_schedules`; delete it if the schedule shouldn't
+//! make up for its ticks when it returns.
 //!
 //! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
 //! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until

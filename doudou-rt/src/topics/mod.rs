@@ -20,6 +20,17 @@
 //! ```
 //!
 //! The guide `docs/guides/events.md` in the repository states each guarantee and its limit.
+//!
+//! # Operating limits
+//!
+//! - A replica that can't reach the primary for 30 seconds interrupts its streams.
+//! - Expired events are deleted within a minute while any topic of the database is in use.
+//! - A slow reader holds at most 512 KiB of events, and catches up from the table.
+//! - An id that is none of a topic gets a 400.
+//! - A process that is paused while it commits a subscription's position holds that up: for 30
+//!   seconds on PostgreSQL, and elsewhere until it continues or is killed.
+//! - On PostgreSQL, a transaction that stays open for long keeps vacuum from removing old index
+//!   entries, which slows the numbering.
 
 mod subscribe;
 mod topic;

@@ -74,6 +74,17 @@ impl Db {
     /// database's own, in milliseconds since 1970. The last 50 versions of each service are
     /// remembered. The format's version is 1.
     ///
+    /// # Locks and plans
+    ///
+    /// - A sync holds its lock on a connection of its own, so it needs up to three. On SQLite the
+    ///   lock is the file `NAME-lock` beside the database.
+    /// - The order of columns is not compared on a database with recorded versions.
+    /// - `sync --reverse` describes the tables as they are, with both forms of a postponed change.
+    /// - A plan that needs a fill, a trigger or a view is written by `plan --format sql` for review
+    ///   only, with its statements as comments. Its later changes of a table are shown as one step,
+    ///   and may run as several.
+    /// - To test the trigger of another MySQL account, one row is written and rolled back.
+    ///
     /// # Refused changes
     ///
     /// `docs/reference/releases.md` in the repository lists the common ones. These are refused too

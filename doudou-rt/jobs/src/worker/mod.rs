@@ -23,6 +23,9 @@ use crate::store::{LONGEST_NAME, Outlook, Store, prepare};
 pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 
 /// The kinds of jobs that a process runs. `#[jobs]` generates a type that converts into it.
+///
+/// An idle worker sends one query a second, whatever the number of its methods, and a few more for
+/// each method with jobs that wait behind their key.
 #[derive(Clone)]
 #[must_use = "a worker does nothing until it is passed to `Server::jobs`"]
 pub struct Worker {

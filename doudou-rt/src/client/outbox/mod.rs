@@ -79,6 +79,14 @@ pub(super) struct Outbox {
 /// # Ok(())
 /// # }
 /// ```
+///
+/// A result is recognised by its outline: its declared status, its JSON type, and a struct's first
+/// required field. A method without a result needs an empty body if it has `#[idempotency_key]`.
+/// Otherwise it accepts any success but an HTML page, as may a method with headers in its result.
+///
+/// `.later` refuses a multipart form, a download, an event stream, a cookie, a header or path
+/// parameter named like a credential, and more than 1 MiB. It also refuses a client whose
+/// credentials were set after `outbox`. Make such a call from a job of your own.
 #[must_use = "the returned client stores calls, and `Server::jobs` runs the worker that delivers them"]
 pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Worker) {
     let client: Client = client.into();

@@ -23,6 +23,32 @@
 //! - UUID text to `binary(16)`, numbers from or to enums, times to numbers, and any other pair
 //!   without a known conversion
 //!
+//! If no value would change, the table isn't locked beforehand: a row that is written after the
+//! count then fails the statement if it is too long or too large, and is rounded if it is too fine.
+//!
+//! # Foreign keys
+//!
+//! A new foreign key first holds for new writes. The existing rows are then checked again, and the
+//! key is dropped if one has lost its parent since the plan's count. A sync that is killed during
+//! this check leaves the key, and such a row stays. A script from `plan --format sql` copies the
+//! table instead. A key on a new column that is `NULL` in every row needs neither.
+//!
+//! A foreign key is dropped while its action or the type of its columns changes. All tables that
+//! the plan changes meanwhile stay locked until the key is back. After a failure it is added again
+//! if its two sides still match; otherwise the error names it. After a kill, it is missing until
+//! the next sync.
+//!
+//! # Privileges
+//!
+//! - `SELECT`: for reading definitions, counting rows. If missing: changes that rows could block,
+//!   or that could change values, are refused.
+//! - `CREATE TEMPORARY TABLES`: for validating definitions in advance, reading emoji in defaults
+//!   and enums. If missing: a warning; expressions are compared through `EXPLAIN`.
+//! - `CREATE`, `ALTER`, `INSERT`, `DROP`, `REFERENCES`: for `sync`. If missing: the statement fails
+//!   and names the privilege; a plan that would drop a foreign key for a while is refused.
+//! - `LOCK TABLES`: for keeping writers out while values are cut, or while a foreign key is
+//!   dropped. If missing: a warning.
+//!
 //! # Time zones of generated values
 //!
 //! When MySQL or MariaDB copies a table, it computes a column such as `date(sold_at)` again, in the

@@ -18,6 +18,16 @@ const LARGEST: usize = 1 << 20;
 type Storing<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// A call of a job's method with its arguments. [`later`](Self::later) stores it.
+///
+/// ```
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn send_welcome(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// // `#[jobs]` generates `ChoresJobs` for the trait `Chores`.
+/// db.transaction(async |db| ChoresJobs::send_welcome(7).later(&db).await).await?;
+/// # Ok(()) }
+/// ```
 #[must_use = "a job does nothing until `.later(&db).await` stores it"]
 pub struct Job {
     /// The kind and the payload.
@@ -96,6 +106,23 @@ impl fmt::Debug for Job {
 ///
 /// The result is the id of the job, or `None` if its [`unique`](Self::unique) key is taken.
 /// Arguments above 1 MiB of JSON fail with `Error::Invalid`.
+///
+/// ```
+/// # use std::time::Duration;
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn remind(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// // The reminders of customer 7 run in order.
+/// ChoresJobs::remind(7).later(&db).key(7).await?;
+///
+/// // This one runs tomorrow, unless it is cancelled.
+/// let reminder = ChoresJobs::remind(8).later(&db).delay(Duration::from_hours(24));
+/// if let Some(id) = reminder.unique(8).await? {
+///     jobs::cancel(&db, &id).await?;
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 #[must_use = "a job is not stored until this is awaited"]
 pub struct Later {
@@ -198,6 +225,16 @@ pub(crate) fn check_name(what: &str, name: Option<&str>, kind: &str) -> Result<(
 ///
 /// It has the errors of [`Later`], and fails with `Error::Unsupported` unless all jobs have the same
 /// `db`. A job with a [`unique`](Later::unique) key takes statements of its own.
+///
+/// ```
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn send_welcome(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// let welcomes = [7, 8, 9].map(|user| ChoresJobs::send_welcome(user).later(&db));
+/// let ids = jobs::store_all(welcomes).await?;
+/// # Ok(()) }
+/// ```
 pub fn store_all<I: IntoIterator<Item = Later>>(jobs: I) -> Storing<Vec<Option<String>>> {
     // A future that held the caller's closures would often not be provably `Send`.
     let jobs = Vec::from_iter(jobs);

@@ -123,6 +123,18 @@ impl fmt::Debug for Kind {
 }
 
 /// One attempt to run a job. A job's method receives it in a parameter of this type.
+///
+/// ```
+/// # use {doudou_db::Result, doudou_jobs::Attempt};
+/// # async fn pay(cents: u32, idempotency_key: &str) -> Result<()> { Ok(()) }
+/// # struct App;
+/// # impl App {
+/// async fn refund(&self, cents: u32, attempt: Attempt) -> Result<()> {
+///     // The bank recognises a repeated attempt by this key.
+///     pay(cents, attempt.id()).await
+/// }
+/// # }
+/// ```
 #[derive(Clone)]
 pub struct Attempt {
     pub(crate) id: Arc<str>,

@@ -15,6 +15,16 @@ use crate::store::Store;
 ///
 /// A mistake in the expression or the zone fails with `Error::Invalid`, as does a name or key of
 /// more than 190 characters.
+///
+/// ```
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn report(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// ChoresJobs::report(7).schedule(&db, "customer 7", "0 9 * * MON").zone("Europe/Berlin").await?;
+/// ChoresJobs::report(7).unschedule(&db, "customer 7").await?;
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 #[must_use = "a schedule is not stored until this is awaited"]
 pub struct Schedule {

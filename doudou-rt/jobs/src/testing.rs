@@ -26,6 +26,21 @@ pub struct Run {
 ///
 /// Delays and schedules follow its clock, which moves only with [`advance`](Self::advance). The time
 /// limit of an attempt and `now()` in SQL keep real time. Its methods panic if the database fails.
+///
+/// ```
+/// # use std::time::Duration;
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn remind(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db, chores: jobs::Worker) -> doudou_db::Result<()> {
+/// let worker = jobs::TestWorker::new(chores, &db).await;
+/// ChoresJobs::remind(7).later(&db).delay(Duration::from_hours(1)).await?;
+/// assert!(worker.run_due().await.is_empty());
+///
+/// let runs = worker.advance(Duration::from_hours(1)).await;
+/// assert_eq!(runs[0].error, None);
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 pub struct TestWorker(Prepared);
 

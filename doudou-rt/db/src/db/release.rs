@@ -129,6 +129,17 @@ impl Release<'_> {
     /// step and fails the start; the next start tries it again.
     ///
     /// `name` identifies the step for good, among all services with the same table prefix.
+    ///
+    /// ```
+    /// # async fn f(db: doudou_db::Db, TABLES: doudou_db::Tables) -> doudou_db::Result<()> {
+    /// db.release(TABLES, "shop", "1.2.0")
+    ///     .once("trim titles", async |db| {
+    ///         db.execute("UPDATE book SET title = trim(title)", ()).await?;
+    ///         Ok(())
+    ///     })
+    ///     .await?;
+    /// # Ok(()) }
+    /// ```
     pub fn once<F>(mut self, name: &str, step: impl FnOnce(Db) -> F + Send + 'static) -> Self
     where
         F: Future<Output = Result<(), BoxError>> + Send + 'static,

@@ -72,6 +72,9 @@ impl<T: Table, P: Presence> Filter<T, P> {
     /// Creates a condition from SQL, with a `?` for each argument.
     ///
     /// The text can be built at run time, but values from outside belong in `arguments`.
+    ///
+    /// Write `Condition::raw` for one that is first read and then given to an update or delete. A
+    /// read takes an unannotated `Filter::raw` for a filter with optional parts.
     pub fn raw(sql: &str, arguments: impl Arguments) -> Self {
         Self::new(Node::Raw(sql.into(), arguments.into_arguments()))
     }

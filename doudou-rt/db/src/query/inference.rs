@@ -4,6 +4,9 @@
 //! Inference ignores the defaults of type parameters. But it takes an associated type from a trait
 //! object before it tries impls, and thereby binds the parameters of the trait. Should a compiler
 //! stop doing so, only such calls are affected: they need `Condition::raw`.
+//!
+//! The first read decides, so a later delete of the same filter doesn't compile. Preferring
+//! `Required` would instead break code that reads a filter and then passes it on as a `Filter<T>`.
 
 use super::filter::Optional;
 

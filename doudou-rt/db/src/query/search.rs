@@ -24,6 +24,13 @@ impl<T: Table> FullText<T> {
     ///
     /// Every text is valid, and only its first 256 characters count. Without a word to find, it
     /// matches no row.
+    ///
+    /// ```
+    /// # use doudou_db::{Db, FullText, Result, Table};
+    /// # async fn f<Book: Table>(db: Db, SEARCH: FullText<Book>) -> Result<()> {
+    /// let books = db.list(SEARCH.matches("whale -captain").limit(20)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn matches(&self, text: impl AsRef<str>) -> Condition<T> {
         Filter::new(Node::Search(Box::new(Search::new(self.0, text.as_ref()))))
     }

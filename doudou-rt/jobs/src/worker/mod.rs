@@ -26,6 +26,14 @@ pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 ///
 /// An idle worker sends one query a second, whatever the number of its methods, and a few more for
 /// each method with jobs that wait behind their key.
+///
+/// ```
+/// # use doudou_jobs::Worker;
+/// # fn f(chores: Worker, webhooks: Worker) {
+/// // Joins the generated workers of two traits, for `Server::jobs`.
+/// let worker = Worker::from(chores).and(webhooks);
+/// # }
+/// ```
 #[derive(Clone)]
 #[must_use = "a worker does nothing until it is passed to `Server::jobs`"]
 pub struct Worker {

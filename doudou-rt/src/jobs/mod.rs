@@ -44,7 +44,7 @@
 //!   the database or a cancellation, its attempt can overlap the next job, and a cancelled one can
 //!   still commit. A job that fails for good there is retried outside its line. Its `--prune`
 //!   doesn't spare `doudou_turns`.
-//! - High and low priority, schedules at run time: it leaves them waiting
+//! - High and low priority, schedules at run time: it leaves them waiting.
 //! - A pause, `keep`, `on_failure`: it ignores them for the jobs that it runs. Its page lists
 //!   pauses, kept jobs and schedules as waiting jobs.
 //! - Stored calls: it takes any success as the result. As a callee, it replays a refusal to each

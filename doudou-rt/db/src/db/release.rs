@@ -93,6 +93,8 @@ impl Db {
     /// - A `fill` that reads a removed column: add a `down`.
     /// - Change a foreign key from `cascade` or `set null`, or a default to an expression: release
     ///   code that relies on neither form, then run `doudou ddl sync` with `--ignore-versions`.
+    /// - Require a column whose foreign key has `set null`: keep the `Option` until `doudou ddl
+    ///   sync` has removed that action.
     /// - Widen a column of a foreign key on MySQL or MariaDB: stop the service, and run
     ///   `doudou ddl sync` with `--ignore-versions`.
     /// - `rename_from`, when both names exist already: drop the new column, or copy the values and

@@ -2,8 +2,8 @@
 
 use super::Role;
 use super::state::Pair;
-use crate::declared::Column;
 use crate::declared::names::hash;
+use crate::declared::{self, Column};
 use crate::dialect::Health;
 use crate::dialect::trigger::{Filling, Formula};
 use crate::release::attachment::Tie;
@@ -22,8 +22,10 @@ impl<'a> Pair<'a> {
     pub(super) fn fill(&mut self, own: &'a Column) {
         let writers = self.without_value(own);
         let (link, filling) = self.filling(own);
-        let verdict =
-            self.missing_down(&filling).or_else(|| self.fill_problem(own, &link, &filling));
+        let verdict = self
+            .missing_down(&filling)
+            .or_else(|| self.clearing_key(own))
+            .or_else(|| self.fill_problem(own, &link, &filling));
         let caution = sentence(&writers, "fails to write a row for which it is NULL or an error")
             .filter(|_| self.may_fail(&filling.value));
         self.need(format!("fill `{}`", own.name), verdict.unwrap_or(Verdict::Now))
@@ -257,6 +259,25 @@ impl<'a> Pair<'a> {
             let predicate = format!("uses `{old}`, which must stay right in this version's rows; {cure}");
             Some(Verdict::unless_used(&self.users_and_outsiders(old), &predicate)).filter(|verdict| *verdict != Verdict::Now)
         })
+    }
+
+    /// Refuses to require a column that a foreign key sets to `NULL`. The fill's trigger would give
+    /// the row another parent, or miss the change and leave a row that this version can't read.
+    fn clearing_key(&self, own: &Column) -> Option<Verdict> {
+        let names = self.names(own.renamed_from.as_ref().unwrap_or(&own.name));
+        let is_own = |column: &String| *column == own.name || names.contains(column);
+        let clears = Some(declared::Action::SetNull);
+        let is_cleared = self.actual.foreign_keys.iter().any(|key| {
+            let deletion_sets =
+                key.on_delete_sets.is_empty() || key.on_delete_sets.iter().any(is_own);
+            key.columns.iter().any(is_own)
+                && (key.on_update == clears || key.on_delete == clears && deletion_sets)
+        });
+        let writers = self.without_value(own);
+        let predicate = "accepts the NULL that its foreign key sets; keep the field an `Option` until \
+                         `doudou ddl sync` has removed the `set null`";
+        (is_cleared && !own.nullable && !writers.is_empty())
+            .then(|| Verdict::unless_used(&writers, predicate))
     }
 
     /// Refuses a fill whose trigger would store wrong values.

@@ -82,6 +82,33 @@ async fn the_action_of_a_foreign_key_deletes_nothing_that_a_version_protects() {
 }
 
 #[tokio::test]
+async fn a_column_stays_optional_while_a_foreign_key_clears_it() {
+    let child = |field| item(field) + "#[derive(Table)] struct Owner { #[dd(pk)] id: i32 }";
+    let cleared =
+        child(r#"#[dd(references(Owner.id, on_delete = "set null"))] owner: Option<i32>"#);
+    let optional = child("owner: Option<i32>");
+    let required = child(r#"#[dd(fill = "2")] owner: i32"#);
+    on_all(async |shop| {
+        shop.start("1.0", &cleared).await.unwrap();
+        shop.run("INSERT INTO owner VALUES (1), (2)").await;
+        shop.run("INSERT INTO item VALUES (1, 1)").await;
+        refused(shop.start("2.0", &required).await, "`set null`");
+        let offline = compare(shop.kind, &shop.tables(&cleared), "1.0", &shop.tables(&required));
+        assert!(offline.iter().any(|change| change.to_string().contains("`set null`")));
+        shop.run("DELETE FROM owner WHERE id = 1").await;
+        shop.expect("coalesce(owner, 0)", &[0]).await;
+
+        shop.start("2.1", &optional).await.unwrap();
+        shop.expire("1.0").await;
+        refused(shop.start("3.0", &required).await, "`set null`");
+        shop.command(&optional).await.unwrap();
+        shop.start("3.0", &required).await.unwrap();
+        shop.expect("owner", &[2]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_start_and_the_comparison_of_structs_agree() {
     let fields = r#"price: i32, name: String, #[dd(generated = "id * 2", stored)] twice: Option<i32>, size: Size"#;
     let old = item(fields) + "#[derive(Value)] enum Size { Small, Large }";

@@ -18,6 +18,16 @@ const LARGEST: usize = 1 << 20;
 type Storing<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// A call of a job's method with its arguments. [`later`](Self::later) stores it.
+///
+/// ```
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn send_welcome(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// // `#[jobs]` generates `ChoresJobs` for the trait `Chores`.
+/// db.transaction(async |db| ChoresJobs::send_welcome(7).later(&db).await).await?;
+/// # Ok(()) }
+/// ```
 #[must_use = "a job does nothing until `.later(&db).await` stores it"]
 pub struct Job {
     /// The kind and the payload.
@@ -96,6 +106,23 @@ impl fmt::Debug for Job {
 ///
 /// The result is the id of the job, or `None` if its [`unique`](Self::unique) key is taken.
 /// Arguments above 1 MiB of JSON fail with `Error::Invalid`.
+///
+/// ```
+/// # use std::time::Duration;
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn remind(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// // The reminders of customer 7 run in order.
+/// ChoresJobs::remind(7).later(&db).key(7).await?;
+///
+/// // This one runs tomorrow, unless it is cancelled.
+/// let reminder = ChoresJobs::remind(8).later(&db).delay(Duration::from_hours(24));
+/// if let Some(id) = reminder.unique(8).await? {
+///     jobs::cancel(&db, &id).await?;
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 #[must_use = "a job is not stored until this is awaited"]
 pub struct Later {
@@ -122,6 +149,9 @@ impl Later {
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     ///
+    /// Two open transactions with the same key wait for each other, as with any unique index, so
+    /// take several keys in a fixed order; `store_all` does.
+    ///
     /// On MySQL and MariaDB, a duplicate locks the existing job until its transaction ends. There,
     /// a key also has a row in `doudou_keys` for up to two days. If the transaction that creates
     /// that row is rolled back, one that waited for it can delay other new keys, and two can
@@ -134,6 +164,11 @@ impl Later {
     /// Gives the job a key, such as a customer. The jobs of a method with the same key run one at a
     /// time across all replicas, in the order in which they were stored, and keys take turns.
     /// `#[job(per_key = 3)]` lets three run at once. All calls of an outbox share their keys.
+    ///
+    /// The next job of a key goes behind the method's other due jobs of its priority; during a
+    /// backlog, up to 50 ms later. A delayed or retried job passes those of up to 32 flooding keys,
+    /// but waits while a query reads past them. If versions differ in `per_key`, the highest number
+    /// is the limit.
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
@@ -190,6 +225,16 @@ pub(crate) fn check_name(what: &str, name: Option<&str>, kind: &str) -> Result<(
 ///
 /// It has the errors of [`Later`], and fails with `Error::Unsupported` unless all jobs have the same
 /// `db`. A job with a [`unique`](Later::unique) key takes statements of its own.
+///
+/// ```
+/// # use doudou_jobs as jobs;
+/// # struct ChoresJobs;
+/// # impl ChoresJobs { fn send_welcome(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+/// # async fn f(db: doudou_db::Db) -> doudou_db::Result<()> {
+/// let welcomes = [7, 8, 9].map(|user| ChoresJobs::send_welcome(user).later(&db));
+/// let ids = jobs::store_all(welcomes).await?;
+/// # Ok(()) }
+/// ```
 pub fn store_all<I: IntoIterator<Item = Later>>(jobs: I) -> Storing<Vec<Option<String>>> {
     // A future that held the caller's closures would often not be provably `Send`.
     let jobs = Vec::from_iter(jobs);

@@ -74,6 +74,17 @@ impl Db {
     /// database's own, in milliseconds since 1970. The last 50 versions of each service are
     /// remembered. The format's version is 1.
     ///
+    /// # Locks and plans
+    ///
+    /// - A sync holds its lock on a connection of its own, so it needs up to three. On SQLite the
+    ///   lock is the file `NAME-lock` beside the database.
+    /// - The order of columns is not compared on a database with recorded versions.
+    /// - `sync --reverse` describes the tables as they are, with both forms of a postponed change.
+    /// - A plan that needs a fill, a trigger or a view is written by `plan --format sql` for review
+    ///   only, with its statements as comments. Its later changes of a table are shown as one step,
+    ///   and may run as several.
+    /// - To test the trigger of another MySQL account, one row is written and rolled back.
+    ///
     /// # Refused changes
     ///
     /// `docs/reference/releases.md` in the repository lists the common ones. These are refused too
@@ -82,6 +93,8 @@ impl Db {
     /// - A `fill` that reads a removed column: add a `down`.
     /// - Change a foreign key from `cascade` or `set null`, or a default to an expression: release
     ///   code that relies on neither form, then run `doudou ddl sync` with `--ignore-versions`.
+    /// - Require a column whose foreign key has `set null`: keep the `Option` until `doudou ddl
+    ///   sync` has removed that action.
     /// - Widen a column of a foreign key on MySQL or MariaDB: stop the service, and run
     ///   `doudou ddl sync` with `--ignore-versions`.
     /// - `rename_from`, when both names exist already: drop the new column, or copy the values and
@@ -118,6 +131,17 @@ impl Release<'_> {
     /// step and fails the start; the next start tries it again.
     ///
     /// `name` identifies the step for good, among all services with the same table prefix.
+    ///
+    /// ```
+    /// # async fn f(db: doudou_db::Db, TABLES: doudou_db::Tables) -> doudou_db::Result<()> {
+    /// db.release(TABLES, "shop", "1.2.0")
+    ///     .once("trim titles", async |db| {
+    ///         db.execute("UPDATE book SET title = trim(title)", ()).await?;
+    ///         Ok(())
+    ///     })
+    ///     .await?;
+    /// # Ok(()) }
+    /// ```
     pub fn once<F>(mut self, name: &str, step: impl FnOnce(Db) -> F + Send + 'static) -> Self
     where
         F: Future<Output = Result<(), BoxError>> + Send + 'static,

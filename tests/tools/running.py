@@ -13,7 +13,7 @@ END_SECONDS = 30
 
 
 @contextmanager
-def service(program):
+def service(program, **variables):
     with tempfile.TemporaryDirectory(prefix="doudou-service-") as home:
         home = Path(home)
         log = home / "log"
@@ -24,6 +24,7 @@ def service(program):
             "GDD_MANAGE_ENABLE": "on",
             "DB_URL": "sqlite::memory:",
             "NO_COLOR": "1",
+            **variables,
         }
         with log.open("w") as output:
             process = subprocess.Popen([program], cwd=home, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)

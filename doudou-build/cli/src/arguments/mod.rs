@@ -45,7 +45,7 @@ pub(crate) enum Command {
     Status(Pages),
     /// Write alert rules for Prometheus and a dashboard for Grafana
     Monitoring(Monitoring),
-    /// Add missing methods to the implementation; write the document or a client
+    /// Add missing methods to the implementation; write the .proto file, the document or a client
     Generate(Generate),
     /// Write a Rust client crate from an OpenAPI document
     Client(Client),

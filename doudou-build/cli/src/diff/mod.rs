@@ -1,6 +1,7 @@
 //! `doudou diff`: compares two versions of an API, its tables and its jobs.
 
 mod answers;
+mod grpc;
 mod jobs;
 mod outboxes;
 mod public;
@@ -157,7 +158,14 @@ impl Tally {
     ) -> Result<()> {
         let api = |index: usize| sides[index].api(folders[index].as_deref(), service);
         let name = &package.name;
-        match (api(0)?, api(1)?) {
+        let apis = (api(0)?, api(1)?);
+        if let (Some(Api::Source(old)), Some(Api::Source(new))) = &apis {
+            for (change, is_public) in grpc::changes(old, new)? {
+                let change = change.strip_prefix(&self.prefix).unwrap_or(&change);
+                self.report_in(is_public, &format!("{}{change}", self.prefix));
+            }
+        }
+        match apis {
             (None, None) => output::line(format_args!("neither revision has the service {name}")),
             (None, Some(_)) => {
                 output::line(format_args!("{name} is new, so it has no callers yet"));

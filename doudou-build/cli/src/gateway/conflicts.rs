@@ -37,10 +37,13 @@ fn conflict(public: &Route, other: &Route) -> Option<(&'static str, &'static str
     let overlaps = || shares_verb && public.path.overlaps(&other.path);
     if other.is_public {
         let is_tie = public.path.is_literal() == other.path.is_literal();
-        return (public.package < other.package && is_tie && overlaps()).then_some((
-            "two services expose one route",
-            "change a path, or give each service a prefix in its .env: GDD_ROUTE_ROOT_PATH=/name",
-        ));
+        let help = if public.is_rpc && other.is_rpc {
+            "give each .proto file its own `package`"
+        } else {
+            "change a path, or give each service a prefix in its .env: GDD_ROUTE_ROOT_PATH=/name"
+        };
+        return (public.package < other.package && is_tie && overlaps())
+            .then_some(("two services expose one route", help));
     }
     if public.package != other.package || !overlaps() {
         return None;

@@ -8,6 +8,7 @@ pub(crate) mod kubernetes;
 mod pattern;
 pub(crate) mod proxies;
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use doudou_build::OpenApiVersion;
@@ -53,6 +54,8 @@ pub(crate) struct Route {
     pub(crate) name: String,
     /// Whether a caller needs credentials.
     pub(crate) is_secured: bool,
+    /// Whether the path is that of a gRPC method, which needs HTTP/2.
+    pub(crate) is_rpc: bool,
     is_public: bool,
     /// The name of the trait; empty for a route that the runtime adds.
     service: String,
@@ -128,6 +131,11 @@ impl Table {
         self.routes.iter().filter(move |route| route.package == package)
     }
 
+    /// Whether a package has a public gRPC method.
+    pub(crate) fn has_rpcs(&self, package: &str) -> bool {
+        self.of(package).any(|route| route.is_rpc)
+    }
+
     /// Merges the services. The title doesn't use the folder's name, which differs between checkouts.
     pub(crate) fn api(&self) -> Result<PublicApi> {
         let members = Vec::from_iter(self.servers.iter().flat_map(Server::members));
@@ -165,6 +173,8 @@ impl Server {
                 relative => format!("{folder}/{relative}"),
             };
             request = request.or(member.exposes_tools().map(locate));
+            let proto = declared.proto.as_ref().map(|file| file.generate(declared)).transpose()?;
+            let rpcs = proto.map(|(proto, _)| proto.paths).unwrap_or_default();
             for method in &member.service.methods {
                 let route = Route {
                     package: self.package.clone(),
@@ -173,13 +183,20 @@ impl Server {
                     name: format!("{}::{}", member.service.name, method.name),
                     is_secured: !method.security.is_empty() && !method.anonymous,
                     is_public: method.is_exposed(),
-
+                    is_rpc: false,
                     service: member.service.name.clone(),
                     location: locate(method),
                 };
                 // The server takes its root path alone for `/`.
                 if method.path.segments.is_empty() && !root.is_empty() {
                     routes.push(Route { path: Pattern::new(root.clone()), ..route.clone() });
+                }
+                if let Some((_, path)) = rpcs.iter().find(|(name, _)| *name == method.name) {
+                    // Many gRPC clients can't add a prefix, so the server answers with and without.
+                    for prefix in BTreeSet::from(["", root.as_str()]) {
+                        let path = Pattern::new(format!("{prefix}{path}"));
+                        routes.push(Route { verb: "POST", path, is_rpc: true, ..route.clone() });
+                    }
                 }
                 tools.extend(method.tool.is_some().then(|| route.clone()));
                 routes.push(route);
@@ -235,7 +252,7 @@ impl Server {
             name: name.to_owned(),
             is_secured: false,
             is_public: false,
-
+            is_rpc: false,
             service: String::new(),
             location: self.package.clone(),
         }

@@ -71,11 +71,14 @@ impl Proxy<'_> {
             let path = route.path.regex(Escapes::Kept);
             format!("    \"~^(?:{methods}) {path}(?:\\?|$)\" {id}-{};\n", route.package)
         });
+        let has_rpcs = self.table.routes.iter().any(|route| route.is_rpc);
+        let grpc = fill(template!("nginx-grpc.conf"), &[("id", &id), ("header", HEADER)]);
         fill(
             template!("nginx.conf"),
             &[
                 ("upstreams", &String::from_iter(blocks)),
                 ("default", self.web.as_ref().map_or("\"\"", |_| &id)),
+                ("grpc", if has_rpcs { &grpc } else { "" }),
                 ("listen", listen),
                 ("id", &id),
                 ("header", HEADER),
@@ -88,6 +91,7 @@ impl Proxy<'_> {
     /// Returns a file for Traefik's file provider.
     pub(crate) fn traefik(&self) -> String {
         let id = self.id("");
+        let grpc = format!("{id}_grpc");
         let [retry, headers] = ["retry", "headers"].map(|name| format!("{id}-{name}"));
         let mut http = json!({"middlewares": {
             // Traefik repeats only a request that it couldn't send.
@@ -99,12 +103,13 @@ impl Proxy<'_> {
         for (number, route) in (1..).zip(&self.table.routes) {
             let methods = route.methods().join("`) || Method(`");
             let path = route.path.regex(Escapes::Either);
+            let pool = if route.is_rpc { &grpc } else { &id };
             http["routers"][format!("{id}-{number:03}")] = json!({
                 "rule": format!("{host}(Method(`{methods}`)) && PathRegexp(`^{path}$`)"),
                 // A router without a priority has the length of its rule.
                 "priority": 1000 + u16::from(route.path.is_literal()),
                 "middlewares": [&headers, &retry],
-                "service": format!("{id}-{}", route.package),
+                "service": format!("{pool}-{}", route.package),
             });
         }
         let server = |address: &str| json!({"url": format!("http://{address}")});
@@ -114,6 +119,15 @@ impl Proxy<'_> {
             if let Some((path, port)) = health {
                 balancer["healthCheck"] = json!({"path": path, "interval": "1s"});
                 port.iter().for_each(|port| balancer["healthCheck"]["port"] = json!(port));
+            }
+            if self.table.has_rpcs(package) {
+                let mut balancer = balancer.clone();
+                let server = |address| json!({"url": format!("h2c://{address}")});
+                balancer["servers"] = addresses.iter().map(server).collect();
+                if health.is_some() {
+                    balancer["healthCheck"]["scheme"] = json!("http");
+                }
+                http["services"][format!("{grpc}-{package}")]["loadBalancer"] = balancer;
             }
         }
         if let Some(web) = &self.web {

@@ -1,13 +1,14 @@
-//! `doudou generate`: missing methods, the OpenAPI document, and clients.
+//! `doudou generate`: missing methods, `.proto` files, the OpenAPI document, and clients.
 
 pub(crate) mod client;
 pub(crate) mod methods;
+mod proto;
 mod signature;
 pub(crate) mod tree;
 pub(crate) mod typescript;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use crate::arguments::Generate;
 use crate::outcome::{Outcome, Result, failure};
@@ -21,7 +22,7 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     arguments.notes.iter().for_each(output::note);
     let services = Declared::read(package.folder(), arguments.service.as_deref())?;
 
-    let mut products: Vec<(PathBuf, String)> = Vec::new();
+    let mut products = proto::files(package, &services)?;
     if let Some(path) = &arguments.doc {
         let service = Declared::only(&services)?;
         let default = || package.folder().join(format!("{}_openapi3.json", package.name));

@@ -40,6 +40,9 @@ pub(super) fn routes(arguments: &Routes) -> Result<()> {
             if listen.parse::<u16>().is_err() {
                 listen = proxies::address(&listen).context("--listen")?;
             }
+            if table.routes.iter().any(|route| route.is_rpc) {
+                output::note("gRPC callers need HTTP/2; the end of the file says how to enable it");
+            }
             own_proxy(&system, &table, arguments)?.nginx(&listen)
         }
         Format::Traefik => own_proxy(&system, &table, arguments)?.traefik(),
@@ -47,8 +50,12 @@ pub(super) fn routes(arguments: &Routes) -> Result<()> {
             let mut documents = Vec::new();
             for service in exposing(&system, &table) {
                 let namespace = service.settings.destination.namespace.as_deref();
-                let objects =
-                    kubernetes::routes::objects(&table, service, service.port(), namespace)?;
+                if table.has_rpcs(&service.package.name) {
+                    let port = kubernetes::routes::grpc_entry(service);
+                    output::note(format_args!("service/{} needs the port {port}", service.name));
+                }
+                let ports = [service.port(), kubernetes::routes::grpc_port(service)];
+                let objects = kubernetes::routes::objects(&table, service, ports, namespace)?;
                 documents.extend(objects.into_iter().map(|object| Node::from(object).to_yaml()));
             }
             documents.join("---\n")
@@ -87,7 +94,8 @@ fn listing(table: &Table) -> String {
     let paths = routes.iter().map(|route| route.path.text.len()).max().unwrap_or(0);
     let packages = routes.iter().map(|route| route.package.len()).max().unwrap_or(0);
     let lines = routes.into_iter().map(
-        |gateway::Route { verb, path, package, name, is_secured, .. }| {
+        |gateway::Route { verb, path, package, name, is_secured, is_rpc, .. }| {
+            let verb = if *is_rpc { "gRPC" } else { verb };
             let access = if *is_secured { "credentials" } else { "anyone" };
             format!("{verb:6} {:paths$}  {package:packages$}  {access:11}  {name}\n", path.text)
         },

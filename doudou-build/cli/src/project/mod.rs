@@ -2,11 +2,13 @@
 
 pub(crate) mod manifest;
 pub(crate) mod membership;
+mod proto;
 mod revision;
 mod service;
 mod source;
 mod workspace;
 
+pub(crate) use proto::ProtoFile;
 pub(crate) use revision::Revision;
 pub(crate) use service::{Declared, enter_build_environment};
 pub(crate) use source::Source;

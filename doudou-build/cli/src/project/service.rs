@@ -7,8 +7,9 @@ use std::process::Command;
 
 use doudou_build::model::Service;
 use doudou_build::tooling::OtherPackage;
-use doudou_build::{Builder, Diagnostics, Error, Output, Severity};
+use doudou_build::{Builder, Diagnostic, Diagnostics, Error, Output, Severity};
 
+use super::ProtoFile;
 use super::workspace::Package;
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Result, failure};
@@ -23,6 +24,8 @@ pub(crate) struct Declared {
     pub(crate) document: String,
     /// The path of the TypeScript client in build.rs.
     pub(crate) typescript: Option<PathBuf>,
+    /// The file of `.proto(…)`, if the server takes gRPC calls.
+    pub(crate) proto: Option<ProtoFile>,
     /// Whether build.rs generates its server.
     pub(crate) has_server: bool,
     builder: Builder,
@@ -55,6 +58,9 @@ impl Declared {
         let mut services = Vec::new();
         for (builder, file) in invocations {
             let has_server = doudou_build::tooling::has_server(&builder);
+            let proto = doudou_build::tooling::proto_path(&builder)
+                .filter(|_| has_server)
+                .map(|name| ProtoFile { name: name.to_owned(), path: folder.join(name) });
             let builder = cfg.iter().fold(builder, |builder, option| builder.cfg(option, true));
             let mut builder = package.adopt(builder).server(false).client(false);
             let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
@@ -66,6 +72,7 @@ impl Declared {
                 diagnostics,
                 document,
                 typescript,
+                proto,
                 has_server,
                 builder,
                 file,
@@ -116,7 +123,15 @@ fn compile(builder: Builder, file: &str, extension: &str) -> Result<(Output, Str
 }
 
 fn report(diagnostics: &Diagnostics) -> Failure {
-    let errors: Vec<_> = diagnostics.iter().filter(|it| it.severity == Severity::Error).collect();
+    report_among(diagnostics.iter(), diagnostics)
+}
+
+/// Prints the errors in `found`, with the source lines that `diagnostics` holds.
+pub(super) fn report_among<'a>(
+    found: impl Iterator<Item = &'a Diagnostic>,
+    diagnostics: &Diagnostics,
+) -> Failure {
+    let errors: Vec<_> = found.filter(|it| it.severity == Severity::Error).collect();
     errors.iter().for_each(|error| output::diagnostic(diagnostics.render(error)));
     failure!("the service has {}", output::count(errors.len(), "error"))
 }

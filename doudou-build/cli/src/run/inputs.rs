@@ -17,6 +17,8 @@ pub(super) struct Inputs {
     pub(super) packages: BTreeSet<PathBuf>,
     /// The state of Cargo.lock after cargo has updated it, which it does before its first message.
     pub(super) lock: Option<Stamp>,
+    /// The state of each input that its build script wrote, such as a `.proto` file.
+    pub(super) written: Vec<(PathBuf, Stamp)>,
     /// The root of the workspace. The compiler's paths are relative to it.
     root: PathBuf,
     /// The folders of the packages that have a path as their source, by their ids.
@@ -26,7 +28,7 @@ pub(super) struct Inputs {
 impl Inputs {
     pub(super) fn new(root: &Path) -> Self {
         let (paths, packages, local) = Default::default();
-        Self { paths, packages, lock: None, root: root.to_owned(), local }
+        Self { paths, packages, lock: None, written: Vec::new(), root: root.to_owned(), local }
     }
 
     /// Reads one of cargo's JSON messages.
@@ -66,11 +68,16 @@ impl Inputs {
         };
         let output = String::from_utf8_lossy(&output);
         let instructions = output.lines().filter_map(|line| line.strip_prefix("cargo:"));
+        // The generator dates the inputs that it writes to the start of the script.
+        let start = stamp(&file.with_file_name("invoked.timestamp")).map(|(time, _)| time);
         let mut names_inputs = false;
         for instruction in instructions.map(|it| it.trim_start_matches(':')) {
             names_inputs |= instruction.starts_with("rerun-if-");
             if let Some(path) = instruction.strip_prefix("rerun-if-changed=") {
-                self.add(&folder.join(path.trim()));
+                let path = folder.join(path.trim());
+                let written = stamp(&path).filter(|(time, _)| Some(*time) == start);
+                self.written.extend(files::absolute(&path).ok().zip(written));
+                self.add(&path);
             }
         }
         if !names_inputs {

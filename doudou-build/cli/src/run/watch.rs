@@ -161,6 +161,8 @@ impl Watcher {
         }
         let (watched, now) = (self.scan(), SystemTime::now());
         self.snapshot.retain(|path, _| watched.contains_key(path) || !known.contains_key(path));
+        self.snapshot
+            .extend(inputs.written.into_iter().filter(|(path, _)| watched.contains_key(path)));
         for (path, stamp) in watched {
             // A file that changed during the build counts as changed: it may have been read before.
             if !known.contains_key(&path) && !(began..now).contains(&stamp.0) {

@@ -41,4 +41,4 @@ kind: Service
 metadata: { name: @name@ } # for callers inside the Kubernetes cluster: lists ready pods
 spec:
   selector: { app: @name@ }
-  ports: [{ name: http, port: @port@, targetPort: http }]
+  ports: [{ name: http, port: @port@, targetPort: http }@grpc@]

@@ -10,6 +10,7 @@ mod desk;
 mod dockerfile;
 mod gateway;
 mod generate;
+mod grpc;
 mod import;
 mod jobs;
 mod kubernetes;

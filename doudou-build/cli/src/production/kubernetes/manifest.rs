@@ -56,7 +56,7 @@ pub(in crate::production) fn plan<'a>(
         let (path, settings) =
             (kind.path(service.package), config_map(system, table, service, kind));
         if !path.exists() {
-            return Ok(Edit::Create(path, render(service, kind, image, &settings)));
+            return Ok(Edit::Create(path, render(table, service, kind, image, &settings)));
         }
         let mut file = TextFile::read(&path)?;
         let begin = file.text.find(GENERATED);
@@ -105,7 +105,7 @@ fn config_map<'a>(system: &System<'a>, table: &Table, service: &Service<'a>, kin
     )
 }
 
-fn render(service: &Service<'_>, kind: Kind, image: &str, settings: &str) -> String {
+fn render(table: &Table, service: &Service<'_>, kind: Kind, image: &str, settings: &str) -> String {
     // kubectl reads YAML 1.1, in which these words are not strings.
     let keywords = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let name = &service.name;
@@ -139,6 +139,8 @@ fn render(service: &Service<'_>, kind: Kind, image: &str, settings: &str) -> Str
         Kind::Deployment => template!("kubernetes/deployment.yaml"),
         Kind::StatefulSet => template!("kubernetes/statefulset.yaml"),
     };
+    let has_rpcs = table.has_rpcs(&service.package.name);
+    let grpc = has_rpcs.then(|| format!(", {}", super::routes::grpc_entry(service)));
     fill(
         &[template, template!("kubernetes/shared.yaml")].concat(),
         &[
@@ -147,6 +149,7 @@ fn render(service: &Service<'_>, kind: Kind, image: &str, settings: &str) -> Str
             ("settings", settings),
             ("image", image),
             ("port", &port.to_string()),
+            ("grpc", &grpc.unwrap_or_default()),
             ("gossip", &gossip.to_string()),
             ("ports", &items(&ports)),
             ("sources", &items(&sources)),

@@ -2,6 +2,9 @@
 //!
 //! Two versions answer during a rollout, and a path may be public in only one of them. So a route
 //! is withdrawn before the first new pod starts, and added after the last one is ready.
+//!
+//! gRPC uses `HTTPRoute`s too, because a Gateway may refuse a `GRPCRoute` with the same host name.
+//! It has its own routes and port, so a Gateway without HTTP/2 to backends still serves the rest.
 
 use std::fs;
 
@@ -21,11 +24,25 @@ const KIND: &str = "httproutes.gateway.networking.k8s.io";
 const SETTINGS: &str =
     "set DOUDOU_GATEWAY=NAMESPACE/NAME and DOUDOU_HOST=shop.example.com in the profile";
 
-/// Returns the objects that send a service's public routes to a port of its Kubernetes service.
+/// The `appProtocol` that makes a Gateway use HTTP/2 without TLS.
+const H2C: &str = "kubernetes.io/h2c";
+const GRPC_PORT: u16 = 50051;
+
+/// Returns the port for gRPC in a new Kubernetes service. Its two ports must differ.
+pub(in crate::production) fn grpc_port(service: &Service<'_>) -> u16 {
+    GRPC_PORT + u16::from(service.port() == GRPC_PORT)
+}
+
+/// Returns the declaration of that port, as YAML.
+pub(in crate::production) fn grpc_entry(service: &Service<'_>) -> String {
+    format!("{{ name: grpc, port: {}, targetPort: http, appProtocol: {H2C} }}", grpc_port(service))
+}
+
+/// Returns the objects that send a service's public routes to the ports of its Kubernetes service.
 pub(in crate::production) fn objects(
     table: &Table,
     service: &Service<'_>,
-    port: u16,
+    [http_port, grpc_port]: [u16; 2],
     namespace: Option<&str>,
 ) -> Result<Vec<Value>> {
     let (gateway, host) =
@@ -44,8 +61,10 @@ pub(in crate::production) fn objects(
                 .help("write NAME, NAMESPACE/NAME or NAMESPACE/NAME/LISTENER"));
         }
     };
-    let routes = Vec::from_iter(table.of(&service.package.name));
-    let rules = gateway::kubernetes::rules(&routes, &service.name, port);
+    let (rpcs, routes): (Vec<_>, Vec<_>) =
+        table.of(&service.package.name).partition(|route| route.is_rpc);
+    let mut rules = gateway::kubernetes::rules(&routes, &service.name, http_port);
+    rules.extend(gateway::kubernetes::rules(&rpcs, &service.name, grpc_port));
     let objects = (1..).zip(rules).map(|(number, rules)| {
         let name = format!("{}-public-{number}", service.name);
         let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
@@ -100,12 +119,18 @@ pub(super) fn prepare(
     }
     let own = format!("service/{}", service.name);
     let backend = manifest.documents.iter().find(|document| id(document) == own);
-    let ports = backend.into_iter().flat_map(|backend| items(&backend["spec"]["ports"]));
-    let port = ports.min_by_key(|port| port["name"] != "http");
-    let port = port.and_then(|port| port["port"].as_u64()?.try_into().ok()).ok_or_else(|| {
+    let ports = || backend.into_iter().flat_map(|backend| items(&backend["spec"]["ports"]));
+    let number = |port: &Value| u16::try_from(port["port"].as_u64()?).ok();
+    let port = ports().min_by_key(|port| port["name"] != "http");
+    let port = port.and_then(number).ok_or_else(|| {
         failure!("{} has no {own}", manifest.file).help("add one: the public routes lead to it")
     })?;
-    let objects = objects(table, service, port, kubectl.namespace())?;
+    let grpc = ports().find(|port| port["appProtocol"] == H2C).and_then(number);
+    if grpc.is_none() && table.has_rpcs(&service.package.name) {
+        return Err(failure!("{}: {own} has no port for the public gRPC methods", manifest.file)
+            .help(format!("add this to its `ports`: {}", grpc_entry(service))));
+    }
+    let objects = objects(table, service, [port, grpc.unwrap_or(port)], kubectl.namespace())?;
     live(&kubectl, &service.name)?;
     warn_of_untrusted_proxy(system, service);
     Ok(objects)

@@ -10,8 +10,8 @@ use doudou_rt::{Body, Problem};
 use http_body_util::Either;
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
-use hyper::{Request, Response, StatusCode, client, server, upgrade};
-use hyper_util::rt::TokioIo;
+use hyper::{Request, Response, StatusCode, Version, client, server, upgrade};
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use regex::Regex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -56,11 +56,22 @@ pub(super) async fn serve(listener: TcpListener, current: Current) {
             continue;
         };
         let _ = stream.set_nodelay(true);
-        let current = current.clone();
-        let service = hyper::service::service_fn(move |request| answer(request, current.clone()));
-        let connection =
-            server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service);
-        tokio::spawn(connection.with_upgrades());
+        tokio::spawn(serve_connection(stream, current.clone()));
+    }
+}
+
+async fn serve_connection(stream: TcpStream, current: Current) -> hyper::Result<()> {
+    // gRPC callers begin with the preface of HTTP/2.
+    let mut start = [0; 3];
+    let is_http2 = stream.peek(&mut start).await.is_ok() && start == *b"PRI";
+    let service = hyper::service::service_fn(move |request| answer(request, current.clone()));
+    let stream = TokioIo::new(stream);
+    if is_http2 {
+        server::conn::http2::Builder::new(TokioExecutor::new())
+            .serve_connection(stream, service)
+            .await
+    } else {
+        server::conn::http1::Builder::new().serve_connection(stream, service).with_upgrades().await
     }
 }
 
@@ -94,6 +105,8 @@ impl Routing {
                     Err(reason) => problem(500, reason),
                 };
             }
+            // No browser uses HTTP/2 without TLS.
+            (None, _) if request.version() == Version::HTTP_2 => return unknown(),
             (None, Some(Web::Server(address))) => address,
             (None, Some(Web::Folder(root))) => {
                 return folder::serve(root, &request)
@@ -112,13 +125,20 @@ async fn forward(
 ) -> Result<Answer, Box<dyn Error + Send + Sync>> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
-    let (mut sender, connection) = client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    tokio::spawn(connection.with_upgrades());
+    let stream = TokioIo::new(stream);
     for name in ["forwarded", "x-forwarded-host", "x-forwarded-proto"] {
         request.headers_mut().remove(name);
     }
     request.headers_mut().insert(HEADER, HeaderValue::from_static("1"));
     request.headers_mut().insert("x-forwarded-for", HeaderValue::from_static("127.0.0.1"));
+    if request.version() == Version::HTTP_2 {
+        let (mut sender, connection) =
+            client::conn::http2::handshake(TokioExecutor::new(), stream).await?;
+        tokio::spawn(connection);
+        return Ok(sender.send_request(request).await?.map(Either::Left));
+    }
+    let (mut sender, connection) = client::conn::http1::handshake(stream).await?;
+    tokio::spawn(connection.with_upgrades());
     let browser = upgrade::on(&mut request);
     let mut response = sender.send_request(request).await?;
     // Development servers reload the page through a WebSocket.

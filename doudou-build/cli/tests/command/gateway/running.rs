@@ -112,6 +112,9 @@ fn run_serves_replicas_and_a_front_end_on_one_port() {
     }
     let (mut running, port) = run(&folder, "--replicas run-people=2 --web web --client web/api.ts");
     only_public_routes_answer(port);
+    // gRPC callers use HTTP/2 without an upgrade.
+    let marks = format!("curl -si --http2-prior-knowledge 127.0.0.1:{port}/marks");
+    folder.expect(0, &marks, &["HTTP/2 200", "public=1"]);
     assert_ne!(process(port).unwrap(), process(port).unwrap());
     assert_has(&get(port, "/main.js").unwrap(), &["text/javascript", "web/main.js"]);
     let link = send(port, "GET /a/link", "accept: text/html\r\nconnection: close", "").unwrap();

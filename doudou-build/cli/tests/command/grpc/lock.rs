@@ -1,0 +1,166 @@
+//! The file keeps its numbers through any edits of the source.
+
+use std::collections::BTreeMap;
+
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
+use rand::{RngExt, SeedableRng};
+
+use super::{PROTO, SOURCE, build, declare, project};
+use crate::support::{assert_has, styles};
+
+const TYPES: [&str; 7] = [
+    "u32",
+    "String",
+    "Option<i64>",
+    "Vec<Vec<bool>>",
+    "Vec<u8>",
+    "std::collections::BTreeMap<String, f64>",
+    "std::time::Duration",
+];
+const OPTION: &str = "option go_package = \"example.com/shop;shop\";";
+
+/// The model of a struct or an enum: every member that it has ever had.
+#[derive(Default)]
+struct Model(Vec<Member>);
+
+#[derive(Default)]
+struct Member {
+    name: String,
+    aliases: Vec<String>,
+    ty: &'static str,
+    number: Option<usize>,
+    is_removed: bool,
+}
+
+impl Model {
+    fn live(&self) -> impl Iterator<Item = &Member> {
+        self.0.iter().filter(|member| !member.is_removed)
+    }
+
+    /// Inserts, renames, reorders, removes or restores. `name` is unused.
+    fn edit(&mut self, random: &mut StdRng, name: String) {
+        let index = random.random_range(0..self.0.len().max(1));
+        match if self.live().count() < 2 { 0 } else { random.random_range(0..5) } {
+            0 => {
+                let ty = TYPES[random.random_range(0..TYPES.len())];
+                self.0.insert(index, Member { name, ty, ..Member::default() });
+            }
+            1 => {
+                let old = std::mem::replace(&mut self.0[index].name, name);
+                self.0[index].aliases.push(old);
+            }
+            2 => self.0.shuffle(random),
+            _ => self.0[index].is_removed ^= true,
+        }
+    }
+
+    fn source(&self, spell: fn(&Member) -> String) -> String {
+        let member = |member: &Member| {
+            let aliases = member.aliases.iter().map(|alias| format!("#[serde(alias = {alias:?})]"));
+            format!("{} {},", String::from_iter(aliases), spell(member))
+        };
+        self.live().map(member).collect()
+    }
+
+    /// Numbers the new members. Returns the name for each number, or `reserved`.
+    fn expected(&mut self, is_used: bool) -> BTreeMap<usize, String> {
+        let mut last = self.0.iter().filter_map(|member| member.number).max().unwrap_or(0);
+        let mut names = BTreeMap::new();
+        for member in &mut self.0 {
+            let is_live = is_used && !member.is_removed;
+            if is_live && member.number.is_none() {
+                last += 1;
+                member.number = Some(last);
+            }
+            let name = if is_live { &member.name } else { "reserved" };
+            names.extend(member.number.map(|number| (number, name.to_owned())));
+        }
+        names
+    }
+}
+
+/// Reads the numbers of the definition that begins with the line `head`.
+fn numbers(text: &str, head: &str) -> BTreeMap<usize, String> {
+    let lines = text.lines().skip_while(|line| *line != head).take_while(|line| *line != "}");
+    let entry = |line: &str| {
+        let mut words = line.split_once(';')?.0.rsplit([' ', '_']).filter(|word| *word != "=");
+        Some((words.next()?.parse().ok()?, words.next()?.to_lowercase()))
+    };
+    lines.filter_map(entry).filter(|(number, _)| *number > 0).collect()
+}
+
+#[test]
+fn random_edits_never_change_or_reuse_a_number() {
+    let folder = project("async fn ping(&self) -> Result<()>;", "");
+    folder.write(PROTO, "");
+    let first = build(&folder).unwrap().replace("service Shop", &format!("{OPTION}\nservice Own"));
+    for seed in 0..4 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut models = <[Model; 3]>::default();
+        folder.write(PROTO, &first);
+        for step in 0..25 {
+            for edit in 0..random.random_range(1..4) {
+                for model in &mut models {
+                    model.edit(&mut random, format!("m{step}x{edit}"));
+                }
+            }
+            let types = format!(
+                "pub struct Item {{ {} }}\npub enum Color {{ {} }}\npub enum Shape {{ {} }}",
+                models[0].source(|field| format!("pub {}: {}", field.name, field.ty)),
+                models[1].source(|value| value.name.clone()),
+                models[2].source(|variant| format!("{}({})", variant.name, variant.ty)),
+            );
+            let is_used = random.random_range(0..6) > 0;
+            let skip = if is_used { "" } else { "#[grpc(skip)]" };
+            let methods = format!(
+                "{skip} async fn add(&self, item: Item) -> Result<Shape>;
+                 {skip} async fn color(&self) -> Result<Color>;"
+            );
+            declare(&folder, &methods, &types);
+            let place = format!("seed {seed}, step {step}");
+            let text = build(&folder).unwrap_or_else(|error| panic!("{place}: {error}"));
+            let heads = ["message Item {", "enum Color {", "message Shape {"];
+            for (model, head) in models.iter_mut().zip(heads) {
+                assert_eq!(numbers(&text, head), model.expected(is_used), "{place}:\n{text}");
+            }
+            assert_has(&text, &[OPTION, "service OwnService"]);
+            assert_eq!(build(&folder).unwrap(), text, "{place}");
+            let plain = text.replace(['\r', '\u{feff}'], "");
+            folder.write(PROTO, &styles(&plain)[random.random_range(0..2)]);
+        }
+    }
+}
+
+#[test]
+fn a_bad_merge_or_another_type_fails_and_leaves_the_file() {
+    let folder = project(
+        "async fn add(&self, item: Item) -> Result<Color>;",
+        "pub struct Item { pub a: u64, pub b: bool }\npub enum Color { Red, Blue }",
+    );
+    folder.write(PROTO, "");
+    build(&folder).unwrap();
+    for (file, old, new, error) in [
+        (PROTO, "b = 2", "b = 1", "After a merge"),
+        (PROTO, "BLUE = 2", "BLUE = 1", "After a merge"),
+        (PROTO, "b = 2;", "b = 2;\n  reserved 2; // was string c", "After a merge"),
+        (PROTO, "  bool b", "<<<<<<< HEAD\n  bool b", "After a merge"),
+        (SOURCE, "a: u64", "a: u32", "`Item.a` was `uint64`"),
+        (SOURCE, "b: bool", "b: Vec<bool>", "`reserved 2;`"),
+        (SOURCE, "b: bool", "b: Option<bool>", "confuse zero and no value"),
+        (SOURCE, "item: Item", "thing: Item", "`thing` gets a new gRPC number"),
+        (SOURCE, "Blue", "Blue(u8)", "between an enum and a message"),
+    ] {
+        folder.replace(file, old, new);
+        let before = folder.read(PROTO);
+        assert_has(&build(&folder).expect_err(new), &[error]);
+        assert_eq!(folder.read(PROTO), before);
+        folder.replace(file, new, old);
+    }
+    folder.replace(SOURCE, "pub b", "pub c");
+    build(&folder).unwrap();
+    folder.replace(SOURCE, "pub c", "#[serde(alias = \"b\")] pub c");
+    assert_has(&build(&folder).unwrap_err(), &["another gRPC number than its alias"]);
+    folder.replace(PROTO, "bool c = 3;", "");
+    assert_has(&build(&folder).unwrap(), &["bool c = 2;"]);
+}

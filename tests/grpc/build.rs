@@ -1,0 +1,7 @@
+//! Generates the service, its data layer, and tonic's code for the guide's recipe.
+
+fn main() {
+    doudou_build::configure().client(false).proto("proto/sink/v1/sink.proto").compile("svc.rs");
+    doudou_ddl::compile("domain");
+    tonic_prost_build::compile_protos("chat.proto").expect("protoc compiles chat.proto");
+}

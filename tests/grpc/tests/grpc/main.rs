@@ -1,0 +1,15 @@
+//! Calls the program `rpc-sink` with messages from prost-reflect. `tests/tools/grpc` has the clients
+//! of other languages.
+#![allow(clippy::unwrap_used, unreachable_pub)]
+
+mod encoding;
+mod guards;
+mod limits;
+mod operations;
+#[allow(dead_code)]
+#[path = "../../../src/program.rs"]
+mod program;
+mod recipe;
+mod samples;
+mod scramble;
+mod sink;

@@ -91,11 +91,9 @@ impl<'a> Pair<'a> {
                         health == Health::Broken;
                 }
                 Some(health) => {
-                    self.note_fault(
-                        stored,
-                        health,
-                        Verdict::refused("give the field its `fill` again"),
-                    );
+                    let cure =
+                        "give the field its `fill` again, or first start the version that has it";
+                    self.note_fault(stored, health, Verdict::refused(cure));
                 }
                 None => {}
             }

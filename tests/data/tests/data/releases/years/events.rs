@@ -238,7 +238,14 @@ impl Year {
         }
         self.story.push("a restore loses the triggers and views".to_owned());
         self.database.drops("doudou_", "item").iter().for_each(|sql| self.database.run(sql));
-        for build in self.live.clone() {
+        // Only a version with the `fill` knows its SQL. One that needs it is told to wait for that.
+        let mut waiting = self.live.clone();
+        waiting.retain(|build| match self.start(build, &[]) {
+            Outcome::Done => false,
+            Outcome::Refused(reason) if reason.contains("its `fill`") => true,
+            outcome => panic!("{} doesn't repair: {outcome:?}", build.name),
+        });
+        for build in waiting {
             let outcome = self.start(&build, &[]);
             assert!(outcome == Outcome::Done, "{} doesn't repair: {outcome:?}", build.name);
         }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use protox::prost_reflect::{self as reflect, FieldDescriptor, FileDescriptor};
 
 use super::compile;
-use super::schema::{Definition, Field, Form, Label, Numbered, Schema};
+use super::schema::{Definition, Field, Form, JSON_TEXT, Label, Numbered, Schema, signature};
 use crate::diagnostics::Diagnostic;
 
 /// The start of a generated file.
@@ -75,7 +75,7 @@ impl Lock {
 
     fn take(&mut self, file: &FileDescriptor, text: &str) {
         let lines = Vec::from_iter(text.lines());
-        let mut comments = BTreeMap::new();
+        let mut last_lines = BTreeMap::new();
         for location in
             file.file_descriptor_proto().source_code_info.iter().flat_map(|info| &info.location)
         {
@@ -84,14 +84,13 @@ impl Lock {
             if location.path == [OPTIONS] {
                 self.options.push(own.join("\n"));
             }
-            let comment =
-                own.last().and_then(|line| line.split_once("// was ")?.1.trim().rsplit_once(' '));
-            comments.extend(comment.map(|comment| (&*location.path, comment)));
+            last_lines.extend(own.last().map(|line| (&*location.path, line.trim_end())));
         }
         self.options.dedup();
         let retired = |parent: &[i32], place: [i32; 2], numbers| {
-            let (signature, name) =
-                comments.get(&*[parent, &place].concat()).copied().unwrap_or_default();
+            let line = last_lines.get(&*[parent, &place].concat());
+            let comment = line.and_then(|line| line.split_once("// was ")?.1.rsplit_once(' '));
+            let (signature, name) = comment.unwrap_or_default();
             Numbered { numbers, name: name.to_owned(), signature: signature.to_owned() }
         };
         let live = |number, name: &str, signature| Numbered {
@@ -100,8 +99,15 @@ impl Lock {
             signature,
         };
         for message in file.messages() {
-            let fields =
-                message.fields().map(|field| live(field.number(), field.name(), signature(&field)));
+            let fields = message.fields().map(|field| {
+                let is_scalar =
+                    !matches!(field.kind(), reflect::Kind::Message(_) | reflect::Kind::Enum(_));
+                let is_json =
+                    last_lines.get(field.path()).is_some_and(|line| line.ends_with(JSON_TEXT));
+                let signature =
+                    signature(&spell(&field), is_scalar && field.supports_presence(), is_json);
+                live(field.number(), field.name(), signature)
+            });
             let retired = message.reserved_ranges().zip(0..).map(|(range, index)| {
                 retired(message.path(), [RESERVED_IN_MESSAGE, index], range.start..=range.end - 1)
             });
@@ -229,19 +235,50 @@ impl Lock {
                     "`{}` gets a new gRPC number, and `{}` is removed",
                     field.name, gone.name
                 );
-                let help = format!(
-                    "if you have renamed it, give it the number {} in {path}, and delete that `reserved`",
-                    gone.numbers.start()
-                );
-                found.push(Diagnostic::warning(message, field.span, "").with_help(help));
+                let number = gone.numbers.start();
+                found.push(match field.is_nameless {
+                    true => Diagnostic::error(message, field.span, "").with_help(format!(
+                        "if you have renamed it, rename it in {path} too; otherwise replace the \
+                         old line with `reserved {number};`"
+                    )),
+                    false => Diagnostic::warning(message, field.span, "").with_help(format!(
+                        "if you have renamed it, give it the number {number} in {path}, and delete \
+                         that `reserved`"
+                    )),
+                });
             }
         }
         own.retired = [retired, old].concat();
+        found.extend(own.fields.iter().filter_map(|field| self.late_alias(field, &own.retired)));
         has_new
+    }
+
+    /// Reports an alias that was added after a build had numbered the renamed field.
+    fn late_alias(&self, field: &Field, retired: &[Numbered]) -> Option<Diagnostic> {
+        let gone = retired
+            .iter()
+            .find(|gone| gone.name != field.name && field.aliases.contains(&gone.name))?;
+        let message =
+            format!("`{}` has another gRPC number than its alias `{}`", field.name, gone.name);
+        Some(Diagnostic::error(message, field.span, "").with_help(format!(
+            "in {}, delete the field's line to get the number {} back, or delete the comment \
+             `// was …` of that number to keep the new one",
+            self.path.display(),
+            gone.numbers.start()
+        )))
     }
 
     fn changed_type(&self, parent: &str, field: &Field, old: &str, new: &str) -> Diagnostic {
         let Field { name, number, span, .. } = field;
+        if old.trim_start_matches("optional ") == new.trim_start_matches("optional ") {
+            let message = format!(
+                "`{parent}.{name}` was `{old}`; as `{new}`, gRPC callers would confuse zero and no value"
+            );
+            return Diagnostic::error(message, *span, "").with_help(format!(
+                "add a field with another name instead, or accept that by writing `{new}` in {}",
+                self.path.display()
+            ));
+        }
         let message = format!("`{parent}.{name}` was `{old}`, and gRPC callers can't read `{new}`");
         Diagnostic::error(message, *span, "").with_help(format!(
             "add a field with another name instead. If you have renamed a type, rename it in {} too. \
@@ -258,11 +295,11 @@ fn is_compatible(old: &str, new: &str) -> bool {
 }
 
 /// Returns the type of a field as the file spells it, without `optional`.
-pub(super) fn signature(field: &FieldDescriptor) -> String {
+fn spell(field: &FieldDescriptor) -> String {
     let name = match field.kind() {
         reflect::Kind::Message(entry) if field.is_map() => {
             let [key, value] = [entry.map_entry_key_field(), entry.map_entry_value_field()];
-            return format!("map<{}, {}>", signature(&key), signature(&value));
+            return format!("map<{}, {}>", spell(&key), spell(&value));
         }
         // This is the name of a scalar, or the full name of a type.
         kind => format!("{kind:?}"),

@@ -13,6 +13,10 @@ use crate::model::{
 /// Maximum number of lists, maps and flattened structs within each other, without a message.
 const MAX_NESTING: usize = 32;
 
+/// The names that wrappers use for known kinds, and that a declared type is likely to have.
+const WORDS: [&str; 9] =
+    ["Base64", "Digits", "Double", "Duration", "Empty", "Float", "Json", "Octets", "Timestamp"];
+
 /// The place and the reason of something that protobuf can't carry.
 pub(super) type Refusal = (Span, String);
 pub(super) type Result<T> = std::result::Result<T, Refusal>;
@@ -156,7 +160,7 @@ impl<'a> Mapper<'a> {
 
     fn name(&self, written: &str) -> String {
         let name = written.to_upper_camel_case();
-        if self.reserved.contains(&name) { name + "Data" } else { name }
+        if self.reserved.contains(&name) || WORDS.contains(&&*name) { name + "Data" } else { name }
     }
 
     fn declare(&mut self, id: TypeId) -> Kind {
@@ -247,7 +251,7 @@ impl<'a> Mapper<'a> {
         let (inner, options) = self.peel(&ty.ty);
         let default = default.as_ref().map(ToString::to_string);
         let is_empty = matches!(default.as_deref(), Some("[]" | "{}"));
-        let hides_null = !ty.never_null && default.is_some_and(|default| default != "null");
+        let hides_null = !ty.never_null && default.is_some();
         match options {
             0 if is_empty && matches!(inner, Type::List(..) | Type::Map(..)) => {
                 self.plain(inner, *span, 0)

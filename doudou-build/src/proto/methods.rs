@@ -8,6 +8,9 @@ use crate::diagnostics::{Diagnostic, Span};
 use crate::model::tools::Argument;
 use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type, Verb};
 
+const BODY_HEADERS: [&str; 4] =
+    ["content-digest", "content-encoding", "content-length", "content-type"];
+
 pub(super) fn map<'a>(service: &'a Service, found: &mut Vec<Diagnostic>) -> Schema<'a> {
     let name = service.name.to_upper_camel_case();
     let mut mapper = Mapper::new(service, format!("{}Service", name.trim_end_matches("Service")));
@@ -36,6 +39,11 @@ impl<'a> Mapper<'a> {
         let is_in_query = |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place: "query", .. });
         if method.verb == Verb::Head {
             return refuse("HEAD has no result");
+        } else if method
+            .params_in(Place::Header)
+            .any(|param| BODY_HEADERS.contains(&&*param.wire.to_lowercase()))
+        {
+            return refuse("a call has no headers that describe its body");
         } else if !method.name.is_ascii() {
             return refuse("its name isn't ASCII");
         } else if !method.security.is_empty() && method.security.iter().all(is_in_query) {
@@ -104,6 +112,8 @@ impl<'a> Mapper<'a> {
         let Argument { name, span, ty, param, field } = *argument;
         if param.place == Place::Part || param.is_form_only() || param.takes_parts() {
             return Err((span, "a form with files or parts needs HTTP".to_owned()));
+        } else if !param.media_types.is_empty() && param.sent_media_type().is_none() {
+            return Err((span, "a call has no media type; declare one without `*`".to_owned()));
         } else if field.is_some_and(|field| field.flatten) {
             return Err((span, "only a struct can be flattened into a message".to_owned()));
         }
@@ -119,10 +129,12 @@ impl<'a> Mapper<'a> {
                 Field { deprecated: own.deprecated, ..Field::new(name, &own.name, span, ty) }
                     .described(&own.docs, &own.aliases)
             }
-            None => {
-                Field { deprecated: param.deprecated, ..Field::new(name, &param.name, span, ty) }
-                    .described(&param.docs, &[])
+            None => Field {
+                is_nameless: param.place == Place::Path || param.is_whole_body(),
+                deprecated: param.deprecated,
+                ..Field::new(name, &param.name, span, ty)
             }
+            .described(&param.docs, &[]),
         })
     }
 }

@@ -67,6 +67,8 @@ pub(super) struct Field {
     pub(super) span: Span,
     pub(super) deprecated: bool,
     pub(super) read_only: bool,
+    /// Whether HTTP callers never see the name, so that renaming it looks harmless.
+    pub(super) is_nameless: bool,
     pub(super) label: Label,
     pub(super) kind: Kind,
     pub(super) number: u32,
@@ -85,6 +87,7 @@ impl Field {
             span,
             deprecated: false,
             read_only: false,
+            is_nameless: false,
             label,
             kind,
             number: 0,
@@ -137,6 +140,14 @@ pub(super) struct Numbered {
     pub(super) signature: String,
 }
 
+/// The comment after a field of [`Kind::JSON`].
+pub(super) const JSON_TEXT: &str = " // JSON text";
+
+pub(super) fn signature(spelled: &str, is_optional: bool, is_json: bool) -> String {
+    [if is_optional { "optional " } else { "" }, spelled, if is_json { " (JSON)" } else { "" }]
+        .concat()
+}
+
 impl Schema<'_> {
     pub(super) fn name_of(&self, kind: Kind) -> &str {
         match kind {
@@ -145,8 +156,16 @@ impl Schema<'_> {
         }
     }
 
-    /// Returns the type of a field as the file spells it, without `optional`.
+    /// Returns all that a field's number stands for. A caller sends a zero only if the field is optional.
     pub(super) fn signature(&self, field: &Field) -> String {
+        let is_scalar = matches!(field.kind, Kind::Known(name, _) if !name.contains('.'))
+            && field.kind != Kind::VALUE;
+        let is_optional = is_scalar && !matches!(field.label, Label::Plain | Label::Repeated);
+        signature(&self.spell(field), is_optional, field.kind == Kind::JSON)
+    }
+
+    /// Returns the type of a field as the file spells it, without `optional`.
+    pub(super) fn spell(&self, field: &Field) -> String {
         match (field.label, field.kind) {
             (Label::Map, Kind::Defined(entry)) => {
                 let name = |index: usize| self.name_of(self.types[entry].fields[index].kind);

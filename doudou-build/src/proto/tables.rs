@@ -27,6 +27,7 @@ pub(super) fn emit(service: &Service, schema: &Schema<'_>, name: &str) -> String
             lines!(code, "{},", location(&argument, ""));
         }
         lines!(code, "],\nresponse: &TYPE_{response},\nresults: &{:?},", rpc.results);
+        lines!(code, "limit: {:?},", rpc.method.params.iter().find_map(|param| param.limit));
         lines!(code, "reads_message: {},", rpc.method.reads_message(service));
         lines!(code, "is_stream: {},\n}},", rpc.is_stream);
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use heck::ToShoutySnakeCase;
 
 use super::lock::{Lock, MARKER};
-use super::schema::{Definition, Field, Form, Kind, Label, Numbered, Rpc, Schema};
+use super::schema::{Definition, Field, Form, JSON_TEXT, Kind, Label, Numbered, Rpc, Schema};
 use crate::model::{Place, Service};
 
 pub(super) fn emit(service: &Service, schema: &Schema<'_>, lock: &Lock) -> String {
@@ -120,9 +120,10 @@ fn definition(schema: &Schema<'_>, own: &Definition) -> String {
 
 fn field(schema: &Schema<'_>, field: &Field) -> String {
     let Field { name, number, docs, .. } = field;
-    let docs = comment(docs) + if field.kind == Kind::JSON { "// JSON text.\n" } else { "" };
+    let docs = comment(docs);
+    let note = if field.kind == Kind::JSON { JSON_TEXT } else { "" };
     let label =
         if matches!(field.label, Label::Optional | Label::OrNull) { "optional " } else { "" };
     let options = if field.deprecated { " [deprecated = true]" } else { "" };
-    format!("{docs}{label}{} {name} = {number}{options};\n", schema.signature(field))
+    format!("{docs}{label}{} {name} = {number}{options};{note}\n", schema.spell(field))
 }

@@ -50,6 +50,9 @@ enum Kind {
     Full(Bytes),
     /// The server can send these bytes without an allocation. Other readers get a copy.
     Buffer(Buffer),
+    /// Bytes that the trailers of a successful gRPC call follow.
+    #[cfg(feature = "grpc")]
+    GrpcOk(Bytes),
     /// Boxed, because its size would add to every move of a response.
     Incoming(Box<Incoming>),
     Stream(Pin<Box<dyn http_body::Body<Data = Bytes, Error = BoxError> + Send>>),
@@ -91,7 +94,12 @@ impl Body {
     /// Whether the body is bytes in memory.
     #[inline]
     pub(crate) fn is_in_memory(&self) -> bool {
-        matches!(self.0, Kind::Full(_) | Kind::Buffer(_))
+        !matches!(self.0, Kind::Incoming(_) | Kind::Stream(_))
+    }
+
+    #[cfg(feature = "grpc")]
+    pub(crate) fn with_grpc_ok(bytes: Bytes) -> Self {
+        Self(Kind::GrpcOk(bytes))
     }
 
     /// Creates a body from the result of [`buffer::take`]. The buffer is usually reused afterwards.
@@ -181,7 +189,7 @@ impl fmt::Debug for Body {
         match &self.0 {
             Kind::Full(bytes) => write!(f, "Body({} bytes)", bytes.len()),
             Kind::Buffer(Buffer(bytes)) => write!(f, "Body({} bytes)", bytes.len()),
-            Kind::Incoming(_) | Kind::Stream(_) => f.write_str("Body(..)"),
+            _ => f.write_str("Body(..)"),
         }
     }
 }
@@ -199,6 +207,18 @@ impl http_body::Body for Body {
             Kind::Full(_) | Kind::Buffer(_) => {
                 Poll::Ready(self.take_bytes().map(|bytes| Ok(Frame::data(bytes))))
             }
+            #[cfg(feature = "grpc")]
+            Kind::GrpcOk(bytes) if bytes.is_empty() => {
+                *self = Self::empty();
+                let mut trailers = http::HeaderMap::with_capacity(1);
+                trailers.insert(
+                    const { http::HeaderName::from_static("grpc-status") },
+                    const { http::HeaderValue::from_static("0") },
+                );
+                Poll::Ready(Some(Ok(Frame::trailers(trailers))))
+            }
+            #[cfg(feature = "grpc")]
+            Kind::GrpcOk(bytes) => Poll::Ready(Some(Ok(Frame::data(std::mem::take(bytes))))),
             Kind::Incoming(body) => Pin::new(body).poll_frame(context),
             Kind::Stream(body) => body.as_mut().poll_frame(context),
         }
@@ -209,6 +229,8 @@ impl http_body::Body for Body {
         match &self.0 {
             Kind::Full(bytes) => bytes.is_empty(),
             Kind::Buffer(Buffer(bytes)) => bytes.is_empty(),
+            #[cfg(feature = "grpc")]
+            Kind::GrpcOk(_) => false,
             Kind::Incoming(body) => body.is_end_stream(),
             Kind::Stream(body) => body.is_end_stream(),
         }
@@ -219,6 +241,8 @@ impl http_body::Body for Body {
         match &self.0 {
             Kind::Full(bytes) => SizeHint::with_exact(bytes.len() as u64),
             Kind::Buffer(Buffer(bytes)) => SizeHint::with_exact(bytes.len() as u64),
+            #[cfg(feature = "grpc")]
+            Kind::GrpcOk(_) => SizeHint::new(),
             Kind::Incoming(body) => body.size_hint(),
             Kind::Stream(body) => body.size_hint(),
         }

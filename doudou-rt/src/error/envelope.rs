@@ -53,9 +53,6 @@ impl Envelope {
     pub(crate) fn convert(self, response: &mut Response, request_id: Option<HeaderValue>) {
         let Some(Source(mut problem)) = response.extensions_mut().remove() else { return };
         problem.status = response.status();
-        // A gRPC status has no envelope.
-        #[cfg(feature = "grpc")]
-        response.extensions_mut().insert(problem.clone());
         for name in [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING] {
             response.headers_mut().remove(name);
         }

@@ -142,9 +142,6 @@ impl Problem {
             *response.headers_mut() = message.headers.clone();
             if let Some(body) = &message.body {
                 *response.body_mut() = body.clone().into();
-                // A gRPC status has the variant and its text as well.
-                #[cfg(feature = "grpc")]
-                response.extensions_mut().insert(self);
                 return response;
             }
         }

@@ -6,17 +6,17 @@
 
 use std::borrow::Cow;
 use std::cell::Cell;
-use std::iter;
+use std::{iter, ptr};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use prost::Message as _;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
-use prost_reflect::prost_types::Timestamp;
+use prost_reflect::prost_types::{Duration, Timestamp};
 use serde_json::value::RawValue;
 
 use super::encode::{MAX_DEPTH, check_range};
 use super::error::{Error, Result, Step};
-use super::{Enum, Field, Form, Kind, Label, Message};
+use super::{DURATION, Enum, Field, Form, Kind, Label, Message};
 
 /// The limits of JSON bodies. Two bytes of protobuf can stand for a whole struct of zeros, so the
 /// size of the message alone doesn't limit the memory.
@@ -214,10 +214,7 @@ fn single<'a>(kind: Kind, pieces: Pieces<'a>, room: Room<'a>) -> Result<Value<'a
     let not_finite = || Error::new("the number must be finite");
     Ok(match kind {
         Kind::Bool => Value::Bool(varint()? != 0),
-        // Some encoders don't extend the sign. Wider numbers are left for serde to refuse.
-        Kind::Int32 if let Ok(bits) = u32::try_from(varint()?) => {
-            Value::Signed(bits.cast_signed().into())
-        }
+        // A number that is too wide is left for serde to refuse.
         Kind::Int32 | Kind::Int64 => Value::Signed(varint()?.cast_signed()),
         Kind::Uint32 | Kind::Uint64 => Value::Unsigned(varint()?),
         Kind::Float => match f32::from_le_bytes(bytes.try_into().unwrap_or_default()) {
@@ -235,18 +232,30 @@ fn single<'a>(kind: Kind, pieces: Pieces<'a>, room: Room<'a>) -> Result<Value<'a
                 .map_err(|error| Error::new(format_args!("it isn't JSON text: {error}")))?,
         ),
         Kind::Base64 => Value::Text(BASE64_STANDARD.encode(bytes).into()),
-        Kind::Octets => Value::List(Box::new(bytes.iter().enumerate().map(|(index, byte)| {
-            let value = Value::Unsigned((*byte).into());
-            Ok(Child { step: Step::Index(index), key: Value::Null, value })
-        }))),
+        Kind::Octets => {
+            Value::List(Box::new(bytes.iter().enumerate().map(move |(index, byte)| {
+                room.spend(1)?;
+                let value = Value::Unsigned((*byte).into());
+                Ok(Child { step: Step::Index(index), key: Value::Null, value })
+            })))
+        }
         Kind::Timestamp => {
+            room.spend("2026-01-01T00:00:00Z".len())?;
             let mut time = Timestamp::default();
             pieces.all().try_for_each(|piece| time.merge(piece))?;
             Value::Text(check_range(time)?.to_string().into())
         }
-        Kind::Enum(names) => variant_name(names, varint()?)?,
+        Kind::Enum(names) => variant_name(names, varint()?, room)?,
+        Kind::Message(own) if ptr::eq(own, &DURATION) && !has_valid_nanos(&pieces) => {
+            return Err(Error::new("`nanos` must be from 0 to 999,999,999"));
+        }
         Kind::Message(own) => message(own, split(own, pieces)?, room)?,
     })
+}
+
+fn has_valid_nanos(pieces: &Pieces<'_>) -> bool {
+    let is_valid = |duration: Duration| (0..1_000_000_000).contains(&duration.nanos);
+    pieces.clone().all().all(|piece| Duration::decode(piece).is_ok_and(is_valid))
 }
 
 fn integer(digits: &str) -> Value<'_> {
@@ -254,14 +263,14 @@ fn integer(digits: &str) -> Value<'_> {
     narrow.unwrap_or(Value::Digits(digits))
 }
 
-fn variant_name<'a>(names: &Enum, number: u64) -> Result<Value<'a>> {
+fn variant_name<'a>(names: &Enum, number: u64, room: Room<'_>) -> Result<Value<'a>> {
     if number == 0 {
         return Err(Error::new("it is UNSPECIFIED; choose a value"));
     }
     let known = names.values.iter().find(|(own, _)| u64::from(*own) == number);
     match known.map(|(_, name)| *name).or(names.other) {
         Some(name) if names.is_numeric => Ok(integer(name)),
-        Some(name) => Ok(Value::Text(name.into())),
+        Some(name) => room.spend(name.len()).map(|()| Value::Text(name.into())),
         None => Err(Error::new(format_args!("the enum has no value {}", number.cast_signed()))),
     }
 }
@@ -280,9 +289,8 @@ fn message<'a>(
     let mut members = fields.iter().zip(found);
     Ok(match form {
         Form::Struct => Value::Object(Box::new(members.filter_map(move |(own, pieces)| {
-            let is_zero = own.label == Label::Plain && pieces.last.is_none();
-            let size = if is_zero { own.key.len() + r#""":0,"#.len() } else { 0 };
-            let value = inner.spend(size).and_then(|()| field(own, pieces, inner)).transpose()?;
+            let value = field(own, pieces, inner).transpose()?;
+            let value = inner.spend(own.key.len() + r#""":0,"#.len()).and(value);
             Some(value.map(|value| Child::named(own, own.key, value)))
         }))),
         Form::Tuple => Value::List(Box::new(members.map(move |(own, pieces)| {
@@ -294,6 +302,7 @@ fn message<'a>(
             let (variant, pieces) =
                 chosen.ok_or_else(|| Error::new("no known field of the `oneof` is set"))?;
             let room = if matches!(form, Form::Internal(_)) { room } else { inner };
+            room.spend(variant.key.len())?;
             tagged(form, variant, required(variant, pieces, room)?)
         }
     })

@@ -46,7 +46,12 @@ pub(super) fn check_range(time: Timestamp) -> Result<Timestamp> {
 
 #[inline]
 fn varint(out: &mut Vec<u8>, number: u64) {
-    if number < 0x80 { out.push(number as u8) } else { encoding::encode_varint(number, out) }
+    if number < 0x80 { out.push(number as u8) } else { long_varint(out, number) }
+}
+
+#[inline(never)]
+fn long_varint(out: &mut Vec<u8>, number: u64) {
+    encoding::encode_varint(number, out);
 }
 
 #[inline]
@@ -105,6 +110,7 @@ impl<'a> Slot<'a> {
         Self { depth, ..self }
     }
 
+    #[inline]
     pub(super) fn inner_depth(&self) -> Result<u8> {
         self.depth.checked_sub(1).ok_or_else(|| Error::new("it is nested too deeply"))
     }
@@ -200,6 +206,7 @@ impl<'a> Slot<'a> {
         }
     }
 
+    #[inline]
     pub(super) fn text(self, text: &str) -> Result<Written> {
         match self.field.kind {
             Kind::String | Kind::Digits => Ok(self.bytes(text.as_bytes())),

@@ -2,16 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
-use connectrpc::{CodecFormat, ConnectError};
+use connectrpc::CodecFormat;
 use fnv::FnvHashMap;
-use futures_util::StreamExt as _;
-use prost::Message as _;
-use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, MethodDescriptor};
+use prost_reflect::DescriptorPool;
 
 use super::Rpcs;
-use super::protocols::{Messages, Protocols, Reply, Target};
-use crate::Problem;
+use super::proto_json::Codec;
+use super::protocols::{Protocols, Target};
 use crate::path::RootPath;
 
 const HEALTH: &str = "grpc.health.v1.Health";
@@ -85,45 +82,5 @@ impl Endpoint {
             self.pool.get_service_by_name(service)?.methods().find(|own| own.name() == method)
         };
         Codec((format == CodecFormat::Json).then(descriptor).flatten())
-    }
-}
-
-/// Converts protobuf's own JSON form, if the caller uses that, to and from the binary one.
-pub(crate) struct Codec(Option<MethodDescriptor>);
-
-impl Codec {
-    pub(crate) fn request(&self, message: Bytes) -> Result<Bytes, Problem> {
-        let Some(method) = &self.0 else { return Ok(message) };
-        let read = |is_strict| {
-            let options = DeserializeOptions::new().deny_unknown_fields(is_strict);
-            let mut json =
-                serde_json::Deserializer::from_slice(crate::body::shape::without_bom(&message));
-            let read =
-                DynamicMessage::deserialize_with_options(method.input(), &mut json, &options)?;
-            json.end().map(|()| read.encode_to_vec().into())
-        };
-        // Older callers send removed fields. But that option also drops misspelled enum values.
-        let is_field =
-            |error: &serde_json::Error| error.to_string().starts_with("unrecognized field");
-        read(true)
-            .or_else(|error| if is_field(&error) { read(false) } else { Err(error) })
-            .map_err(|error| Problem::new(400).with_detail(error))
-    }
-
-    pub(crate) fn reply(self, mut reply: Reply) -> Result<Reply, ConnectError> {
-        let Some(method) = self.0 else { return Ok(reply) };
-        let convert = move |message: Bytes| {
-            let json = || -> Result<Bytes, crate::BoxError> {
-                Ok(serde_json::to_vec(&DynamicMessage::decode(method.output(), message)?)?.into())
-            };
-            json().map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
-        };
-        reply.body = match reply.body {
-            Messages::One(message) => Messages::One(convert(message)?),
-            Messages::Many(all) => {
-                Messages::Many(Box::pin(all.map(move |message| convert(message?))))
-            }
-        };
-        Ok(reply)
     }
 }

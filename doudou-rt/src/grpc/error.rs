@@ -33,7 +33,8 @@ impl Error {
     }
 
     pub(super) fn too_large() -> Self {
-        let mut error = Self::new("as JSON, the message would be larger than the limit of a body");
+        let mut error =
+            Self::new("as text, it would exceed the limit of the method's HTTP request");
         error.0.status = 413;
         error
     }

@@ -15,6 +15,7 @@ pub(crate) mod endpoint;
 mod error;
 pub(crate) mod health;
 mod json;
+mod proto_json;
 pub(crate) mod protocols;
 pub(crate) mod reflection;
 pub(crate) mod request;
@@ -22,6 +23,7 @@ pub(crate) mod response;
 mod serialize;
 pub(crate) mod status;
 pub(crate) mod stream;
+pub(crate) mod unary;
 
 pub use crate::service::arguments::{Arity, Location};
 pub use crate::service::rpc::{

@@ -2,9 +2,9 @@
 //!
 //! The server has found the target before, so the path that connectrpc sees names only its kind.
 
+use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
-use std::{io, mem};
 
 use bytes::Bytes;
 use connectrpc::dispatcher::{
@@ -16,7 +16,7 @@ use connectrpc::{
     Limits, Payload, RequestContext, ServiceStream,
 };
 use futures_util::TryStreamExt as _;
-use http::{HeaderMap, Method, Uri};
+use http::{HeaderMap, HeaderValue, Method, Uri};
 use http_body_util::BodyExt as _;
 use tower_service::Service as _;
 
@@ -45,7 +45,6 @@ impl Target {
 
 /// A call without its protocol.
 pub(crate) struct Received {
-    pub(crate) headers: HeaderMap,
     pub(crate) deadline: Option<Instant>,
     pub(crate) format: CodecFormat,
     pub(crate) message: Bytes,
@@ -65,11 +64,20 @@ pub(crate) trait Handler: Send {
 
     /// Answers a stream of requests.
     fn converse(self: Box<Self>, requests: MessageStream) -> MessageStream;
+
+    /// Completes the response to a request that connectrpc has refused.
+    fn refused(self: Box<Self>, response: Response) -> BoxFuture<Response>;
 }
 
 /// Carries a handler through connectrpc as an extension, which must be `Clone` and `Sync`.
 #[derive(Clone)]
 struct Parcel(Arc<Mutex<Option<Box<dyn Handler>>>>);
+
+impl Parcel {
+    fn take(&self) -> Option<Box<dyn Handler>> {
+        self.0.lock().ok()?.take()
+    }
+}
 
 pub(crate) struct Protocols(ConnectRpcService<Unpack>);
 
@@ -100,9 +108,14 @@ impl Protocols {
             _ if target.is_stream() => *request.uri_mut() = Uri::from_static("/stream"),
             _ => {}
         }
-        request.extensions_mut().insert(Parcel(Arc::new(Mutex::new(Some(handler)))));
+        let parcel = Parcel(Arc::new(Mutex::new(Some(handler))));
+        request.extensions_mut().insert(parcel.clone());
         let Ok(response) = self.0.clone().call(request).await;
-        finish(response).await
+        let response = finish(response).await;
+        match parcel.take() {
+            Some(handler) => handler.refused(response).await,
+            None => response,
+        }
     }
 }
 
@@ -115,7 +128,10 @@ pub(crate) async fn finish(response: http::Response<ConnectRpcBody>) -> Response
     }
     let (mut head, body) = response.into_parts();
     let Ok(body) = body.collect().await;
-    head.headers.extend(body.trailers().cloned().unwrap_or_default());
+    if let Some(trailers) = body.trailers() {
+        head.headers.extend(trailers.clone());
+        head.headers.insert("grpc-accept-encoding", HeaderValue::from_static("gzip"));
+    }
     Response::from_parts(head, body.to_bytes().into())
 }
 
@@ -123,19 +139,16 @@ pub(crate) async fn finish(response: http::Response<ConnectRpcBody>) -> Response
 struct Unpack;
 
 fn handler(context: &RequestContext) -> Result<Box<dyn Handler>, ConnectError> {
-    let take = || context.extensions().get::<Parcel>()?.0.lock().ok()?.take();
-    take().ok_or_else(|| ConnectError::internal("the call has no handler"))
+    let handler = context.extensions().get().and_then(Parcel::take);
+    handler.ok_or_else(|| ConnectError::internal("the call has no handler"))
 }
 
 async fn call(
-    mut context: RequestContext,
+    context: RequestContext,
     message: Bytes,
     format: CodecFormat,
 ) -> Result<Reply, ConnectError> {
-    let headers = mem::take(context.headers_mut());
-    handler(&context)?
-        .call(Received { headers, deadline: context.deadline(), format, message })
-        .await
+    handler(&context)?.call(Received { deadline: context.deadline(), format, message }).await
 }
 
 fn encoded(messages: Messages) -> EncodedStream {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use connectrpc::{ConnectError, ErrorCode};
 use prost::Message;
-use prost_reflect::FileDescriptor;
+use prost_reflect::{EnumDescriptor, FileDescriptor};
 
 use super::endpoint::Endpoint;
 
@@ -84,5 +84,9 @@ fn file_of(Endpoint { pool, .. }: &Endpoint, symbol: &str) -> Option<FileDescrip
         file.or_else(|| Some(pool.get_message_by_name(name)?.parent_file()))
             .or_else(|| Some(pool.get_enum_by_name(name)?.parent_file()))
     };
-    find(symbol).or_else(|| find(symbol.rsplit_once('.')?.0))
+    // The values of an enum are its siblings.
+    let has_value = |own: &EnumDescriptor| own.values().any(|value| value.full_name() == symbol);
+    find(symbol)
+        .or_else(|| find(symbol.rsplit_once('.')?.0))
+        .or_else(|| Some(pool.all_enums().find(has_value)?.parent_file()))
 }

@@ -12,24 +12,37 @@ use super::{Field, Label, Location, Rpc};
 use crate::codec::Rejection;
 use crate::codec::arguments::{self, Content, Encoded, FORM};
 
-/// `limit` is that of a body, in bytes.
-pub(crate) fn encode(rpc: &Rpc, message: &Bytes, limit: u64) -> Result<Encoded, Rejection> {
+/// `limit` is that of the body and `head_limit` that of the path and query, in bytes.
+pub(crate) fn encode(
+    rpc: &Rpc,
+    message: &Bytes,
+    limit: u64,
+    head_limit: u64,
+) -> Result<Encoded, Rejection> {
+    if let [Location::Body { .. }] = rpc.locations
+        && rpc.reads_message
+    {
+        let content = Some(Content { media_type: MESSAGE, bytes: message.clone() });
+        return Ok(Encoded { path: rpc.route.path.to_owned(), query: String::new(), content });
+    }
     let bytes = Cell::new(limit);
-    let room = Room::new(&bytes);
+    let head_bytes = Cell::new(head_limit);
     let found = decode::split(rpc.request, Pieces::one(message)).map_err(Error::rejection)?;
     let mut segments = Vec::new();
     let mut query = String::new();
     let mut form = String::new();
     let mut content = None;
     for ((field, location), pieces) in rpc.request.1.iter().zip(rpc.locations).zip(found) {
+        let is_in_head = matches!(location, Location::Path | Location::Query(_));
+        let room = Room::new(if is_in_head { &head_bytes } else { &bytes });
         let texts = |pieces| texts(field, pieces, room).map_err(Error::rejection);
         match *location {
             Location::Path => segments.push((field.key, texts(pieces)?)),
             Location::Query(arity) => {
-                arguments::append(&mut query, field.key, arity, &texts(pieces)?)?
+                arguments::append(&mut query, field.key, arity, &texts(pieces)?)?;
             }
             Location::Form(arity) => {
-                arguments::append(&mut form, field.key, arity, &texts(pieces)?)?
+                arguments::append(&mut form, field.key, arity, &texts(pieces)?)?;
             }
             Location::Body { .. } if rpc.reads_message => {
                 content = Some(Content { media_type: MESSAGE, bytes: message.clone() });

@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 use connectrpc::ConnectError;
-use http::header::{CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap};
+use http::header::{
+    CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName,
+};
 use http::response::Parts;
 
 use super::call::MESSAGE;
@@ -44,7 +46,8 @@ pub(crate) fn message(rpc: &Rpc, head: &Parts, body: Bytes) -> Result<Bytes, Con
 
 /// Removes the headers that describe only the route's response.
 pub(crate) fn metadata(mut headers: HeaderMap) -> HeaderMap {
-    for name in [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING, CONNECTION] {
+    static OWN: [HeaderName; 4] = [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING, CONNECTION];
+    while let Some(name) = headers.keys().find(|name| OWN.contains(name)).cloned() {
         headers.remove(name);
     }
     headers

@@ -59,6 +59,7 @@ impl<'a> Slot<'a> {
         Ok(List { slot: self, items, start })
     }
 
+    #[inline]
     fn object(self) -> Result<Object<'a>> {
         let Kind::Message(message) = self.field.kind else { return self.mismatch("an object") };
         let map = (self.field.label == Label::Map).then_some(self.field);
@@ -86,6 +87,7 @@ fn name_of<T: Serialize + ?Sized>(value: &T) -> Result<String> {
 
 macro_rules! scalars {
     ($($method:ident($type:ty) => $write:ident,)*) => {$(
+        #[inline]
         fn $method(self, value: $type) -> Result<Written> {
             self.$write(value.into())
         }
@@ -199,6 +201,7 @@ impl<'a> Serializer for Slot<'a> {
         self.object()
     }
 
+    #[inline]
     fn serialize_struct(self, _: Name, _: usize) -> Result<Object<'a>> {
         self.object()
     }
@@ -271,8 +274,20 @@ pub(super) struct Object<'a> {
 }
 
 impl Object<'_> {
-    #[inline]
+    /// Inlined, this compares the key as a constant.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn add<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Result<()> {
+        match self.message.1.get(self.next) {
+            Some(field) if matches!(self.message.0, Form::Struct) && field.key == key => {
+                self.next += 1;
+                Slot::new(self.out, field).at(self.depth).put(value).map(drop)
+            }
+            _ => self.add_unexpected(key, value),
+        }
+    }
+
+    #[inline(never)]
+    fn add_unexpected<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Result<()> {
         match self.field(key)? {
             Some(field) => Slot::new(self.out, field).at(self.depth).put(value).map(drop),
             None => self.choose(&name_of(value)?),
@@ -282,7 +297,6 @@ impl Object<'_> {
     /// Returns the field of a key, or `None` for the tag of an enum. serde writes a tag first.
     fn field(&mut self, key: &str) -> Result<Option<&'static Field>> {
         let (index, field) = match (self.message.0, self.message.1.get(self.next)) {
-            (Form::Struct, Some(field)) if field.key == key => (self.next, field),
             (Form::Internal(tag) | Form::Adjacent(tag, _), _) if tag == key => return Ok(None),
             (Form::Adjacent(_, content), Some(variant)) if content == key => (self.next, variant),
             _ => self.message.find(key)?,
@@ -305,6 +319,7 @@ impl Object<'_> {
         Ok(())
     }
 
+    #[inline]
     fn finish(self) -> Written {
         if let Some(start) = self.variant_start {
             close(self.out, start);
@@ -322,10 +337,12 @@ macro_rules! compound {
             type Ok = Written;
             type Error = Error;
 
+            #[cfg_attr(not(debug_assertions), inline(always))]
             fn $method<T: Serialize + ?Sized>(&mut self, $($key: Name,)? value: &T) -> Result<()> {
                 self.add($($key,)? value)
             }
 
+            #[inline]
             fn end(self) -> Result<Written> {
                 Ok(self.finish())
             }

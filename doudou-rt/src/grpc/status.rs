@@ -56,8 +56,8 @@ pub(crate) fn of_response(rpc: Option<&Rpc>, head: &Parts, body: &[u8]) -> Conne
     if is_problem && let Ok(problem) = serde_json::from_slice(body) {
         return of_problem(rpc, &problem);
     }
-    let original = head.extensions.get::<Problem>().cloned();
-    let mut problem = original.unwrap_or_else(|| Problem::new(head.status.as_u16()));
+    // An error with a body of its own may hide its variant on purpose.
+    let mut problem = Problem::new(head.status.as_u16());
     if let Ok(text) = str::from_utf8(body)
         && !text.is_empty()
     {

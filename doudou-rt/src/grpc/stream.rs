@@ -78,8 +78,12 @@ pub(crate) fn messages(
                 Some(message) if !message.is_end_stream() => {
                     return Poll::Ready(Some(Ok(message.data)));
                 }
-                Some(end) if end.data.is_empty() => return Poll::Ready(None),
                 Some(end) => {
+                    // The access log waits for the end of the body.
+                    let _ = body.poll_next_unpin(context);
+                    if end.data.is_empty() {
+                        return Poll::Ready(None);
+                    }
                     break serde_json::from_slice(&end.data).unwrap_or_else(|_| Problem::logged());
                 }
                 None => {}

@@ -33,6 +33,8 @@ pub struct Rpc {
     pub response: &'static Message,
     /// The statuses that each field of the response stands for, and whether its body is JSON.
     pub results: &'static [(RangeInclusive<u16>, bool)],
+    /// The method's own limit of its body, in bytes.
+    pub limit: Option<u64>,
     /// Whether the generated code reads the body from the message. Otherwise it gets JSON.
     pub reads_message: bool,
     /// Whether the method returns an `EventStream`.

@@ -7,7 +7,7 @@ use serde_json::{Error, Result};
 use super::Writer;
 
 /// An open array or object. A comma follows each element, and closing removes the last one.
-pub(in crate::codec) struct Compound<'w> {
+pub(crate) struct Compound<'w> {
     pub(super) writer: &'w mut Writer,
     /// The closing brackets; empty for a struct that only passes JSON text.
     pub(super) end: &'static str,

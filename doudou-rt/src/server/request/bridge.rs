@@ -99,11 +99,16 @@ impl Bridge {
         };
         let found = shared.pipeline.find(&method, &path).filter(is_intended);
         let found = found.ok_or_else(|| other_route(route))?;
-        let mark = if query.is_empty() { "" } else { "?" };
-        let text = [shared.config.route_root_path.as_str(), &path, mark, &query].concat();
+        let mut text = path;
+        text.insert_str(0, shared.config.route_root_path.as_str());
+        if !query.is_empty() {
+            text.reserve_exact(1 + query.len());
+            text.extend(["?", &query]);
+        }
+        let length = text.len();
         let limit = HeadLimit::of(&shared.config);
-        let target = text.parse().ok().filter(|_| text.len() < limit.0);
-        let target = target.ok_or_else(|| limit.too_large(text.len()))?;
+        let target = text.try_into().ok().filter(|_| length < limit.0);
+        let target = target.ok_or_else(|| limit.too_large(length))?;
         Ok(MethodRequest { found, method, target, content })
     }
 
@@ -157,9 +162,10 @@ impl Bridge {
 
     /// Replaces the path and query. The authority stays, because it is the host of HTTP/2.
     fn set_target(&mut self, target: PathAndQuery) {
-        let mut parts = self.head.uri.clone().into_parts();
-        parts.path_and_query = Some(target.clone());
-        self.head.uri = Uri::from_parts(parts).unwrap_or_else(|_| target.into());
+        let mut parts = std::mem::take(&mut self.head.uri).into_parts();
+        parts.path_and_query = Some(target);
+        // Only the target of a CONNECT can take no path, and it is never bridged.
+        self.head.uri = Uri::from_parts(parts).unwrap_or_default();
     }
 
     fn send(self, content: Option<Content>, receiver: Receiver) -> Exchange {
@@ -168,13 +174,12 @@ impl Bridge {
         while let Some(name) = head.headers.keys().find(is_outer).cloned() {
             head.headers.remove(name);
         }
+        head.headers.remove(CONTENT_TYPE);
         let mut bytes = Bytes::new();
         if let Some(content) = content {
             head.headers.extend(content.media_type.parse().map(|value| (CONTENT_TYPE, value)));
             head.headers.insert(CONTENT_LENGTH, content.bytes.len().into());
             bytes = content.bytes;
-        } else {
-            head.headers.remove(CONTENT_TYPE);
         }
         let request = http::Request::from_parts(head, Inner { bytes, receiver });
         let (input, present) = steps.connection.shared.pipeline.input(&request);

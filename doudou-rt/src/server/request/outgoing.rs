@@ -192,15 +192,16 @@ impl Outgoing {
         })
     }
 
+    /// Takes a body that is in memory, if no log wants to see it.
+    #[cfg(feature = "grpc")]
+    pub(super) fn take_unobserved(&mut self) -> Option<Bytes> {
+        (self.observers.is_none() && self.body.is_in_memory())
+            .then(|| self.body.take_bytes().unwrap_or_default())
+    }
+
     /// Collects [`into_data`](Self::into_data), up to `limit` bytes.
     #[cfg(any(feature = "grpc", feature = "mcp"))]
-    pub(super) async fn read(mut self, limit: u64) -> Result<Bytes, BoxError> {
-        if self.observers.is_none()
-            && self.body.size_hint().lower() <= limit
-            && let Some(bytes) = self.body.take_bytes()
-        {
-            return Ok(bytes);
-        }
+    pub(super) async fn read(self, limit: u64) -> Result<Bytes, BoxError> {
         let mut all = self.into_data();
         let mut bytes = Vec::new();
         while let Some(data) = futures_util::TryStreamExt::try_next(&mut all).await? {

@@ -3,6 +3,7 @@
 mod method;
 
 use std::future::ready;
+use std::pin::pin;
 use std::sync::Arc;
 
 use connectrpc::ConnectError;
@@ -17,11 +18,13 @@ use super::exchange::Exchange;
 use crate::grpc::endpoint::Endpoint;
 use crate::grpc::health::Probe;
 use crate::grpc::protocols::{self, Handler, MessageStream, Messages, Received, Reply, Target};
-use crate::grpc::{reflection, response, status};
+use crate::grpc::unary::{self, Unary};
+use crate::grpc::{Rpc, reflection, response, status};
 use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
 use crate::service::BoxFuture;
 use crate::{Body, Problem, Response, codec};
+use method::{before, late};
 
 impl Steps {
     /// Returns the target of a request that is a call. The usual steps refuse a malformed head.
@@ -53,6 +56,15 @@ impl Steps {
         endpoint: Arc<Endpoint>,
         target: Target,
     ) -> Exchange {
+        if let Target::Method(rpc) = target
+            && !rpc.is_stream
+            && request.method() == Method::POST
+            && let Some(call) = Unary::of(request.headers())
+        {
+            return Bridge::serve(self, request, move |bridge, body| {
+                shortcut(bridge, body, endpoint, rpc, call)
+            });
+        }
         let refusal = match target {
             Target::Reflection => self.reflection_refusal(&request),
             Target::Unknown => Some(Problem::new(404).with_detail("the server has no such method")),
@@ -86,6 +98,37 @@ impl Steps {
     }
 }
 
+/// Answers a unary call without connectrpc's service. The rare cases are boxed to keep the future small.
+async fn shortcut(
+    bridge: Bridge,
+    mut body: Body,
+    endpoint: Arc<Endpoint>,
+    rpc: &'static Rpc,
+    Unary { deadline }: Unary,
+) -> Response {
+    let caller = |bridge| Caller { bridge, endpoint, target: Target::Method(rpc) };
+    let bytes = match before(deadline, pin!(codec::collect(&mut body, u64::MAX))).await {
+        Some(Ok(bytes)) => bytes,
+        Some(Err(rejection)) => {
+            return Box::pin(caller(bridge).refuse(rejection.into_problem())).await;
+        }
+        None => return Box::pin(caller(bridge).refuse(late())).await,
+    };
+    let Some(message) = unary::message(&bytes) else {
+        return Box::pin(caller(bridge).answer(bytes.into(), None)).await;
+    };
+    let error = match before(deadline, pin!(method::call(bridge, rpc, Ok(message), deadline))).await
+    {
+        Some(Ok(Reply { headers, body: Messages::One(message), .. })) => {
+            return unary::success(headers, message);
+        }
+        Some(Ok(_)) => ConnectError::internal("a unary method has returned a stream"),
+        Some(Err(error)) => error,
+        None => status::of_problem(None, &late()),
+    };
+    Box::pin(unary::failure(error)).await
+}
+
 /// One outer request.
 struct Caller {
     bridge: Bridge,
@@ -94,7 +137,7 @@ struct Caller {
 }
 
 impl Caller {
-    async fn answer(mut self, mut body: Body, mut refusal: Option<Problem>) -> Response {
+    async fn answer(self, mut body: Body, mut refusal: Option<Problem>) -> Response {
         if self.bridge.head.method != Method::POST {
             // The steps answer a CORS preflight.
             let allow = HeaderMap::from_iter([(ALLOW, HeaderValue::from_static("POST"))]);
@@ -113,7 +156,7 @@ impl Caller {
         }
         let is_stream = self.target.is_stream();
         let endpoint = self.endpoint.clone();
-        let headers = std::mem::take(&mut self.bridge.head.headers);
+        let headers = self.bridge.head.headers.clone();
         let mut response =
             endpoint.protocols.serve(self.target, headers, body, Box::new(self)).await;
         if is_stream {
@@ -138,10 +181,9 @@ impl Caller {
 impl Handler for Caller {
     fn call(self: Box<Self>, received: Received) -> BoxFuture<Result<Reply, ConnectError>> {
         Box::pin(async move {
-            let Self { mut bridge, endpoint, target } = *self;
+            let Self { bridge, endpoint, target } = *self;
             let codec = endpoint.codec(bridge.head.uri.path(), received.format);
             let message = codec.request(received.message);
-            bridge.head.headers = received.headers;
             if let Target::Method(rpc) = target {
                 return codec.reply(method::call(bridge, rpc, message, received.deadline).await?);
             }
@@ -153,6 +195,14 @@ impl Handler for Caller {
                 Target::HealthWatch => Messages::Many(Box::pin(probe.watch(stop))),
                 _ => Messages::One(Box::pin(probe.check()).await?),
             }))
+        })
+    }
+
+    fn refused(self: Box<Self>, mut response: Response) -> BoxFuture<Response> {
+        Box::pin(async move {
+            let counted = self.bridge.pass(|_| ready(Problem::new(400).into_response())).await;
+            response.headers_mut().extend(response::metadata(counted.into_parts().0.headers));
+            response
         })
     }
 

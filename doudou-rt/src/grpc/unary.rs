@@ -1,0 +1,85 @@
+//! The shortcut for the most common call: unary, binary and uncompressed gRPC.
+//!
+//! connectrpc's service would add a quarter to such a call. This uses only its envelope and its
+//! errors, and leaves any request to it that isn't plainly valid.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use connectrpc::ConnectError;
+use connectrpc::envelope::{Envelope, flags};
+use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
+
+use crate::{Body, Response};
+
+static GRPC: HeaderValue = HeaderValue::from_static("application/grpc");
+
+/// A call whose headers allow the shortcut.
+#[derive(Clone, Copy)]
+pub(crate) struct Unary {
+    pub(crate) deadline: Option<Instant>,
+}
+
+impl Unary {
+    pub(crate) fn of(headers: &HeaderMap) -> Option<Self> {
+        let mut is_grpc = false;
+        let mut deadline = None;
+        for (name, value) in headers {
+            match name.as_str() {
+                "content-type" => is_grpc = *value == GRPC || value == "application/grpc+proto",
+                "grpc-encoding" if value != "identity" => return None,
+                "grpc-timeout" => deadline = Instant::now().checked_add(timeout(value)?),
+                _ => {}
+            }
+        }
+        is_grpc.then_some(Self { deadline })
+    }
+}
+
+/// Reads a number and its unit, as "gRPC over HTTP2" defines them.
+fn timeout(value: &HeaderValue) -> Option<Duration> {
+    let (unit, digits) = value.as_bytes().split_last()?;
+    let unit = match unit {
+        b'H' => Duration::from_hours(1),
+        b'M' => Duration::from_mins(1),
+        b'S' => Duration::from_secs(1),
+        b'm' => Duration::from_millis(1),
+        b'u' => Duration::from_micros(1),
+        b'n' => Duration::from_nanos(1),
+        _ => return None,
+    };
+    unit.checked_mul(str::from_utf8(digits).ok()?.parse().ok()?)
+}
+
+/// Returns the message of a body that has exactly one, without compression.
+pub(crate) fn message(body: &Bytes) -> Option<Bytes> {
+    let mut rest = body.clone();
+    let envelope = Envelope::decode_bytes_with_limit(&mut rest, usize::MAX).ok()??;
+    (rest.is_empty() && envelope.flags == flags::DATA).then_some(envelope.data)
+}
+
+#[inline]
+pub(crate) fn success(mut headers: HeaderMap, message: Bytes) -> Response {
+    headers.insert(&CONTENT_TYPE, GRPC.clone());
+    let mut response = Response::new(Body::with_grpc_ok(Envelope::data(message).encode()));
+    *response.headers_mut() = headers;
+    response
+}
+
+pub(crate) async fn failure(error: ConnectError) -> Response {
+    let request = HeaderMap::from_iter([(CONTENT_TYPE, GRPC.clone())]);
+    super::protocols::finish(error.into_http_response(&request)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_has_a_unit() {
+        let read = |text| timeout(&HeaderValue::from_static(text)).map(|time| time.as_millis());
+        let times = ["1H", "2M", "3S", "4m", "5000u", "6000000n"].map(read);
+        assert_eq!(times, [3_600_000, 120_000, 3_000, 4, 5, 6].map(Some));
+        assert_eq!(["", "S", "1", "1s", "-1S"].map(read), [None; 5]);
+    }
+}

@@ -211,6 +211,23 @@ fn the_guide_on_tools_works() {
 }
 
 #[test]
+#[ignore = "builds the runtime with another feature; `tests/run --soak` runs it"]
+fn the_guide_on_grpc_works() {
+    let name = "rpcshop";
+    let port = free_ports(18_300);
+    let mut reader =
+        Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
+    let blocks = reader.blocks("guides/grpc.md");
+    blocks[..3].iter().for_each(|block| reader.follow_block(block));
+    reader.folder.write("caller.py", blocks[3].strip_prefix("python\n").unwrap());
+    reader.start().wait_for("watching for changes");
+    let python = "no_proxy='*' \"$CARGO_TARGET_DIR\"/tools/grpc/venv/bin/python";
+    reader.follow_block(&blocks[4].replace("python3", python));
+    let log = &reader.running.as_ref().unwrap().log;
+    assert!(!log.contains("warning"), "{log}");
+}
+
+#[test]
 fn the_guides_that_edit_a_project_work() {
     let (name, port) = ("guideshop", free_ports(11_500));
     let mut reader =

@@ -3,6 +3,7 @@
 #[allow(dead_code)]
 #[path = "../../rig/src/cpu.rs"]
 mod cpu;
+mod delay;
 pub mod domain;
 mod ours;
 mod peers;
@@ -27,11 +28,10 @@ doudou_rt::include_tables!(pub mod dao, "domain");
 
 type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-const DATABASES: [&str; 3] = ["sqlite", "mariadb", "postgres"];
+const DATABASES: [&str; 5] = ["sqlite", "mariadb", "postgres", "distant", "pgbouncer"];
 /// The reads come first, so that they always find the same rows.
 const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
-const ROUNDS: usize = 5;
-const SECONDS: u32 = 2;
+const SECONDS: u32 = 1;
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -71,12 +71,27 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
         let schema = server.database("bench").await;
         compare(&schema.server.name, &schema.url, &["doudou", "sqlx"], loads).await?;
     }
-    if databases.contains(&"postgres") {
+    for way in databases.iter().filter(|name| !["sqlite", "mariadb"].contains(name)) {
         let settings = "fsync = on\nsynchronous_commit = on\nfull_page_writes = on";
         let server = Box::leak(Box::new(postgres_server::private(settings, &[])));
         let database = server.database("bench").await;
-        let names = ["doudou", "sqlx", "sqlx with deadpool", "tokio-postgres"];
-        compare(&database.server.name, &database.url, &names, loads).await?;
+        let server = database.server;
+        let name = format!("{}, {way}", server.name);
+        match *way {
+            "distant" => {
+                let url = database.url.replace(server.address(), &delay::before(server.address())?);
+                compare(&name, &url, &["doudou", "pipelined"], loads).await?;
+            }
+            "pgbouncer" => {
+                let pooler = server.current_pooler("").ok_or("`tests/run` unpacks PgBouncer")?;
+                let url = database.url_behind(&pooler);
+                compare(&name, &url, &["doudou", "tokio-postgres"], loads).await?;
+            }
+            _ => {
+                compare(&server.name, &database.url, &["doudou", "sqlx", "pipelined"], loads)
+                    .await?
+            }
+        }
     }
     Ok(())
 }
@@ -91,13 +106,14 @@ async fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> R
             assert_eq!(peer.get(target)?, services[0].get(target)?, "{name} differs in {target}");
         }
     }
+    let rounds = var("DOUDOU_ROUNDS").map_or(Ok(9), |rounds| rounds.parse())?;
     let mut rows = Vec::new();
     for load in loads {
         let mut samples = Vec::from_iter(names.iter().map(|_| Vec::new()));
         // This opens the connections and prepares the statements.
         services.iter().try_for_each(|service| service.measure(load, 1).map(drop))?;
         // Each round starts with another service.
-        for at in (0..ROUNDS * names.len()).map(|turn| (turn + turn / names.len()) % names.len()) {
+        for at in (0..rounds * names.len()).map(|turn| (turn + turn / names.len()) % names.len()) {
             samples[at].push(services[at].measure(load, SECONDS)?);
         }
         for (name, own) in names.iter().zip(&samples) {

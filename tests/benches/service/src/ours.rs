@@ -35,5 +35,6 @@ pub async fn serve() -> Result<()> {
         sessions: Sessions::from_env(&db, "conduit", conduit::users::identify)?,
         settings: Conduit::from_env()?,
     };
-    Ok(Server::new((BooksServer::new(Shop(db)), conduit::server(&app))).run().await?)
+    let server = Server::new((BooksServer::new(Shop(db.clone())), conduit::server(&app)));
+    Ok(server.ready_check("database", db.ready()).run().await?)
 }

@@ -120,7 +120,7 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
 pub async fn serve(name: &str, url: &str, port: u16) -> Result<()> {
     match url.split(':').next() {
         _ if name == "tokio-postgres" => listen(with_tokio_postgres::connect(url)?, port).await,
-        _ if name == "sqlx with deadpool" => listen(with_sqlx::in_deadpool(url).await?, port).await,
+        _ if name == "pipelined" => listen(with_tokio_postgres::pipelined(url).await?, port).await,
         Some("sqlite") => listen(with_sqlx::sqlite(url).await?, port).await,
         Some("mysql") => listen(with_sqlx::mysql(url).await?, port).await,
         _ => listen(with_sqlx::postgres(url).await?, port).await,

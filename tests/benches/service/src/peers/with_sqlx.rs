@@ -1,15 +1,11 @@
-//! sqlx with its default pool, or with deadpool.
+//! sqlx with its default pool.
 
 use conduit::articles::svc::List;
-use deadpool::unmanaged;
 use sqlx::query::QueryAs;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
-use sqlx::{
-    AssertSqlSafe, Connection as _, MySql, PgConnection, Pool, Postgres, Sqlite, query_as,
-    query_scalar,
-};
+use sqlx::{AssertSqlSafe, MySql, Pool, Postgres, Sqlite, query_as, query_scalar};
 
-use super::{ArticleRow, COUNT, POOL_SIZE, Sql, Store, book, list, numbered};
+use super::{ArticleRow, COUNT, Sql, Store, book, list, numbered};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
@@ -30,15 +26,6 @@ pub(super) async fn postgres(url: &str) -> Result<Sqlx<Pool<Postgres>>> {
     Ok(Sqlx(Pool::connect(url).await?, Sql::new(numbered)))
 }
 
-/// Unlike sqlx's pool, this one pings no connection. So it shows the limit of sqlx's driver.
-pub(super) async fn in_deadpool(url: &str) -> Result<Sqlx<unmanaged::Pool<PgConnection>>> {
-    let mut connections = Vec::new();
-    for _ in 0..POOL_SIZE {
-        connections.push(PgConnection::connect(url).await?);
-    }
-    Ok(Sqlx(connections.into(), Sql::new(numbered)))
-}
-
 /// Runs a statement with some arguments, and returns its rows.
 macro_rules! rows {
     ($connection:expr, $sql:expr, $arguments:expr) => {{
@@ -50,36 +37,34 @@ macro_rules! rows {
 }
 
 macro_rules! store {
-    ($pool:ty, $acquire:ident, $id:ty) => {
+    ($pool:ty, $id:ty) => {
         impl Store for Sqlx<$pool> {
             async fn read(&self, id: i64) -> Result<Book> {
                 let query = query_as(AssertSqlSafe(self.1.read.clone())).bind(id);
-                Ok(book(query.fetch_one(&mut *self.0.$acquire().await?).await?))
+                Ok(book(query.fetch_one(&mut *self.0.acquire().await?).await?))
             }
 
             async fn page(&self, after: i64) -> Result<Vec<Book>> {
-                Ok(rows!(self.0.$acquire(), self.1.page, [after]).into_iter().map(book).collect())
+                Ok(rows!(self.0.acquire(), self.1.page, [after]).into_iter().map(book).collect())
             }
 
             async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
                 let query = query_as(AssertSqlSafe(self.1.add.clone())).bind(title).bind(price);
                 // On SQLite, `fetch_one` would return the row before its commit.
-                let mut rows = query.fetch_all(&mut *self.0.$acquire().await?).await?;
+                let mut rows = query.fetch_all(&mut *self.0.acquire().await?).await?;
                 Ok(book(rows.pop().ok_or("no row")?))
             }
 
             async fn articles(&self, offset: i64) -> Result<List> {
-                let count = query_scalar(COUNT).fetch_one(&mut *self.0.$acquire().await?).await?;
-                let rows: Vec<ArticleRow<$id>> =
-                    rows!(self.0.$acquire(), self.1.articles, [offset]);
+                let count = query_scalar(COUNT).fetch_one(&mut *self.0.acquire().await?).await?;
+                let rows: Vec<ArticleRow<$id>> = rows!(self.0.acquire(), self.1.articles, [offset]);
                 let ids = Vec::from_iter(rows.iter().map(|row| row.0));
-                Ok(list(count, rows, rows!(self.0.$acquire(), self.1.tags[ids.len()], &ids)))
+                Ok(list(count, rows, rows!(self.0.acquire(), self.1.tags[ids.len()], &ids)))
             }
         }
     };
 }
 
-store!(Pool<Sqlite>, acquire, i64);
-store!(Pool<MySql>, acquire, u64);
-store!(Pool<Postgres>, acquire, i64);
-store!(unmanaged::Pool<PgConnection>, get, i64);
+store!(Pool<Sqlite>, i64);
+store!(Pool<MySql>, u64);
+store!(Pool<Postgres>, i64);

@@ -13,6 +13,7 @@ use super::merged::Unmergeable;
 use super::queue::Queue;
 use super::running::Started;
 use super::session::Session;
+#[cfg(feature = "pipeline")]
 use super::sharing::Lanes;
 use super::tenancy::{NoTenant, Tenancy};
 use crate::backend::{self, Backend};
@@ -52,6 +53,7 @@ pub(super) struct Shared {
     pub(super) options: Options,
     pub(super) uses_returning: bool,
     pub(super) queue: Queue,
+    #[cfg(feature = "pipeline")]
     pub(super) lanes: Lanes,
     pub(super) unmergeable: Unmergeable,
     pub(super) tenant_tables: Arc<TenantTables>,
@@ -91,6 +93,7 @@ impl Db {
             options,
             uses_returning: true,
             queue: Queue::default(),
+            #[cfg(feature = "pipeline")]
             lanes: Lanes::default(),
             unmergeable: Unmergeable::default(),
             tenant_tables: Arc::default(),

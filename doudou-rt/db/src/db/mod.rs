@@ -20,6 +20,7 @@ mod returning;
 mod running;
 mod scratch;
 mod session;
+#[cfg(feature = "pipeline")]
 mod sharing;
 mod steps;
 mod sync;

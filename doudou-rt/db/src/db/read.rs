@@ -1,15 +1,17 @@
 //! Operations that read rows.
 
 use super::handle::Db;
-use super::sharing::Build;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Rows, Select};
+use crate::sql::{Builder, Statement};
 use crate::table::{Keyed, Table as _};
 use crate::value::Fetched;
+
+pub(super) type Build<'a> = &'a (dyn Fn(&Builder) -> Result<Statement> + Sync);
 
 fn first_only(select: Select) -> Select {
     Select { limit: Some(select.limit.unwrap_or(1).min(1)), ..select }
@@ -103,6 +105,7 @@ impl Db {
 
     /// Runs a query. If it would wait for a connection, it may share a round trip with others.
     pub(super) async fn read(&self, operation: &'static str, build: Build<'_>) -> Result<Fetched> {
+        #[cfg(feature = "pipeline")]
         if let Some(waiting) = self.join_lane(build)? {
             return Box::pin(self.read_in_lane(operation, build, waiting)).await;
         }

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use super::handle::{Db, record_wait, record_wait_until};
 use super::lease::Lease;
+use super::read::Build;
 use crate::driver::Connection;
 use crate::error::Result;
 use crate::sql::{Builder, Effect, Statement};
@@ -30,7 +31,6 @@ const MAX_READS: usize = 64;
 const MAX_LANES: usize = 256;
 const MAX_TEXT: usize = 8 << 10;
 
-pub(super) type Build<'a> = &'a (dyn Fn(&Builder) -> Result<Statement> + Sync);
 /// The rows of a read, and the start of their round trip.
 type Answer = (Fetched, Instant);
 

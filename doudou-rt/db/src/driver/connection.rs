@@ -145,6 +145,7 @@ impl Connection {
     }
 
     /// See [`Link::run_together`].
+    #[cfg(feature = "pipeline")]
     pub(crate) async fn run_together(&mut self, reads: Vec<Statement>) -> Result<Vec<Outcome>> {
         self.attempt(false, |link| link.run_together(reads)).await
     }

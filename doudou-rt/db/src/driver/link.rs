@@ -35,6 +35,7 @@ pub(crate) trait Source: Any + Send + Sync {
     fn close(&self) -> BoxFuture<'_, ()>;
 
     /// Returns whether its connections implement [`Link::run_together`].
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         false
     }
@@ -90,6 +91,7 @@ pub(crate) trait Link: Any + Send {
 
     /// Runs reads with one text and without settings in one round trip, outside a transaction.
     /// Returns an outcome for each, or none if they must run separately.
+    #[cfg(feature = "pipeline")]
     fn run_together(&mut self, _reads: Vec<Statement>) -> Attempt<'_, Vec<Outcome>> {
         Box::pin(async { Ok(Vec::new()) })
     }

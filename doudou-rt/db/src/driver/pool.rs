@@ -220,6 +220,7 @@ impl Pool {
     }
 
     /// Returns whether the caller would wait for a connection, and is no background work.
+    #[cfg(feature = "pipeline")]
     pub(crate) fn is_contended(&self) -> bool {
         self.is_full() && BACKGROUND.try_with(|()| ()).is_err()
     }

@@ -40,6 +40,7 @@ pub(crate) trait Server: Send + Sync + 'static {
     type Identity: Clone + Send + Sync;
 
     /// See [`Source::shares_reads`].
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         false
     }
@@ -250,6 +251,7 @@ impl<S: Server> Source for Arc<S> {
         S::search(code)
     }
 
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         S::shares_reads(self)
     }

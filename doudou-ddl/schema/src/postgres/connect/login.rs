@@ -6,10 +6,9 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
 
-use super::line::Line;
 use super::options::{Host, Options};
 use super::tls::Mode;
-use super::{dial, error, passfile, relay};
+use super::{Line, error, passfile, relay};
 use crate::network;
 use crate::postgres::names::identifier;
 
@@ -32,8 +31,10 @@ fn is_local(host: &Host) -> bool {
 
 /// Connects without the relay. A server on this machine can't vanish unnoticed, and needs no tunnel.
 async fn connect(driver: PgConnectOptions, options: &Options, host: &Host) -> sqlx::Result<Login> {
+    #[cfg(feature = "pipeline")]
     if options.wants_line {
-        let (connection, line) = Box::pin(dial::connect(driver.clone(), options, host)).await?;
+        let (connection, line) =
+            Box::pin(super::dial::connect(driver.clone(), options, host)).await?;
         return Ok((connection, Driver(Box::new(driver)), Some(line)));
     }
     let mut tunnel = None;

@@ -1,8 +1,10 @@
 //! Reads connection strings as libpq does, and opens connections.
 
+#[cfg(feature = "pipeline")]
 mod dial;
 mod error;
 mod keywords;
+#[cfg(feature = "pipeline")]
 mod line;
 mod login;
 mod options;
@@ -16,7 +18,13 @@ mod tests;
 mod tls;
 
 pub use error::{Outlook, describe};
+#[cfg(feature = "pipeline")]
 pub use line::Line;
 pub use login::Driver;
 pub use options::Options;
 pub use session::{Opened, attempt, open};
+
+/// The socket of a connection. Only the feature `pipeline` provides one.
+#[cfg(not(feature = "pipeline"))]
+#[derive(Debug)]
+pub enum Line {}

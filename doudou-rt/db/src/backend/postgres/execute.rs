@@ -9,8 +9,8 @@ use doudou_schema::postgres::names::{identifier, qualified, string};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::exchange::{Results, Work};
+use super::fields::malformed;
 use super::link::{PostgresLink, Request};
-use super::messages::malformed;
 use super::statements::{Described, Preparation};
 use super::types::{Column, Type, Types};
 use super::wire::Wire;
@@ -61,18 +61,22 @@ impl PostgresLink {
             return Ok(results.last()?.into_outcome(Arc::default()));
         }
         let (statement, arguments) = self.fit(request).await?;
-        let (results, columns) = if let Some(prepared) = &statement.driver {
-            let sql = statement.text.as_str();
-            let plans = request.shape.is_some_and(|shape| needs_own_plan(shape, sql));
-            self.run_plainly((&statement, prepared), &arguments, request.fetch, plans).await?
-        } else {
-            self.run_fitted(request, &statement, &[arguments]).await?
-        };
+        #[cfg(feature = "pipeline")]
+        if statement.driver.is_none() {
+            let (results, columns) = self.run_fitted(request, &statement, &[arguments]).await?;
+            return Ok(results.last()?.into_outcome(columns));
+        }
+        let prepared = statement.driver.as_ref().expect("without a pipeline, sqlx prepares");
+        let plans =
+            request.shape.is_some_and(|shape| needs_own_plan(shape, statement.text.as_str()));
+        let (results, columns) =
+            self.run_plainly((&statement, prepared), &arguments, request.fetch, plans).await?;
         Ok(results.last()?.into_outcome(columns))
     }
 
     /// Runs requests with the same text in one round trip. Returns no outcomes if their arguments
     /// need different statements.
+    #[cfg(feature = "pipeline")]
     pub(super) async fn execute_all(&mut self, requests: &[Request]) -> sqlx::Result<Vec<Outcome>> {
         let mut common = None;
         let mut lists = Vec::with_capacity(requests.len());
@@ -132,6 +136,7 @@ impl PostgresLink {
     }
 
     /// Returns one result for each list of arguments, and their columns.
+    #[cfg(feature = "pipeline")]
     async fn run_fitted(
         &mut self,
         request: &Request,

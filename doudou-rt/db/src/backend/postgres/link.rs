@@ -27,6 +27,7 @@ use tokio::time::timeout;
 use super::exchange::{Command, IDLE, Trip, Work};
 use super::execute::Memory;
 use super::local::Local;
+#[cfg(feature = "pipeline")]
 use super::messages::Messages;
 use super::server::{self, Identity, Server};
 use super::statements::Statements;
@@ -114,10 +115,14 @@ impl Request {
 
 /// Ends a session in order.
 pub(super) async fn close(connection: PgConnection, line: Option<Line>) {
-    let Some(mut line) = line else { return remote::close(connection).await };
-    let mut messages = Messages(Vec::new());
-    messages.terminate();
-    let _ = timeout(PARTING, line.send(&messages.0)).await;
+    #[cfg(feature = "pipeline")]
+    if let Some(mut line) = line {
+        let mut messages = Messages(Vec::new());
+        messages.terminate();
+        let _ = timeout(PARTING, line.send(&messages.0)).await;
+        return;
+    }
+    remote::close(connection).await;
 }
 
 impl PostgresLink {
@@ -368,6 +373,7 @@ impl Link for PostgresLink {
         })
     }
 
+    #[cfg(feature = "pipeline")]
     fn run_together(&mut self, reads: Vec<Statement>) -> Attempt<'_, Vec<Outcome>> {
         Box::pin(async move {
             if self.prelude.is_some() {
@@ -393,9 +399,12 @@ impl Link for PostgresLink {
                 self.send(None).await?;
             }
             self.is_lent = true;
-            let Some(line) = &mut self.line else { return Ok(()) };
-            let told = line.replay(&mut self.inner, &[], self.status).await;
-            told.map_err(|error| self.fatal(error, None))
+            #[cfg(feature = "pipeline")]
+            if let Some(line) = &mut self.line {
+                let told = line.replay(&mut self.inner, &[], self.status).await;
+                told.map_err(|error| self.fatal(error, None))?;
+            }
+            Ok(())
         })
     }
 
@@ -478,6 +487,7 @@ impl Link for PostgresLink {
 
     fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
         Box::pin(async move {
+            #[cfg(feature = "pipeline")]
             if self.line.is_some() && self.trip.awaits_identity() {
                 let _ = timeout(PARTING, self.receive(|trip| !trip.awaits_identity())).await;
             }

@@ -1,5 +1,11 @@
 //! PostgreSQL.
 
+// The types of a round trip have parts that only a pipeline uses.
+#![cfg_attr(
+    not(feature = "pipeline"),
+    allow(dead_code, unused_imports, unused_mut, unused_variables)
+)]
+
 mod admin;
 mod arguments;
 mod casts;
@@ -7,14 +13,18 @@ mod dialect;
 mod errors;
 mod exchange;
 mod execute;
+mod fields;
 mod forms;
 mod handwritten;
 mod link;
 mod listen;
 mod local;
 mod merge;
+#[cfg(feature = "pipeline")]
 mod messages;
 mod multiranges;
+#[cfg(feature = "pipeline")]
+mod pipeline;
 mod plain;
 mod rows;
 mod search;

@@ -14,8 +14,8 @@ use sqlx::{
 };
 
 use super::exchange::{Command, Results, Work};
+use super::fields::{Fields, malformed};
 use super::link::PostgresLink;
-use super::messages::{Fields, malformed};
 use super::multiranges;
 use super::rows::RawRows;
 use super::server::Identity;

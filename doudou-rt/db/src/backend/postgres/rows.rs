@@ -7,7 +7,7 @@ use sqlx::Row as _;
 use sqlx::ValueRef as _;
 use sqlx::postgres::PgRow;
 
-use super::messages::{Fields, malformed};
+use super::fields::{Fields, malformed};
 use super::types::Column;
 use super::wire::{Decoded, Wire, decode};
 use crate::driver::Outcome;

@@ -107,6 +107,7 @@ impl remote::Server for Server {
     type Link = PostgresLink;
     type Identity = Identity;
 
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         self.target.wants_line && !self.has_prelude.load(Ordering::Relaxed)
     }
@@ -137,6 +138,7 @@ impl remote::Server for Server {
         self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
         let mut link =
             PostgresLink::new(ends, Arc::clone(self), tenure, (is_pooled, identity), prelude);
+        #[cfg(feature = "pipeline")]
         if is_pooled {
             link.probe_pooler().await.map_err(failed)?;
         }

@@ -12,8 +12,10 @@ use sqlx::SqlStr;
 use sqlx::postgres::PgStatement;
 
 use super::exchange::Work;
+use super::fields::malformed;
 use super::link::PostgresLink;
-use super::messages::{Messages, malformed};
+#[cfg(feature = "pipeline")]
+use super::messages::Messages;
 use super::types::{Column, Description, Type};
 use crate::driver::Prepared;
 
@@ -138,7 +140,10 @@ impl Statements {
         self.has_own = false;
         self.are_kept &= new.are_kept;
     }
+}
 
+#[cfg(feature = "pipeline")]
+impl Statements {
     pub(super) fn write_closes(&mut self, messages: &mut Messages) {
         self.closing.drain(..).for_each(|name| messages.close(&name));
     }
@@ -173,6 +178,25 @@ impl Statements {
 }
 
 impl PostgresLink {
+    /// Describes a statement, unless it is known.
+    pub(super) async fn describe(
+        &mut self,
+        text: &SqlStr,
+        arguments: usize,
+    ) -> sqlx::Result<Arc<Described>> {
+        #[cfg(feature = "pipeline")]
+        if self.line.is_some() {
+            return match self.statements.get(text) {
+                Some(statement) => Ok(statement),
+                None => Box::pin(self.describe_new(text, arguments)).await,
+            };
+        }
+        self.describe_plainly(text, arguments).await
+    }
+}
+
+#[cfg(feature = "pipeline")]
+impl PostgresLink {
     /// Finds out whether the pooler keeps prepared statements.
     pub(super) async fn probe_pooler(&mut self) -> sqlx::Result<()> {
         if self.statements.are_kept {
@@ -184,21 +208,6 @@ impl PostgresLink {
             };
         }
         Ok(())
-    }
-
-    /// Describes a statement, unless it is known.
-    pub(super) async fn describe(
-        &mut self,
-        text: &SqlStr,
-        arguments: usize,
-    ) -> sqlx::Result<Arc<Described>> {
-        if self.line.is_none() {
-            return self.describe_plainly(text, arguments).await;
-        }
-        match self.statements.get(text) {
-            Some(statement) => Ok(statement),
-            None => Box::pin(self.describe_new(text, arguments)).await,
-        }
     }
 
     async fn describe_new(

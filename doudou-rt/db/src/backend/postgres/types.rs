@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::io;
 
 use super::exchange::Work;
+use super::fields::{Fields, malformed};
 use super::link::PostgresLink;
-use super::messages::{Fields, malformed};
 use super::wire::built_in;
 
 #[derive(Clone)]
@@ -38,6 +38,7 @@ pub(super) struct Description {
     columns: Vec<(String, u32, [u8; 4])>,
 }
 
+#[cfg(feature = "pipeline")]
 impl Description {
     pub(super) fn of_parameters(mut fields: Fields<'_>) -> io::Result<Self> {
         let parameters = (0..fields.count()?).map(|_| fields.bytes().map(u32::from_be_bytes));
@@ -61,6 +62,7 @@ impl Description {
 #[derive(Default)]
 pub(super) struct Types(HashMap<u32, (String, u8, u32)>);
 
+#[cfg(feature = "pipeline")]
 impl Types {
     pub(super) fn get(&self, oid: u32) -> Type {
         let (name, kind) = match (built_in(oid), self.0.get(&oid)) {
@@ -85,6 +87,7 @@ impl Types {
     }
 }
 
+#[cfg(feature = "pipeline")]
 impl PostgresLink {
     /// Reads the unknown types of a description from the catalogue.
     pub(super) async fn look_up(&mut self, description: &Description) -> sqlx::Result<()> {

@@ -134,7 +134,7 @@ impl Backend {
     }
 
     /// Returns a builder of statements that needs no connection.
-    pub(crate) fn builder(self) -> Result<Arc<Builder>> {
+    pub(crate) fn builder(self) -> Result<Builder> {
         match self {
             #[cfg(feature = "mysql")]
             Self::MySql => Ok(mysql::offline_builder()),

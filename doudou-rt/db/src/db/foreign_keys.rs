@@ -1,7 +1,5 @@
 //! Runs writes, and finds the violated foreign key on a database that does not name it.
 
-use std::sync::Arc;
-
 use doudou_schema::declared::{Action, ForeignKey};
 
 use super::session::Session;
@@ -48,10 +46,9 @@ impl Session<'_> {
         new: &[Changes],
         old: Option<&Rows>,
     ) -> Option<String> {
-        let builder = Arc::clone(&self.builder);
-        let name = |shape: &Shape, at| {
-            Some((shape.define)(&builder.prefix).foreign_keys.swap_remove(at).name)
-        };
+        let prefix = self.builder.prefix.clone();
+        let name =
+            |shape: &Shape, at| Some((shape.define)(&prefix).foreign_keys.swap_remove(at).name);
         for (at, key) in shape.table().foreign_keys.iter().enumerate() {
             for changes in new {
                 let Some(parent) = parent(shape, key, changes) else { continue };
@@ -67,7 +64,7 @@ impl Session<'_> {
                     && !key.is_virtual
                     && !matches!(action, Some(Action::Cascade | Action::SetNull))
                     && !self
-                        .run(builder.referrer(child, key, old?).ok()?, true)
+                        .run(self.builder.referrer(child, key, old?).ok()?, true)
                         .await
                         .ok()?
                         .rows

@@ -1,6 +1,5 @@
 //! Runs the statements of one operation, with metrics and logs.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
@@ -17,7 +16,7 @@ use crate::value::{Fetched, Read};
 
 pub(super) struct Session<'a> {
     pub(super) lease: Lease,
-    pub(super) builder: Arc<Builder>,
+    pub(super) builder: Builder,
     pub(super) shared: &'a Shared,
     pub(super) operation: &'static str,
     /// The transaction depth at which the operation started.
@@ -30,9 +29,11 @@ pub(super) struct Session<'a> {
 
 impl Session<'_> {
     pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
-        if self.builder.view.is_some() {
-            statement.settings =
-                self.settings(self.builder.has_handwritten_query.load(Ordering::Relaxed))?;
+        if let Some(view) = &self.builder.view {
+            let is_handwritten = self.builder.has_handwritten_query.load(Ordering::Relaxed);
+            if is_handwritten || !view.settings.is_empty() {
+                statement.settings = self.settings(is_handwritten)?;
+            }
             let known = &self.shared.tenant_tables;
             if statement.shape.tenant().is_some() && !known.has(statement.shape) {
                 known.learn(*statement.shape.domain);

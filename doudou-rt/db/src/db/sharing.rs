@@ -57,7 +57,7 @@ pub(super) struct Waiting {
     lane: Arc<Mutex<Lane>>,
     number: u64,
     answer: oneshot::Receiver<Answer>,
-    builder: Arc<Builder>,
+    builder: Builder,
     table: &'static str,
     text: SqlStr,
 }
@@ -118,7 +118,8 @@ impl Db {
         {
             return Ok(None);
         }
-        let builder = shared.pool.source.builder().with_view(view.cloned(), &shared.tenant_tables);
+        let mut builder = shared.pool.source.builder();
+        builder.assume(view, &shared.tenant_tables);
         let statement = build(&builder)?;
         let text = statement.text.clone();
         builder.can.check_size(text.as_str(), &statement.values)?;

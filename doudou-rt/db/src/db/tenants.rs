@@ -34,7 +34,7 @@ impl<S: Tenancy> Db<S> {
     /// Returns a handle for the rows of all tenants. It shares this handle's pool or transaction.
     #[must_use]
     pub fn all_tenants(&self) -> Db<AllTenants> {
-        Db(S::plain(self).with_view(|view| view.reach = Reach::All))
+        Db(S::plain(self).with_reach(Reach::All))
     }
 
     /// Returns a handle whose statements run with a setting of PostgreSQL, such as `role`. No other
@@ -50,18 +50,29 @@ impl<S: Tenancy> Db<S> {
     #[must_use]
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
     pub fn with_setting(&self, name: &str, value: impl ToString) -> Self {
-        S::typed(
-            S::plain(self)
-                .with_view(|view| view.settings.push((name.to_owned(), value.to_string()))),
-        )
+        let db = S::plain(self);
+        let mut view = db.0.view.as_deref().cloned().unwrap_or_default();
+        view.settings.push((name.to_owned(), value.to_string()));
+        S::typed(db.with_view(view))
     }
 }
 
 impl Db {
-    fn with_view(&self, change: impl FnOnce(&mut View)) -> Self {
-        let mut view = self.0.view.as_deref().cloned().unwrap_or_default();
-        change(&mut view);
-        Self(Handle { view: Some(Arc::new(view)), ..self.0.clone() })
+    #[inline]
+    fn with_view(&self, view: View) -> Self {
+        let Handle { pinned, shared, .. } = &self.0;
+        Self(Handle {
+            pinned: pinned.clone(),
+            shared: Arc::clone(shared),
+            view: Some(Arc::new(view)),
+        })
+    }
+
+    #[inline]
+    fn with_reach(&self, reach: Reach) -> Self {
+        let settings =
+            self.0.view.as_ref().map_or_else(Settings::new, |view| view.settings.clone());
+        self.with_view(View { reach, settings })
     }
 
     fn of_tenant(&self, id: Bound) -> Self {
@@ -74,7 +85,7 @@ impl Db {
         };
         Current::set_tenant(&text);
         recording::set_tenant(&text);
-        self.with_view(|view| view.reach = Reach::One(id, text))
+        self.with_reach(Reach::One(id, text))
     }
 
     /// Returns the id of this handle's tenant.
@@ -99,7 +110,7 @@ impl Db {
     #[doc(hidden)]
     #[must_use]
     pub fn internal(&self) -> Self {
-        self.with_view(|view| *view = View { reach: Reach::All, ..View::default() })
+        self.with_view(View { reach: Reach::All, ..View::default() })
     }
 
     /// Returns the same pool or connection without a tenant or settings, for a program's code.
@@ -120,10 +131,7 @@ impl Session<'_> {
     /// Makes the following statements those of a handle.
     #[inline]
     pub(super) fn assume(&mut self, view: Option<&Arc<View>>) {
-        let tables = &self.shared.tenant_tables;
-        if view.is_some() || self.builder.view.is_some() || tables.has_any() {
-            self.builder = self.builder.with_view(view.cloned(), tables);
-        }
+        self.builder.assume(view, &self.shared.tenant_tables);
     }
 
     /// Returns the settings for a statement. Only handwritten SQL needs the role of tenants.

@@ -26,7 +26,7 @@ pub(crate) trait Source: Any + Send + Sync {
     ) -> BoxFuture<'a, Result<Box<dyn Link>>>;
 
     /// Returns the builder of statements, as of the last [`Link::refresh`].
-    fn builder(&self) -> Arc<Builder>;
+    fn builder(&self) -> Builder;
 
     /// Returns the numbers of open and of idle connections, if the source has a pool of its own.
     fn size(&self) -> Option<(usize, usize)>;

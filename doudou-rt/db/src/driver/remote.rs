@@ -107,7 +107,7 @@ pub(crate) struct Refusal {
 pub(crate) struct Remote {
     /// The account and the address, for messages.
     name: String,
-    pub(crate) builder: Arc<Builder>,
+    pub(crate) builder: Builder,
     /// Connections of earlier generations may lead to a former primary.
     generation: AtomicU64,
     retired_at: Mutex<Option<Instant>>,
@@ -126,7 +126,7 @@ pub(crate) struct Tenure {
 }
 
 impl Remote {
-    pub(crate) fn new(name: String, builder: Arc<Builder>, is_writable: bool) -> Self {
+    pub(crate) fn new(name: String, builder: Builder, is_writable: bool) -> Self {
         Self {
             name,
             builder,
@@ -243,8 +243,8 @@ impl<S: Server> Source for Arc<S> {
         })
     }
 
-    fn builder(&self) -> Arc<Builder> {
-        Arc::clone(&self.remote().builder)
+    fn builder(&self) -> Builder {
+        self.remote().builder.share()
     }
 
     fn search(&self, code: StoredCode<'_>) -> Option<Search> {

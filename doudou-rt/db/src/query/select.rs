@@ -114,11 +114,9 @@ impl<T, R> Query<T, R> {
     /// As `Db::list`, if a value or the query is invalid.
     pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
         let view = View { reach: Reach::All, ..View::default() };
-        Ok(backend
-            .builder()?
-            .with_view(Some(view.into()), &std::sync::Arc::default())
-            .select(&self.clone().finish())?
-            .into_sql())
+        let mut builder = backend.builder()?;
+        builder.assume(Some(&view.into()), &std::sync::Arc::default());
+        Ok(builder.select(&self.clone().finish())?.into_sql())
     }
 
     /// Changes the columns of the result.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -31,18 +32,31 @@ pub struct Sql {
 
 /// Builds the statements for one database, and remembers their texts.
 pub(crate) struct Builder {
-    pub(super) dialect: Arc<dyn Dialect>,
-    pub(crate) can: Capabilities,
-    pub(crate) prefix: String,
-    /// By the address of the table's shape.
-    layouts: Arc<RwLock<BTreeMap<usize, Arc<Layout>>>>,
-    pub(super) texts: Arc<RwLock<Texts>>,
+    common: Arc<Common>,
     /// A builder with a view serves one operation.
     pub(crate) view: Option<Arc<View>>,
     /// The pool's tables with tenants, for a builder that serves one operation.
     pub(super) tenant_tables: Option<Arc<TenantTables>>,
     /// Whether it has built a condition with a handwritten subquery.
     pub(crate) has_handwritten_query: AtomicBool,
+}
+
+/// The part that all builders of a database share.
+pub(crate) struct Common {
+    pub(super) dialect: Box<dyn Dialect>,
+    pub(crate) can: Capabilities,
+    pub(crate) prefix: String,
+    /// By the address of the table's shape.
+    layouts: RwLock<BTreeMap<usize, Arc<Layout>>>,
+    pub(super) texts: RwLock<Texts>,
+}
+
+impl Deref for Builder {
+    type Target = Common;
+
+    fn deref(&self) -> &Common {
+        &self.common
+    }
 }
 
 /// The columns of a table on one database, and the form of each.
@@ -62,35 +76,31 @@ impl Layout {
 }
 
 impl Builder {
-    pub(crate) fn new(dialect: impl Dialect + 'static, prefix: &str) -> Arc<Self> {
-        Arc::new(Self {
+    pub(crate) fn new(dialect: impl Dialect + 'static, prefix: &str) -> Self {
+        Self::of(Arc::new(Common {
             can: *dialect.capabilities(),
-            dialect: Arc::new(dialect),
+            dialect: Box::new(dialect),
             prefix: prefix.to_owned(),
-            layouts: Arc::default(),
-            texts: Arc::default(),
-            view: None,
-            tenant_tables: None,
-            has_handwritten_query: false.into(),
-        })
+            layouts: RwLock::default(),
+            texts: RwLock::default(),
+        }))
     }
 
-    /// Returns a builder that shares the texts of this one.
-    pub(crate) fn with_view(
-        &self,
-        view: Option<Arc<View>>,
-        tables: &Arc<TenantTables>,
-    ) -> Arc<Self> {
-        Arc::new(Self {
-            dialect: Arc::clone(&self.dialect),
-            can: self.can,
-            prefix: self.prefix.clone(),
-            layouts: Arc::clone(&self.layouts),
-            texts: Arc::clone(&self.texts),
-            view,
-            tenant_tables: Some(Arc::clone(tables)),
-            has_handwritten_query: false.into(),
-        })
+    fn of(common: Arc<Common>) -> Self {
+        Self { common, view: None, tenant_tables: None, has_handwritten_query: false.into() }
+    }
+
+    /// Returns a builder without a view that shares the texts of this one.
+    pub(crate) fn share(&self) -> Self {
+        Self::of(Arc::clone(&self.common))
+    }
+
+    /// Starts an operation of a handle.
+    #[inline]
+    pub(crate) fn assume(&mut self, view: Option<&Arc<View>>, tables: &Arc<TenantTables>) {
+        self.view = view.cloned();
+        self.tenant_tables = tables.has_any().then(|| Arc::clone(tables));
+        self.has_handwritten_query = false.into();
     }
 
     /// Returns the name of a table in the database.

@@ -54,10 +54,12 @@ impl TenantTables {
         self.has_any.load(Ordering::Relaxed)
     }
 
+    #[inline]
     pub(crate) fn all(&self) -> RwLockReadGuard<'_, Vec<&'static Shape>> {
         self.shapes.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    #[inline]
     pub(crate) fn has(&self, shape: &Shape) -> bool {
         self.all().iter().any(|known| std::ptr::eq(*known, shape))
     }
@@ -76,6 +78,7 @@ impl Builder {
     }
 
     /// Returns the tenant column of a table with the value that it must have, if the rows are limited.
+    #[inline]
     pub(crate) fn tenant(&self, shape: &Shape) -> Result<Option<(usize, &Bound)>> {
         let Some(column) = shape.tenant() else { return Ok(None) };
         match self.reach() {

@@ -23,7 +23,7 @@ use crate::error::{Error, Result};
 use crate::options::Options;
 use crate::sql::Builder;
 
-pub(super) fn offline_builder() -> Arc<Builder> {
+pub(super) fn offline_builder() -> Builder {
     Builder::new(MySqlDialect::new(None, 64 << 20), "")
 }
 

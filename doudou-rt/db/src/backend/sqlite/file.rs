@@ -38,7 +38,7 @@ pub(super) struct File {
 
 struct Known {
     catalogue: Arc<Catalogue>,
-    builder: Arc<Builder>,
+    builder: Builder,
     checked: Option<Instant>,
 }
 
@@ -99,8 +99,8 @@ impl Source for Arc<File> {
         })
     }
 
-    fn builder(&self) -> Arc<Builder> {
-        Arc::clone(&self.known().builder)
+    fn builder(&self) -> Builder {
+        self.known().builder.share()
     }
 
     fn search(&self, code: StoredCode<'_>) -> Option<Search> {

@@ -32,7 +32,7 @@ use crate::sql::Builder;
 /// and wake for each further row of a busy service.
 const ROW_BUFFER: usize = 1000;
 
-pub(super) fn offline_builder() -> Arc<Builder> {
+pub(super) fn offline_builder() -> Builder {
     Builder::new(SqliteDialect::new(None), "")
 }
 

@@ -2,5 +2,6 @@
 
 fn main() {
     doudou_build::compile("svc.rs");
+    doudou_build::compile("tenants/svc.rs");
     doudou_ddl::compile("domain");
 }

@@ -1,4 +1,4 @@
-//! Measures topics and tenants on PostgreSQL; see `tests/benches/README.md`.
+//! Measures topics on PostgreSQL; see `tests/benches/README.md`.
 
 mod domain;
 #[path = "../../../tests/ddl/postgres_server.rs"]
@@ -10,7 +10,6 @@ mod svc;
 #[allow(dead_code)]
 #[path = "../../rig/src/table.rs"]
 mod table;
-mod tenants;
 mod topics;
 
 doudou_rt::include_service!(pub mod api, "svc");
@@ -20,7 +19,7 @@ use doudou_rt::db::{Db, Options, SyncMode};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-const PARTS: [&str; 4] = ["publish", "latency", "streams", "tenants"];
+const PARTS: [&str; 3] = ["publish", "latency", "streams"];
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -46,8 +45,7 @@ async fn main() -> Result<()> {
         let table = match part {
             "publish" => topics::publish(&database).await?,
             "latency" => topics::latency(&database).await?,
-            "streams" => topics::streams(&database).await?,
-            _ => tenants::instructions(&database).await?,
+            _ => topics::streams(&database).await?,
         };
         println!("{table}");
     }

@@ -30,10 +30,9 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Starts a replica. `wrapper` is a command that runs it, or empty.
-    pub fn start(url: &str, wrapper: &[&str]) -> Result<Self> {
-        let mut command = Command::new("env");
-        command.args(wrapper).arg(std::env::current_exe()?).args([MODE, url]);
+    pub fn start(url: &str) -> Result<Self> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args([MODE, url]);
         command.env("GDD_MAX_CONNECTIONS", "20000");
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let mut address = String::new();

@@ -77,7 +77,7 @@ pub async fn publish(database: &Database) -> Result<String> {
 pub async fn latency(database: &Database) -> Result<String> {
     const SAMPLES: usize = 200;
     let db = Db::connect(&database.url).await?;
-    let replica = Replica::start(&database.url, &[])?;
+    let replica = Replica::start(&database.url)?;
     let client = api::DeskClient::new(&format!("http://{}", replica.address))?;
     let mut events = client.watch(1, None).await?;
     let mut listener = PgListener::connect(&database.url).await?;
@@ -123,7 +123,7 @@ pub async fn streams(database: &Database) -> Result<String> {
     const KEYS: usize = 100;
     let db = Db::connect(&database.url).await?;
     let url = format!("{}?options=-clog_statement%3Dall", database.url);
-    let replica = Replica::start(&url, &[])?;
+    let replica = Replica::start(&url)?;
     let log = database.server.process.as_ref().ok_or("the server isn't private")?.home.join("log");
     let statements =
         || Ok::<_, std::io::Error>(std::fs::read_to_string(&log)?.matches("LOG:").count());

@@ -1,4 +1,4 @@
-//! The table of the first four loads.
+//! The table of the first four loads, and those of the tenants.
 
 use doudou_rt::Table;
 use serde::{Deserialize, Serialize};
@@ -9,4 +9,23 @@ pub struct Book {
     pub id: i64,
     pub title: String,
     pub price: i32,
+}
+
+#[derive(Debug, Table)]
+pub struct Ticket {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(tenant, index)]
+    pub org: i64,
+    pub subject: String,
+}
+
+/// The same columns, without the attribute.
+#[derive(Debug, Table)]
+pub struct Plain {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(index)]
+    pub org: i64,
+    pub subject: String,
 }

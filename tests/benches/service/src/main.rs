@@ -17,6 +17,7 @@ pub mod svc;
 #[allow(dead_code)]
 #[path = "../../rig/src/table.rs"]
 mod table;
+pub mod tenants;
 
 use std::env::var;
 
@@ -33,10 +34,18 @@ const DATABASES: [&str; 5] = ["sqlite", "mariadb", "postgres", "distant", "pgbou
 const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
 const SECONDS: u32 = 1;
 
-#[tokio::main]
-async fn main() -> Result<()> {
+fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match arguments[..] {
+        ["tenants"] => tenants::compare(),
+        ["--serve", "tenants"] => tenants::serve(),
+        _ => rates(&arguments),
+    }
+}
+
+#[tokio::main]
+async fn rates(arguments: &[&str]) -> Result<()> {
     match arguments[..] {
         // The program starts itself with these two.
         ["--serve", "doudou"] => ours::serve().await.map_err(|error| format!("{error:?}").into()),
@@ -44,11 +53,13 @@ async fn main() -> Result<()> {
             peers::serve(peer, &var("DATABASE_URL")?, var("GDD_PORT")?.parse()?).await
         }
         _ if arguments.iter().all(|it| DATABASES.contains(it) || LOADS.contains(it)) => {
-            run(&chosen(&DATABASES, &arguments), &chosen(&LOADS, &arguments)).await
+            run(&chosen(&DATABASES, arguments), &chosen(&LOADS, arguments)).await
         }
-        _ => {
-            Err(format!("expected any of: {}", [&DATABASES[..], &LOADS].concat().join(", ")).into())
-        }
+        _ => Err(format!(
+            "expected `tenants`, or any of: {}",
+            [&DATABASES[..], &LOADS].concat().join(", ")
+        )
+        .into()),
     }
 }
 

@@ -86,7 +86,11 @@ pub fn is_active() -> bool {
 }
 
 /// Names the tenant of the current recording, unless it has one.
+#[inline]
 pub fn set_tenant(tenant: &str) {
+    if !HAS_RECORDER.load(Ordering::Relaxed) {
+        return;
+    }
     with_active(|scope| {
         scope.recording.as_ref().map(|recording| recording.entry().set_tenant(tenant))
     });

@@ -34,10 +34,7 @@ impl Session<'_> {
             if is_handwritten || !view.settings.is_empty() {
                 statement.settings = self.settings(is_handwritten)?;
             }
-            let known = &self.shared.tenant_tables;
-            if statement.shape.tenant().is_some() && !known.has(statement.shape) {
-                known.learn(*statement.shape.domain);
-            }
+            self.shared.tenant_tables.note_use(statement.shape);
         }
         let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());
         self.builder.can.check_size(text.as_str(), &statement.values)?;

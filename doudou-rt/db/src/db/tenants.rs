@@ -81,6 +81,9 @@ impl Db {
             Bound::Integer(number) if let Ok(number) = i64::try_from(*number) => {
                 itoa::Buffer::new().format(number).into()
             }
+            Bound::Uuid(uuid) => {
+                uuid.hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer()).into()
+            }
             _ => id.to_tagged()[1..].into(),
         };
         Current::set_tenant(&text);

@@ -4,7 +4,7 @@
 //! [`Builder::give_tenant`] or [`Builder::keep_tenant`]. All three fail without a [`Reach`].
 
 use std::borrow::Cow;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use doudou_schema::declared::Type;
@@ -45,6 +45,8 @@ pub(crate) enum Reach {
 pub(crate) struct TenantTables {
     /// Spares a program without tenants the lock.
     has_any: AtomicBool,
+    /// The address of a domain that is learned, or 0. It spares its statements the lock.
+    first_domain: AtomicUsize,
     shapes: RwLock<Vec<&'static Shape>>,
 }
 
@@ -54,13 +56,27 @@ impl TenantTables {
         self.has_any.load(Ordering::Relaxed)
     }
 
-    #[inline]
     pub(crate) fn all(&self) -> RwLockReadGuard<'_, Vec<&'static Shape>> {
         self.shapes.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Learns the domain of a table with tenants.
     #[inline]
-    pub(crate) fn has(&self, shape: &Shape) -> bool {
+    pub(crate) fn note_use(&self, shape: &Shape) {
+        let domain = std::ptr::from_ref(shape.domain).addr();
+        let first = self.first_domain.load(Ordering::Acquire);
+        if domain == first || shape.tenant().is_none() {
+            return;
+        }
+        if first == 0 {
+            self.learn(*shape.domain);
+            self.first_domain.store(domain, Ordering::Release);
+        } else if !self.has(shape) {
+            self.learn(*shape.domain);
+        }
+    }
+
+    fn has(&self, shape: &Shape) -> bool {
         self.all().iter().any(|known| std::ptr::eq(*known, shape))
     }
 
@@ -82,6 +98,9 @@ impl Builder {
     pub(crate) fn tenant(&self, shape: &Shape) -> Result<Option<(usize, &Bound)>> {
         let Some(column) = shape.tenant() else { return Ok(None) };
         match self.reach() {
+            Reach::One(id, _) if is_exact(&shape.columns()[column].ty, id) => {
+                Ok(Some((column, id)))
+            }
             Reach::One(id, _) => self.check_tenant(shape, column, id).map(|()| Some((column, id))),
             Reach::All => Ok(None),
             Reach::None => Err(Error::Unsupported(format!(
@@ -91,7 +110,7 @@ impl Builder {
         }
     }
 
-    /// Refuses an id that a database could take for another one.
+    /// Refuses an id unless it is a text that no database could take for another one.
     fn check_tenant(&self, shape: &Shape, column: usize, id: &Bound) -> Result<()> {
         let column = &shape.columns()[column];
         let problem = match (&column.ty, id) {
@@ -103,9 +122,7 @@ impl Builder {
             (Type::Text, _) if self.can.ignores_case && shape.table().may_confuse_tenants() => {
                 "ignores case; give it `collation = \"utf8mb4_bin\"`"
             }
-            (Type::Int { .. }, Bound::Integer(_))
-            | (Type::Uuid, Bound::Uuid(_))
-            | (Type::Text, Bound::Text(_)) => return Ok(()),
+            (Type::Text, Bound::Text(_)) => return Ok(()),
             _ => {
                 "has another type than the id that `db.tenant` got; pass a value of the field's type"
             }
@@ -123,11 +140,12 @@ impl Builder {
         if row.get(column).is_some() {
             return self.keep_tenant(shape, row);
         }
-        let declared = &shape.columns()[column];
         if let Some((_, id)) = self.tenant(shape)? {
             row.set(column, Change::To(id.clone()));
-        } else if !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default()))
-        {
+            return Ok(());
+        }
+        let declared = &shape.columns()[column];
+        if !(shape.key() == [column] && (declared.auto.is_some() || declared.has_default())) {
             return Err(Error::Unsupported(format!(
                 "a new row of `{}` needs its tenant; use `db.tenant(id)`, or set `{}`",
                 shape.name(),
@@ -205,6 +223,12 @@ impl Builder {
         }
         Ok((text + &sql[copied..]).into())
     }
+}
+
+/// Returns whether an id has its column's type, and can equal no other id.
+#[inline]
+fn is_exact(ty: &Type, id: &Bound) -> bool {
+    matches!((ty, id), (Type::Int { .. }, Bound::Integer(_)) | (Type::Uuid, Bound::Uuid(_)))
 }
 
 /// Returns the names in a statement, except for strings, qualifiers and aliases.

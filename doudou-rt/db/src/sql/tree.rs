@@ -575,6 +575,7 @@ impl Changes {
         }
     }
 
+    #[inline]
     pub(crate) fn get(&self, column: usize) -> Option<&Change> {
         self.0.iter().find(|(own, _)| *own == column).map(|(_, change)| change)
     }

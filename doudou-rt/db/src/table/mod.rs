@@ -173,6 +173,7 @@ impl Shape {
     }
 
     /// Returns the position of the `#[dd(tenant)]` column.
+    #[inline]
     pub(crate) fn tenant(&self) -> Option<usize> {
         self.details().tenant
     }

@@ -14,6 +14,10 @@ use crate::driver::Outcome;
 use crate::error::BoxError;
 use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
 
+/// The rows for which a list gets room at once, and the most bytes of that room.
+const LIST: usize = 24;
+const MAX_RESERVED: usize = 8 << 10;
+
 /// The result of a statement, as the server sent it.
 #[derive(Default)]
 pub(super) struct RawRows {
@@ -28,6 +32,11 @@ pub(super) struct RawRows {
 impl RawRows {
     pub(super) fn add(&mut self, mut row: Fields<'_>) -> io::Result<()> {
         self.width = row.count()?;
+        // A second row suggests a list, which would otherwise grow in many small steps.
+        if self.count == 1 {
+            self.bytes.reserve((row.0.len() * LIST).min(MAX_RESERVED));
+            self.starts.reserve(self.width * LIST);
+        }
         self.bytes.extend_from_slice(row.0);
         self.starts.reserve(self.width);
         for _ in 0..self.width {

@@ -1,23 +1,29 @@
-//! Lets reads that wait for a connection share a round trip.
+//! Lets the reads of a busy pool share round trips.
 //!
-//! The reads with one text form a lane. The first of them that gets a connection takes the others
-//! along, each with its own arguments and rows. They need the same locks, so a locked table stops no
-//! read of another one. A read can be repeated, so each runs alone if the round trip fails or is
-//! slow, and gets its own error. A write can't, and would have to wait behind a slow one.
+//! The reads with one text wait in a lane. A task gets a connection and takes them along, each with
+//! its own arguments and rows. They need the same locks, so a locked table stops no read of another
+//! one. A read can be repeated, so each runs alone if the round trip fails or is slow, and gets its
+//! own error. A write can't, and would have to wait behind a slow one.
+//!
+//! Sharing starts when the pool is full. That frees connections, but using them again would make
+//! the round trips small and costly. So it goes on while reads arrive together and are quick.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::atomic::Ordering;
+use std::mem;
+use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use doudou_context::recording;
 use sqlx::SqlStr;
 use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::handle::{Db, record_wait, record_wait_until};
 use super::lease::Lease;
 use super::read::Build;
-use crate::driver::Connection;
+use crate::driver::{Connection, Place, Pool};
 use crate::error::Result;
 use crate::sql::{Builder, Effect, Statement};
 use crate::value::Fetched;
@@ -26,24 +32,41 @@ use crate::value::Fetched;
 const PATIENCE: Duration = Duration::from_millis(50);
 /// The time after which a shared round trip is stopped.
 const MAX_TIME: Duration = Duration::from_secs(1);
+/// The longest round trip that is still shared while a connection is free.
+const QUICK: Duration = Duration::from_millis(5);
+/// The turns of the scheduler for which a trip waits for further reads.
+const YIELDS: usize = 3;
 const MAX_READS: usize = 64;
 /// The number of lanes from which all are forgotten, and the longest text of one in bytes.
 const MAX_LANES: usize = 256;
 const MAX_TEXT: usize = 8 << 10;
 
-/// The rows of a read, and the start of their round trip.
-type Answer = (Fetched, Instant);
-
 #[derive(Default)]
-pub(super) struct Lanes(Mutex<HashMap<SqlStr, Arc<Mutex<Lane>>>>);
+pub(super) struct Lanes {
+    by_text: Mutex<HashMap<SqlStr, Arc<Lane>>>,
+    /// The number of reads that may still join a lane although a connection is free.
+    credit: Arc<AtomicUsize>,
+}
 
-#[derive(Default)]
 struct Lane {
+    pool: Arc<Pool>,
+    /// The longest wait for a connection.
+    wait: Duration,
+    credit: Arc<AtomicUsize>,
+    queue: Mutex<Queue>,
+}
+
+#[derive(Default)]
+struct Queue {
     /// In the order of their numbers.
     reads: VecDeque<Read>,
     last_number: u64,
-    /// The reads that one may take along. It starts at 0, and grows while round trips are fast.
+    /// The reads that may accompany the first. It starts at 0, and grows while round trips are fast.
     seats: usize,
+    /// The number of trips that have not yet taken their reads.
+    coming: usize,
+    /// Whether the latest round trip took less than [`QUICK`].
+    is_quick: bool,
 }
 
 struct Read {
@@ -52,9 +75,18 @@ struct Read {
     answer: oneshot::Sender<Answer>,
 }
 
+/// A read that gets no answer runs alone. Each instant is the start of the round trip.
+enum Answer {
+    Rows(Fetched, Instant),
+    /// No other read waits, so the caller runs its own and can cancel it.
+    Alone(Place),
+    /// The round trip is slow. Its rows may follow.
+    Late(oneshot::Receiver<Self>, Instant),
+}
+
 /// A read in its lane, which it leaves on drop.
 pub(super) struct Waiting {
-    lane: Arc<Mutex<Lane>>,
+    lane: Arc<Lane>,
     number: u64,
     answer: oneshot::Receiver<Answer>,
     builder: Builder,
@@ -62,58 +94,187 @@ pub(super) struct Waiting {
     text: SqlStr,
 }
 
+/// The end of a read's wait.
+enum Turn {
+    Answered(Fetched, Instant),
+    Alone(Connection),
+}
+
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Lane {
-    fn remove(&mut self, number: u64) -> Option<Read> {
-        let at = self.reads.binary_search_by_key(&number, |read| read.number).ok()?;
-        self.reads.remove(at)
+    fn has_free_seat(&self) -> bool {
+        let queue = lock(&self.queue);
+        queue.reads.len() <= queue.seats
     }
 
-    fn board(&mut self) -> Vec<Read> {
-        self.reads.drain(..self.seats.min(self.reads.len())).collect()
+    /// Starts as many trips as the waiting reads need.
+    fn dispatch(self: &Arc<Self>, mut queue: MutexGuard<'_, Queue>) {
+        let missing = queue.reads.len().div_ceil(queue.seats + 1).saturating_sub(queue.coming);
+        queue.coming += missing;
+        drop(queue);
+        for _ in 0..missing {
+            tokio::spawn(Trip { lane: Arc::clone(self), has_boarded: false }.run());
+        }
     }
 
     /// Notes the time of a round trip. The next may be twice as large if that would still be in time.
-    fn note(&mut self, reads: usize, time: Duration) {
-        self.seats = if time < PATIENCE / 2 {
-            self.seats.max((reads * 2).min(MAX_READS) - 1)
+    fn note(&self, reads: usize, time: Duration) {
+        let mut queue = lock(&self.queue);
+        queue.seats = if time < PATIENCE / 2 {
+            queue.seats.max((reads * 2).min(MAX_READS) - 1)
         } else if time < PATIENCE {
             (reads - 1) / 2
         } else {
             0
         };
+        queue.is_quick = time < QUICK;
+        if queue.is_quick && reads > 1 {
+            self.credit.store(MAX_READS, Ordering::Relaxed);
+        }
+    }
+
+    async fn run_together(&self, place: Place, reads: Vec<Read>) {
+        let start = Instant::now();
+        let (statements, mut answers): (Vec<_>, Vec<_>) =
+            reads.into_iter().map(|read| (read.statement, read.answer)).unzip();
+        let mut work =
+            pin!(async { self.pool.occupy(place, start).await?.run_together(statements).await });
+        let mut result = timeout(PATIENCE, &mut work).await;
+        if result.is_err() {
+            self.note(answers.len(), PATIENCE);
+            for answer in &mut answers {
+                let (sender, receiver) = oneshot::channel();
+                let _ = mem::replace(answer, sender).send(Answer::Late(receiver, start));
+            }
+            result = timeout(MAX_TIME, work).await;
+        }
+        let outcomes = result.ok().and_then(Result::ok).unwrap_or_default();
+        self.note(answers.len(), if outcomes.is_empty() { MAX_TIME } else { start.elapsed() });
+        for (answer, outcome) in answers.into_iter().zip(outcomes) {
+            let _ = answer.send(Answer::Rows(outcome.rows, start));
+        }
+    }
+}
+
+/// A round trip of a lane. It is a task, so that no caller can cancel the reads of the others.
+struct Trip {
+    lane: Arc<Lane>,
+    has_boarded: bool,
+}
+
+impl Trip {
+    async fn run(mut self) {
+        // The requests that have already arrived reach the lane meanwhile. No timer is that short.
+        for _ in 0..YIELDS {
+            if self.lane.has_free_seat() {
+                tokio::task::yield_now().await;
+            }
+        }
+        let Ok(place) = self.lane.pool.wait_for_place(self.lane.wait).await else { return };
+        let mut reads = self.board();
+        if reads.len() > 1 {
+            Box::pin(self.lane.run_together(place, reads)).await;
+        } else if let Some(read) = reads.pop() {
+            let _ = read.answer.send(Answer::Alone(place));
+        }
+    }
+
+    fn board(&mut self) -> Vec<Read> {
+        self.has_boarded = true;
+        let mut queue = lock(&self.lane.queue);
+        queue.coming -= 1;
+        let count = queue.reads.len().min(queue.seats + 1);
+        let reads = queue.reads.drain(..count).collect();
+        self.lane.dispatch(queue);
+        reads
+    }
+}
+
+/// If a trip gets no connection or its runtime ends, the reads that no other trip takes run alone.
+impl Drop for Trip {
+    fn drop(&mut self) {
+        if !self.has_boarded {
+            let mut queue = lock(&self.lane.queue);
+            queue.coming -= 1;
+            let left = queue.reads.len().saturating_sub(queue.coming * (queue.seats + 1));
+            queue.reads.drain(..left);
+        }
+    }
+}
+
+impl Waiting {
+    fn leave(&self) {
+        let reads = &mut lock(&self.lane.queue).reads;
+        if let Ok(at) = reads.binary_search_by_key(&self.number, |read| read.number) {
+            reads.remove(at);
+        }
+    }
+
+    async fn turn(&mut self, start: Instant) -> Result<Turn> {
+        let Lane { pool, wait, .. } = &*self.lane;
+        let answer = if let Ok(answer) = timeout(*wait, &mut self.answer).await {
+            answer
+        } else {
+            self.leave();
+            (&mut self.answer).await
+        };
+        let own_place = || pool.wait_for_place(wait.saturating_sub(start.elapsed()));
+        let place = match answer {
+            Ok(Answer::Rows(rows, sent)) => return Ok(Turn::Answered(rows, sent)),
+            Ok(Answer::Alone(place)) => place,
+            Ok(Answer::Late(later, sent)) => {
+                recording::begin_statement(self.builder.can.name, self.text.as_str(), sent);
+                tokio::select! {
+                    biased;
+                    Ok(Answer::Rows(rows, _)) = later => return Ok(Turn::Answered(rows, sent)),
+                    place = own_place() => place?,
+                }
+            }
+            Err(_) => own_place().await?,
+        };
+        pool.occupy(place, start).await.map(Turn::Alone)
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        lock(&self.lane).remove(self.number);
+        if !self.answer.is_terminated() {
+            self.leave();
+        }
     }
 }
 
-/// Runs as a task, so that no caller can cancel the reads of the others.
-async fn run_together(mut connection: Connection, reads: Vec<Read>, lane: Arc<Mutex<Lane>>) {
-    let start = Instant::now();
-    let (statements, answers): (Vec<_>, Vec<_>) =
-        reads.into_iter().map(|read| (read.statement, read.answer)).unzip();
-    let result = timeout(MAX_TIME, connection.run_together(statements)).await;
-    let outcomes = result.ok().and_then(Result::ok).unwrap_or_default();
-    lock(&lane).note(answers.len(), if outcomes.is_empty() { MAX_TIME } else { start.elapsed() });
-    drop(connection);
-    for (answer, outcome) in answers.into_iter().zip(outcomes) {
-        let _ = answer.send((outcome.rows, start));
+impl Lanes {
+    fn spend_credit(&self) -> bool {
+        let spend = |credit: usize| credit.checked_sub(1);
+        self.credit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend).is_ok()
+    }
+
+    fn get(&self, text: &SqlStr, pool: &Arc<Pool>, wait: Duration) -> Arc<Lane> {
+        let mut lanes = lock(&self.by_text);
+        if lanes.len() > MAX_LANES {
+            lanes.clear();
+        }
+        Arc::clone(lanes.entry(text.clone()).or_insert_with(|| {
+            let credit = Arc::clone(&self.credit);
+            Arc::new(Lane { pool: Arc::clone(pool), wait, credit, queue: Mutex::default() })
+        }))
     }
 }
 
 impl Db {
-    /// Puts a query into its lane, if it would wait for a connection and only reads.
+    /// Puts a query into its lane, if the pool is busy and the query only reads.
     pub(super) fn join_lane(&self, build: Build<'_>) -> Result<Option<Waiting>> {
         let shared = &*self.0.shared;
         let view = self.0.view.as_ref();
-        if !(shared.pool.is_contended() && shared.pool.source.shares_reads() && self.is_open_pool())
+        let is_full = shared.pool.is_full();
+        if !(is_full || shared.lanes.spend_credit())
+            || !shared.pool.source.shares_reads()
+            || Pool::serves_background()
+            || !self.is_open_pool()
             || view.is_some_and(|view| !view.settings.is_empty())
         {
             return Ok(None);
@@ -130,20 +291,17 @@ impl Db {
         {
             return Ok(None);
         }
-        let lane = {
-            let mut lanes = lock(&shared.lanes.0);
-            if lanes.len() > MAX_LANES {
-                lanes.clear();
-            }
-            Arc::clone(lanes.entry(text.clone()).or_default())
-        };
+        let lane = shared.lanes.get(&text, &shared.pool, shared.options.wait);
         let table = statement.shape.name();
         let (sender, answer) = oneshot::channel();
-        let mut queue = lock(&lane);
+        let mut queue = lock(&lane.queue);
+        if !is_full && !queue.is_quick {
+            return Ok(None);
+        }
         queue.last_number += 1;
         let number = queue.last_number;
         queue.reads.push_back(Read { number, statement, answer: sender });
-        drop(queue);
+        lane.dispatch(queue);
         Ok(Some(Waiting { lane, number, answer, builder, table, text }))
     }
 
@@ -155,9 +313,9 @@ impl Db {
     ) -> Result<Fetched> {
         let shared = &*self.0.shared;
         let start = Instant::now();
-        let turn = self.wait_in_lane(&mut waiting, start).await;
+        let turn = waiting.turn(start).await;
         let connection = match turn.inspect_err(|_| record_wait(start, false))? {
-            Turn::Answered((rows, sent)) => {
+            Turn::Answered(rows, sent) => {
                 record_wait_until(start, sent, true);
                 let labels = [waiting.table, operation];
                 shared.record(&waiting.builder, labels, waiting.text.as_str(), sent, true);
@@ -170,52 +328,7 @@ impl Db {
         let mut session = shared.session(Lease::Pooled(connection), operation, 0).await?;
         session.assume(self.0.view.as_ref());
         let rows = session.run(build(&session.builder)?, true).await?.rows;
-        lock(&waiting.lane).note(1, sent.elapsed());
+        waiting.lane.note(1, sent.elapsed());
         Ok(rows)
     }
-
-    async fn wait_in_lane(&self, waiting: &mut Waiting, start: Instant) -> Result<Turn> {
-        let pool = &self.0.shared.pool;
-        let Waiting { lane, number, answer, .. } = waiting;
-        let mut is_sent = false;
-        loop {
-            let time_left = self.0.shared.options.wait.saturating_sub(start.elapsed());
-            let place = tokio::select! {
-                biased;
-                Ok(answer) = &mut *answer, if !answer.is_terminated() => {
-                    return Ok(Turn::Answered(answer));
-                }
-                place = pool.wait_for_place(time_left) => place?,
-            };
-            if is_sent || answer.is_terminated() {
-                return pool.occupy(place, start).await.map(Turn::Alone);
-            }
-            let own = lock(lane).remove(*number);
-            if let Some(own) = own {
-                let connection = pool.occupy(place, start).await?;
-                let mut reads = lock(lane).board();
-                if reads.is_empty() {
-                    return Ok(Turn::Alone(connection));
-                }
-                reads.push(own);
-                tokio::spawn(run_together(connection, reads, Arc::clone(lane)));
-            } else {
-                drop(place);
-            }
-            is_sent = true;
-            tokio::select! {
-                biased;
-                answer = &mut *answer => if let Ok(answer) = answer {
-                    return Ok(Turn::Answered(answer));
-                },
-                () = sleep(PATIENCE) => lock(lane).seats = 0,
-            }
-        }
-    }
-}
-
-/// The end of a read's wait.
-enum Turn {
-    Answered(Answer),
-    Alone(Connection),
 }

@@ -13,6 +13,8 @@ pub(crate) use link::{
     Access, Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Search, Source, Step,
     StoredCode,
 };
+#[cfg(feature = "pipeline")]
+pub(crate) use pool::Place;
 pub(crate) use pool::Pool;
 pub use pool::in_background;
 pub(crate) use prepared::{Keep, Prepared};

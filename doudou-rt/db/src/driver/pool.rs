@@ -219,10 +219,10 @@ impl Pool {
         self.occupy(place, start).await
     }
 
-    /// Returns whether the caller would wait for a connection, and is no background work.
+    /// Returns whether the caller is background work.
     #[cfg(feature = "pipeline")]
-    pub(crate) fn is_contended(&self) -> bool {
-        self.is_full() && BACKGROUND.try_with(|()| ()).is_err()
+    pub(crate) fn serves_background() -> bool {
+        BACKGROUND.try_with(|()| ()).is_ok()
     }
 
     pub(crate) async fn wait_for_place(self: &Arc<Self>, limit: Duration) -> Result<Place> {

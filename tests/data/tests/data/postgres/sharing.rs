@@ -1,5 +1,6 @@
 //! Reads that share a round trip.
 
+use doudou_context::recording::{Kind, Outcome};
 use doudou_data_tests::dao::team;
 use doudou_data_tests::domain::Team;
 use doudou_data_tests::tenants::{dao as desk, desk::Ticket};
@@ -9,6 +10,7 @@ use futures_util::future::join_all;
 use super::{entrances, until_waiting};
 use crate::counter::Counter;
 use crate::postgres_server::{Database, servers};
+use crate::recording::recorded;
 use crate::start;
 
 const SMALL: &[(&str, &str)] =
@@ -98,6 +100,67 @@ async fn a_slow_read_holds_up_no_other_and_is_stopped_when_it_is_dropped() {
         held.await.unwrap();
     })
     .await;
+}
+
+#[tokio::test]
+async fn sharing_goes_on_beside_free_connections_until_reads_come_alone() {
+    let database = servers()[0].database("rush").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, SMALL).await.unwrap();
+    let pair = async || _ = tokio::try_join!(db.get::<Team>(1), db.get::<Team>(2)).unwrap();
+    for _ in 0..ROUNDS {
+        tokio::join!(pair(), pair());
+        if counter.during(pair()).await == 1 {
+            for id in 1..=64 {
+                db.get::<Team>(id).await.unwrap();
+            }
+            return assert!(counter.during(pair()).await >= 2);
+        }
+    }
+    panic!("no pair was shared");
+}
+
+#[tokio::test]
+async fn a_shared_read_that_hangs_is_recorded() {
+    let database = servers()[0].database("recorded").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, SMALL).await.unwrap();
+    let holder = Db::connect(&database.url).await.unwrap().connection().await.unwrap();
+    holder.execute("SELECT pg_advisory_lock(1)", ()).await.unwrap();
+    for _ in 0..20 {
+        until_shared(&counter, async || read_many(&db).await).await;
+        let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
+        let entry = recorded(async {
+            tokio::select! {
+                biased;
+                slow = join_all([SLOW; 3].map(|id| db.get::<Team>(id))) => panic!("{slow:?}"),
+                () = async { drop(taken); until_waiting(&database, 2).await; } => {}
+            }
+        });
+        let entry = entry.await;
+        until_waiting(&database, 0).await;
+        let statements = entry.spans.iter().filter(|span| span.kind == Kind::Statement);
+        // Two connections can run only two reads alone.
+        if statements.filter(|span| span.outcome == Outcome::Unfinished).count() > 2 {
+            return;
+        }
+    }
+    panic!("only the reads that ran alone were recorded");
+}
+
+#[tokio::test]
+async fn waiting_reads_time_out_and_keep_no_connection() {
+    let database = servers()[0].database("waiting").await;
+    database.run(TEAMS).await.unwrap();
+    let db =
+        start(&database.url, &[&SMALL[..3], &[("DB_WAIT_MS", "2000")]].concat()).await.unwrap();
+    let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
+    join_all((1..=5).map(async |id| fails!(db.get::<Team>(id), Error::PoolTimeout))).await;
+    drop(taken);
+    db.get::<Team>(1).await.unwrap();
+    db.close().await;
 }
 
 #[tokio::test]

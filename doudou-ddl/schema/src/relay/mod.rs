@@ -21,7 +21,7 @@ use tokio_rustls::rustls::crypto::ring;
 
 pub(crate) use keepalives::Keepalives;
 pub(crate) use trust::encrypt;
-#[cfg(feature = "postgres")]
+#[cfg(all(feature = "postgres", feature = "pipeline"))]
 pub(crate) use trust::{Trust, encrypt_with};
 
 /// The length of a relay's token, in bytes.

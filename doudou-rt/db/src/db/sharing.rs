@@ -149,7 +149,13 @@ impl Lane {
                 let (sender, receiver) = oneshot::channel();
                 let _ = mem::replace(answer, sender).send(Answer::Late(receiver, start));
             }
-            result = timeout(MAX_TIME, work).await;
+        }
+        while result.is_err() && start.elapsed() < MAX_TIME {
+            result = timeout(PATIENCE, &mut work).await;
+            // With its repeat, one slow read would take two connections from the others.
+            if self.pool.is_full() && answers.iter().any(oneshot::Sender::is_closed) {
+                break;
+            }
         }
         let outcomes = result.ok().and_then(Result::ok).unwrap_or_default();
         self.note(answers.len(), if outcomes.is_empty() { MAX_TIME } else { start.elapsed() });

@@ -267,6 +267,14 @@ impl PostgresLink {
             self.trip = Trip::default();
             let (result, is_stale) = match self.execute_or_conflict(request).await {
                 Ok(result) => (result.map_err(|index| Error::Duplicate(index).into()), false),
+                // A pooler's session has lost its statements. The next attempt uses no names.
+                Err(error)
+                    if self.statements.are_kept
+                        && matches!(self.trip.commands.front(), Some(Command::Identify))
+                        && errors::code(&error) == Some("26000") =>
+                {
+                    (Err(self.failure(error, None)), true)
+                }
                 Err(error) if self.trip.has_failed_early() => {
                     let failure = self.fatal(error, None);
                     if is_wrapped && failure.damage != Damage::Connection {

@@ -273,3 +273,23 @@ async fn an_interrupted_copy_leaves_no_answer_to_the_next_caller() {
         ask().await;
     }
 }
+
+#[tokio::test]
+async fn statements_run_once_after_their_session_has_forgotten_them() {
+    let database = servers()[0].database("forgotten").await;
+    start(&database.url, &[]).await.unwrap().close().await;
+    let (urls, _poolers) = entrances(&database, "default_pool_size = 1");
+    for url in urls {
+        let settings = [SINGLE, &[("DB_PIPELINE", "true")]].concat();
+        let reader = start(&url, &settings).await.unwrap();
+        let writer = start(&url, &settings).await.unwrap();
+        let third = start(&url, &settings).await.unwrap();
+        for _ in 0..2 {
+            writer.insert(new("a")).await.unwrap();
+            third.transaction(async |db| db.insert(new("b")).await).await.unwrap();
+            assert_eq!(reader.count(team::all()).await.unwrap(), 2);
+            reader.execute("DO $$ BEGIN EXECUTE 'DEALLOCATE ALL'; END $$", ()).await.unwrap();
+            database.run("DELETE FROM team").await.unwrap();
+        }
+    }
+}

@@ -40,6 +40,7 @@ pub(crate) trait Server: Send + Sync + 'static {
     type Identity: Clone + Send + Sync;
 
     /// See [`Source::shares_reads`].
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         false
     }
@@ -106,7 +107,7 @@ pub(crate) struct Refusal {
 pub(crate) struct Remote {
     /// The account and the address, for messages.
     name: String,
-    pub(crate) builder: Arc<Builder>,
+    pub(crate) builder: Builder,
     /// Connections of earlier generations may lead to a former primary.
     generation: AtomicU64,
     retired_at: Mutex<Option<Instant>>,
@@ -125,7 +126,7 @@ pub(crate) struct Tenure {
 }
 
 impl Remote {
-    pub(crate) fn new(name: String, builder: Arc<Builder>, is_writable: bool) -> Self {
+    pub(crate) fn new(name: String, builder: Builder, is_writable: bool) -> Self {
         Self {
             name,
             builder,
@@ -242,14 +243,15 @@ impl<S: Server> Source for Arc<S> {
         })
     }
 
-    fn builder(&self) -> Arc<Builder> {
-        Arc::clone(&self.remote().builder)
+    fn builder(&self) -> Builder {
+        self.remote().builder.share()
     }
 
     fn search(&self, code: StoredCode<'_>) -> Option<Search> {
         S::search(code)
     }
 
+    #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         S::shares_reads(self)
     }

@@ -40,6 +40,19 @@ impl Capacity {
         }
     }
 
+    /// Whether it is known to lack the value of a literal.
+    pub(crate) fn lacks(&self, literal: &str) -> bool {
+        match self {
+            Self::Integer(min, max) => (literal.parse::<i128>())
+                .is_ok_and(|number| number < i128::from(*min) || number > i128::from(*max)),
+            Self::Decimal(whole, _) => (literal.parse::<f64>())
+                .is_ok_and(|number| number.abs() >= 10_f64.powf(f64::from(*whole))),
+            Self::Text(length) => literal.chars().count() as u64 > *length,
+            Self::Labels(labels) => labels.iter().all(|label| label != literal),
+            Self::Sized(..) | Self::Other(_) => false,
+        }
+    }
+
     /// Whether a field of this type can't read the values that only a wider column holds.
     pub(crate) fn limits_reading(&self) -> bool {
         matches!(self, Self::Integer(..) | Self::Labels(_))

@@ -5,6 +5,7 @@ use super::state::{Pair, retype};
 use crate::capacity::Capacity;
 use crate::declared::{Column, Type};
 use crate::release::difference::{Unreadable, Verdict, cost, sentence};
+use crate::release::usage::Inserts;
 
 impl Pair<'_> {
     /// Gives `column` the type that `actual` can have now.
@@ -47,6 +48,7 @@ impl Pair<'_> {
         let replaces_type =
             has_labels && self.kind().has_named_enums() && self.situation.role == Role::Recorded;
         let delay = (self.delay_undoing(&needing, &column.name))
+            .or_else(|| self.delay_for_default(column, actual))
             .or_else(|| replaces_type.then(|| Verdict::Left("needs `doudou ddl sync`".to_owned())))
             .or_else(|| self.delay_for_view());
         let table = self.actual.full_name();
@@ -92,6 +94,19 @@ impl Pair<'_> {
             }
             _ => false,
         }
+    }
+
+    /// Keeps the wider type while the column may keep a default that the narrower one lacks.
+    fn delay_for_default(&self, column: &Column, actual: &Column) -> Option<Verdict> {
+        let default = actual.literal_default().filter(|own| self.capacity(column).lacks(own))?;
+        let name = &actual.name;
+        let omitting = self.users(name, |used| {
+            used.is_none_or(|used| used.is_nullable || used.inserts == Inserts::MayOmit)
+        });
+        let is_linked = self.links.iter().any(|link| link.reads(name) || link.writes(name))
+            || *name != column.name && !self.is_free(name, &column.name);
+        let reason = format!("follows when the default `{default}` is gone");
+        Verdict::waits(&omitting).or(is_linked.then_some(Verdict::Left(reason)))
     }
 
     pub(super) fn delay_for_view(&self) -> Option<Verdict> {

@@ -109,6 +109,35 @@ async fn a_column_stays_optional_while_a_foreign_key_clears_it() {
 }
 
 #[tokio::test]
+async fn a_type_stays_wide_enough_for_the_default_that_a_rename_keeps() {
+    let sized =
+        |fields, sizes| format!("{} #[derive(Value)] enum Size {{ {sizes} }}", item(fields));
+    let first = sized("size: Size, stock: i32", "Small");
+    let wide = sized(
+        r#"#[dd(default = "'Huge'")] size: Size, #[dd(default = 5000000000)] stock: i64"#,
+        "Small, Huge",
+    );
+    let renamed = sized(
+        r#"#[dd(rename_from = "size")] fit: Size, #[dd(rename_from = "stock")] units: i32"#,
+        "Small",
+    );
+    on_all(async |shop| {
+        shop.start("1.0", &first).await.unwrap();
+        shop.start("2.0", &wide).await.unwrap();
+        shop.expire("2.0").await;
+        remains(shop.start("3.0", &renamed).await, "the default `Huge`");
+        shop.run("INSERT INTO item (id, size, stock) VALUES (1, 'Small', 1)").await;
+        shop.run("INSERT INTO item (id, fit, units) VALUES (2, 'Small', 2)").await;
+
+        shop.expire("1.0").await;
+        shop.command(&renamed).await.unwrap();
+        shop.fails("INSERT INTO item (id, fit, units) VALUES (3, 'Huge', 3)").await;
+        shop.expect("units", &[1, 2]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_start_and_the_comparison_of_structs_agree() {
     let fields = r#"price: i32, name: String, #[dd(generated = "id * 2", stored)] twice: Option<i32>, size: Size"#;
     let old = item(fields) + "#[derive(Value)] enum Size { Small, Large }";

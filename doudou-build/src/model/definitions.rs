@@ -175,6 +175,8 @@ pub struct Field {
     pub aliases: Vec<String>,
     /// Whether the field or its struct has `#[serde(default)]`.
     pub(crate) has_default: bool,
+    /// Whether that default is known to be `None`.
+    pub(crate) defaults_to_null: bool,
     /// The default value, if it is known at build time.
     pub default: Option<Value>,
     /// The value of `#[example]`.

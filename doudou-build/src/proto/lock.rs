@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use protox::prost_reflect::{self as reflect, FieldDescriptor, FileDescriptor};
 
 use super::compile;
-use super::schema::{Definition, Field, Form, JSON_TEXT, Label, Numbered, Schema, signature};
+use super::schema::{Definition, Field, Form, Label, Numbered, Schema, TEXT_FORMATS, signature};
 use crate::diagnostics::Diagnostic;
 
 /// The start of a generated file.
@@ -102,10 +102,13 @@ impl Lock {
             let fields = message.fields().map(|field| {
                 let is_scalar =
                     !matches!(field.kind(), reflect::Kind::Message(_) | reflect::Kind::Enum(_));
-                let is_json =
-                    last_lines.get(field.path()).is_some_and(|line| line.ends_with(JSON_TEXT));
+                let line = last_lines.get(field.path()).unwrap_or(&"");
+                let format = TEXT_FORMATS
+                    .into_iter()
+                    .map(|(_, format)| format)
+                    .find(|format| line.ends_with(&format!("// {format} text")));
                 let signature =
-                    signature(&spell(&field), is_scalar && field.supports_presence(), is_json);
+                    signature(&spell(&field), is_scalar && field.supports_presence(), format);
                 live(field.number(), field.name(), signature)
             });
             let retired = message.reserved_ranges().zip(0..).map(|(range, index)| {
@@ -229,7 +232,8 @@ impl Lock {
             last += 1;
             field.number = last;
             if field.label != Label::Null
-                && let Some(gone) = old.iter().find(|gone| gone.signature == *signature)
+                && let Some(gone) =
+                    old.iter().find(|gone| is_compatible(&gone.signature, signature))
             {
                 let message = format!(
                     "`{}` gets a new gRPC number, and `{}` is removed",

@@ -251,7 +251,7 @@ impl<'a> Mapper<'a> {
         let (inner, options) = self.peel(&ty.ty);
         let default = default.as_ref().map(ToString::to_string);
         let is_empty = matches!(default.as_deref(), Some("[]" | "{}"));
-        let hides_null = !ty.never_null && default.is_some();
+        let hides_null = !ty.never_null && field.has_default && !field.defaults_to_null;
         match options {
             0 if is_empty && matches!(inner, Type::List(..) | Type::Map(..)) => {
                 self.plain(inner, *span, 0)
@@ -336,7 +336,7 @@ fn integer(Integer { bits, signed, .. }: Integer) -> Kind {
         (..=32, false) => Kind::Known("uint32", "Uint32"),
         (64, true) => Kind::Known("int64", "Int64"),
         (64, false) => Kind::Known("uint64", "Uint64"),
-        _ => Kind::Known("string", "Digits"),
+        _ => Kind::DIGITS,
     }
 }
 

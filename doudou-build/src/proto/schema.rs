@@ -126,6 +126,7 @@ impl Kind {
     pub(super) const STRING: Self = Self::Known("string", "String");
     pub(super) const BYTES: Self = Self::Known("bytes", "Base64");
     pub(super) const JSON: Self = Self::Known("string", "Json");
+    pub(super) const DIGITS: Self = Self::Known("string", "Digits");
     pub(super) const EMPTY: Self = Self::Known("google.protobuf.Empty", "Message(&EMPTY)");
     /// The kind of an enum's values.
     pub(super) const VALUE: Self = Self::Known("value", "");
@@ -140,12 +141,13 @@ pub(super) struct Numbered {
     pub(super) signature: String,
 }
 
-/// The comment after a field of [`Kind::JSON`].
-pub(super) const JSON_TEXT: &str = " // JSON text";
+/// The strings that hold another type. A comment after the field names it, and so locks it.
+pub(super) const TEXT_FORMATS: [(Kind, &str); 2] =
+    [(Kind::JSON, "JSON"), (Kind::DIGITS, "integer")];
 
-pub(super) fn signature(spelled: &str, is_optional: bool, is_json: bool) -> String {
-    [if is_optional { "optional " } else { "" }, spelled, if is_json { " (JSON)" } else { "" }]
-        .concat()
+pub(super) fn signature(spelled: &str, is_optional: bool, format: Option<&str>) -> String {
+    let format = format.map(|format| format!(" ({format})")).unwrap_or_default();
+    [if is_optional { "optional " } else { "" }, spelled, &format].concat()
 }
 
 impl Schema<'_> {
@@ -161,7 +163,15 @@ impl Schema<'_> {
         let is_scalar = matches!(field.kind, Kind::Known(name, _) if !name.contains('.'))
             && field.kind != Kind::VALUE;
         let is_optional = is_scalar && !matches!(field.label, Label::Plain | Label::Repeated);
-        signature(&self.spell(field), is_optional, field.kind == Kind::JSON)
+        signature(&self.spell(field), is_optional, self.text_format(field))
+    }
+
+    pub(super) fn text_format(&self, field: &Field) -> Option<&'static str> {
+        let value = match (field.label, field.kind) {
+            (Label::Map, Kind::Defined(entry)) => self.types[entry].fields[1].kind,
+            (_, kind) => kind,
+        };
+        TEXT_FORMATS.into_iter().find_map(|(kind, format)| (kind == value).then_some(format))
     }
 
     /// Returns the type of a field as the file spells it, without `optional`.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use heck::ToShoutySnakeCase;
 
 use super::lock::{Lock, MARKER};
-use super::schema::{Definition, Field, Form, JSON_TEXT, Kind, Label, Numbered, Rpc, Schema};
+use super::schema::{Definition, Field, Form, Label, Numbered, Rpc, Schema};
 use crate::model::{Place, Service};
 
 pub(super) fn emit(service: &Service, schema: &Schema<'_>, lock: &Lock) -> String {
@@ -121,7 +121,8 @@ fn definition(schema: &Schema<'_>, own: &Definition) -> String {
 fn field(schema: &Schema<'_>, field: &Field) -> String {
     let Field { name, number, docs, .. } = field;
     let docs = comment(docs);
-    let note = if field.kind == Kind::JSON { JSON_TEXT } else { "" };
+    let note =
+        schema.text_format(field).map(|format| format!(" // {format} text")).unwrap_or_default();
     let label =
         if matches!(field.label, Label::Optional | Label::OrNull) { "optional " } else { "" };
     let options = if field.deprecated { " [deprecated = true]" } else { "" };

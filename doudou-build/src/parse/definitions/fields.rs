@@ -278,6 +278,7 @@ impl Types<'_> {
             deprecated: inspect::is_deprecated(&field.attrs),
             flatten: serde.flatten.is_some(),
             has_default: default.is_some(),
+            defaults_to_null: is_option && matches!(serde.default, Some(Default::Type)),
             aliases: serde.aliases,
             default: None,
             example: self.read_example(module, &field.attrs),

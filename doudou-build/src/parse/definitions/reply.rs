@@ -233,6 +233,7 @@ impl Types<'_> {
             required: !matches!(ty.ty, Type::Option(_)),
             always_written: false,
             has_default: false,
+            defaults_to_null: false,
             write_only: false,
             read_only: false,
             flatten: false,

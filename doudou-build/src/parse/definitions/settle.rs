@@ -228,7 +228,9 @@ impl Types<'_> {
         for field in &mut fields.fields {
             if let Some(source) = self.defaults.remove(&field.span) {
                 // `null` is the implicit default of an `Option`.
-                field.default = self.default_value(&source).filter(|value| !value.is_null());
+                let default = self.default_value(&source);
+                field.defaults_to_null = default == Some(serde_json::Value::Null);
+                field.default = default.filter(|value| !value.is_null());
                 // Other instantiations of a generic type share the field.
                 self.defaults.insert(field.span, source);
             }

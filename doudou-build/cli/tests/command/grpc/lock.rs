@@ -164,3 +164,34 @@ fn a_bad_merge_or_another_type_fails_and_leaves_the_file() {
     folder.replace(PROTO, "bool c = 3;", "");
     assert_has(&build(&folder).unwrap(), &["bool c = 2;"]);
 }
+
+#[test]
+fn a_change_that_keeps_the_wire_type_is_noticed() {
+    let folder = project(
+        r#"#[put("/items/{id}")] async fn set(&self, id: u32, item: Item) -> Result<()>;"#,
+        "pub struct Item { pub a: String, pub b: std::collections::BTreeMap<u8, u128> }",
+    );
+    folder.write(PROTO, "");
+    build(&folder).unwrap();
+    let source = folder.read(SOURCE);
+    for (edited, error) in [
+        (source.replace("String", "u128"), "`string (integer)`"),
+        (source.replace("u128", "String"), "was `map<uint32, string> (integer)`"),
+        (source.replace("id", "key").replace("u32", "u64"), "`key` gets a new gRPC number"),
+    ] {
+        folder.write(SOURCE, &edited);
+        assert_has(&build(&folder).expect_err(error), &[error]);
+    }
+}
+
+#[test]
+fn none_can_be_sent_where_the_default_may_be_another_value() {
+    let folder = project(
+        "async fn add(&self, item: Item) -> Result<()>;",
+        r#"pub struct Item { #[serde(default)] pub a: Option<u32>, #[serde(default = "pid")] pub b: Option<u32> }"#,
+    );
+    let function = "fn pid() -> Option<u32> { Some(std::process::id()) }";
+    folder.write(SOURCE, &(folder.read(SOURCE) + function));
+    folder.write(PROTO, "");
+    assert_has(&build(&folder).unwrap(), &["optional uint32 a = 1;", "b_null = 3;"]);
+}

@@ -103,6 +103,12 @@ impl Protocols {
         let mut request = http::Request::new(body.map_err(io::Error::other as fn(_) -> _));
         *request.method_mut() = Method::POST;
         *request.headers_mut() = headers;
+        // connectrpc knows media types only in lower case.
+        if let Some(media) = request.headers_mut().get_mut(http::header::CONTENT_TYPE)
+            && let Ok(lower) = media.as_bytes().to_ascii_lowercase().try_into()
+        {
+            *media = lower;
+        }
         match target {
             Target::Reflection => *request.uri_mut() = Uri::from_static("/both"),
             _ if target.is_stream() => *request.uri_mut() = Uri::from_static("/stream"),

@@ -140,7 +140,9 @@ async fn only_a_listed_origin_may_call_and_read_the_status() {
             .header("access-control-request-method", "POST")
             .header("access-control-request-headers", "content-type,x-grpc-web");
         let connect = to("POST", "Form").header("content-type", "application/json").body("{");
-        for request in [preflight, web("Form"), web("Count"), web("Admin"), web("Unknown"), connect]
+        let cut = web("Form").body(vec![0]);
+        for request in
+            [preflight, web("Form"), web("Count"), web("Admin"), web("Unknown"), connect, cut]
         {
             let response = request.header("origin", origin).send().await.unwrap();
             let header =

@@ -4,6 +4,8 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
+use futures_util::stream::{self, StreamExt as _};
+use http_body_util::{BodyStream, Empty, StreamBody};
 use reqwest::RequestBuilder;
 use tonic::Code;
 
@@ -37,6 +39,22 @@ async fn the_server_ends_a_stream_at_its_deadline() {
     let sink = Sink::start(&[]);
     let endless = sink.rpc("Count", r#"{"then":"THEN_WAIT"}"#).header("grpc-timeout", "1S");
     endless.call().await.is(Code::DeadlineExceeded);
+}
+
+#[tokio::test]
+async fn the_deadline_also_ends_a_message_that_never_arrives() {
+    let sink = Sink::start(&[("GDD_READ_TIMEOUT", "1h")]);
+    let silence = BodyStream::new(Empty::<&[u8]>::new()).chain(stream::pending());
+    let request = sink.rpc("Answer", "{}").body(reqwest::Body::wrap(StreamBody::new(silence)));
+    request.header("grpc-timeout", "100m").call().await.is(Code::DeadlineExceeded);
+}
+
+#[tokio::test]
+async fn the_case_of_a_content_type_is_ignored() {
+    let sink = Sink::start(&[]);
+    let request = sink.http("POST", "/sink.v1.SinkService/Answer").body(r#"{"status":201}"#);
+    let response = request.header("content-type", "Application/JSON").send().await.unwrap();
+    assert_eq!(response.status(), 200);
 }
 
 #[tokio::test]

@@ -50,6 +50,27 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 ///
 /// Errors in the trait are reported at their source location.
 ///
+/// # Examples
+///
+/// Attributes decide who reaches a method, and by which protocol:
+///
+/// ```
+/// # use doudou_macros::service;
+/// # type Result<T> = std::io::Result<T>;
+/// #[service]
+/// pub trait Stock {
+///     /// Is public at the workspace's address, and a tool for assistants.
+///     #[expose]
+///     #[tool]
+///     async fn get_price(&self, book: u64) -> Result<u64>;
+///
+///     /// Answers only the service `orders`, and has no gRPC method.
+///     #[callers("orders")]
+///     #[grpc(skip)]
+///     async fn get_cost(&self, book: u64) -> Result<u64>;
+/// }
+/// ```
+///
 /// # The work limit of decoding
 ///
 /// serde tries the variants of an untagged enum in order. If two variants read the same nested

@@ -40,16 +40,14 @@ impl Capacity {
         }
     }
 
-    /// Whether it is known to lack the value of a literal.
-    pub(crate) fn lacks(&self, literal: &str) -> bool {
+    /// Whether it is known to hold the value of a literal.
+    pub(crate) fn holds_literal(&self, literal: &str) -> bool {
         match self {
             Self::Integer(min, max) => (literal.parse::<i128>())
-                .is_ok_and(|number| number < i128::from(*min) || number > i128::from(*max)),
-            Self::Decimal(whole, _) => (literal.parse::<f64>())
-                .is_ok_and(|number| number.abs() >= 10_f64.powf(f64::from(*whole))),
-            Self::Text(length) => literal.chars().count() as u64 > *length,
-            Self::Labels(labels) => labels.iter().all(|label| label != literal),
-            Self::Sized(..) | Self::Other(_) => false,
+                .is_ok_and(|number| (i128::from(*min)..=i128::from(*max)).contains(&number)),
+            Self::Text(length) => literal.chars().count() as u64 <= *length,
+            Self::Labels(labels) => labels.iter().any(|label| label == literal),
+            Self::Decimal(..) | Self::Sized(..) | Self::Other(_) => false,
         }
     }
 

@@ -96,16 +96,21 @@ impl Pair<'_> {
         }
     }
 
-    /// Keeps the wider type while the column may keep a default that the narrower one lacks.
+    /// Keeps the wider type while the column may keep a default that the narrower one might lack.
     fn delay_for_default(&self, column: &Column, actual: &Column) -> Option<Verdict> {
-        let default = actual.literal_default().filter(|own| self.capacity(column).lacks(own))?;
+        let fits = |literal: String| self.capacity(column).holds_literal(&literal);
+        if !actual.has_default() || actual.literal_default().is_some_and(fits) {
+            return None;
+        }
         let name = &actual.name;
         let omitting = self.users(name, |used| {
             used.is_none_or(|used| used.is_nullable || used.inserts == Inserts::MayOmit)
         });
         let is_linked = self.links.iter().any(|link| link.reads(name) || link.writes(name))
             || *name != column.name && !self.is_free(name, &column.name);
-        let reason = format!("follows when the default `{default}` is gone");
+        let reason =
+            "the present default may not fit; follows when the column's other change is finished"
+                .to_owned();
         Verdict::waits(&omitting).or(is_linked.then_some(Verdict::Left(reason)))
     }
 

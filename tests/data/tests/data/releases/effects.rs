@@ -125,7 +125,7 @@ async fn a_type_stays_wide_enough_for_the_default_that_a_rename_keeps() {
         shop.start("1.0", &first).await.unwrap();
         shop.start("2.0", &wide).await.unwrap();
         shop.expire("2.0").await;
-        remains(shop.start("3.0", &renamed).await, "the default `Huge`");
+        remains(shop.start("3.0", &renamed).await, "the present default may not fit");
         shop.run("INSERT INTO item (id, size, stock) VALUES (1, 'Small', 1)").await;
         shop.run("INSERT INTO item (id, fit, units) VALUES (2, 'Small', 2)").await;
 

@@ -213,7 +213,8 @@ impl Lock {
                 let fits = |known: &Numbered| {
                     has_name(known) && is_compatible(&known.signature, signature)
                 };
-                let known = match (old.iter().position(has_name), retired.iter().rposition(fits)) {
+                let earlier = retired.iter().rposition(fits).or(retired.iter().rposition(has_name));
+                let known = match (old.iter().position(has_name), earlier) {
                     (Some(index), _) => old.remove(index),
                     (None, Some(index)) => retired.remove(index),
                     (None, None) => continue,
@@ -232,8 +233,10 @@ impl Lock {
             last += 1;
             field.number = last;
             if field.label != Label::Null
-                && let Some(gone) =
-                    old.iter().find(|gone| is_compatible(&gone.signature, signature))
+                && let Some(gone) = old
+                    .iter()
+                    .find(|gone| is_compatible(&gone.signature, signature))
+                    .or(old.first().filter(|_| field.is_nameless))
             {
                 let message = format!(
                     "`{}` gets a new gRPC number, and `{}` is removed",
@@ -279,7 +282,7 @@ impl Lock {
                 "`{parent}.{name}` was `{old}`; as `{new}`, gRPC callers would confuse zero and no value"
             );
             return Diagnostic::error(message, *span, "").with_help(format!(
-                "add a field with another name instead, or accept that by writing `{new}` in {}",
+                "add a field with another name instead, or accept that by adding or deleting its `optional` in {}",
                 self.path.display()
             ));
         }

@@ -177,11 +177,15 @@ fn a_change_that_keeps_the_wire_type_is_noticed() {
     for (edited, error) in [
         (source.replace("String", "u128"), "`string (integer)`"),
         (source.replace("u128", "String"), "was `map<uint32, string> (integer)`"),
-        (source.replace("id", "key").replace("u32", "u64"), "`key` gets a new gRPC number"),
+        (source.replace("id", "key").replace("u32", "i64"), "`key` gets a new gRPC number"),
     ] {
         folder.write(SOURCE, &edited);
         assert_has(&build(&folder).expect_err(error), &[error]);
     }
+    folder.write(SOURCE, &source.replace("pub a: String,", ""));
+    build(&folder).unwrap();
+    folder.write(SOURCE, &source.replace("String", "Option<String>"));
+    assert_has(&build(&folder).unwrap_err(), &["confuse zero and no value"]);
 }
 
 #[test]

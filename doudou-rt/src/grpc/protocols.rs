@@ -4,7 +4,6 @@
 
 use std::io;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
 use bytes::Bytes;
 use connectrpc::dispatcher::{
@@ -45,7 +44,6 @@ impl Target {
 
 /// A call without its protocol.
 pub(crate) struct Received {
-    pub(crate) deadline: Option<Instant>,
     pub(crate) format: CodecFormat,
     pub(crate) message: Bytes,
 }
@@ -103,12 +101,6 @@ impl Protocols {
         let mut request = http::Request::new(body.map_err(io::Error::other as fn(_) -> _));
         *request.method_mut() = Method::POST;
         *request.headers_mut() = headers;
-        // connectrpc knows media types only in lower case.
-        if let Some(media) = request.headers_mut().get_mut(http::header::CONTENT_TYPE)
-            && let Ok(lower) = media.as_bytes().to_ascii_lowercase().try_into()
-        {
-            *media = lower;
-        }
         match target {
             Target::Reflection => *request.uri_mut() = Uri::from_static("/both"),
             _ if target.is_stream() => *request.uri_mut() = Uri::from_static("/stream"),
@@ -154,7 +146,7 @@ async fn call(
     message: Bytes,
     format: CodecFormat,
 ) -> Result<Reply, ConnectError> {
-    handler(&context)?.call(Received { deadline: context.deadline(), format, message }).await
+    handler(&context)?.call(Received { format, message }).await
 }
 
 fn encoded(messages: Messages) -> EncodedStream {

@@ -36,6 +36,15 @@ impl Unary {
     }
 }
 
+/// Returns the deadline of a call in any protocol. connectrpc starts its clock only after the upload.
+pub(crate) fn deadline(headers: &HeaderMap) -> Option<Instant> {
+    let time = match headers.get("connect-timeout-ms") {
+        Some(millis) => Duration::from_millis(millis.to_str().ok()?.parse().ok()?),
+        None => timeout(headers.get("grpc-timeout")?)?,
+    };
+    Instant::now().checked_add(time)
+}
+
 /// Reads a number and its unit, as "gRPC over HTTP2" defines them.
 fn timeout(value: &HeaderValue) -> Option<Duration> {
     let (unit, digits) = value.as_bytes().split_last()?;

@@ -44,9 +44,11 @@ async fn the_server_ends_a_stream_at_its_deadline() {
 #[tokio::test]
 async fn the_deadline_also_ends_a_message_that_never_arrives() {
     let sink = Sink::start(&[("GDD_READ_TIMEOUT", "1h")]);
-    let silence = BodyStream::new(Empty::<&[u8]>::new()).chain(stream::pending());
-    let request = sink.rpc("Answer", "{}").body(reqwest::Body::wrap(StreamBody::new(silence)));
-    request.header("grpc-timeout", "100m").call().await.is(Code::DeadlineExceeded);
+    for name in ["Answer", "Count"] {
+        let silence = BodyStream::new(Empty::<&[u8]>::new()).chain(stream::pending());
+        let request = sink.rpc(name, "{}").body(reqwest::Body::wrap(StreamBody::new(silence)));
+        request.header("grpc-timeout", "100m").call().await.is(Code::DeadlineExceeded);
+    }
 }
 
 #[tokio::test]
@@ -55,6 +57,8 @@ async fn the_case_of_a_content_type_is_ignored() {
     let request = sink.http("POST", "/sink.v1.SinkService/Answer").body(r#"{"status":201}"#);
     let response = request.header("content-type", "Application/JSON").send().await.unwrap();
     assert_eq!(response.status(), 200);
+    let unknown = sink.http("POST", "/sink.v1.SinkService/Unknown");
+    unknown.header("content-type", "Application/GRPC").call().await.is(Code::Unimplemented);
 }
 
 #[tokio::test]

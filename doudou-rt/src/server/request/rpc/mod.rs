@@ -5,6 +5,7 @@ mod method;
 use std::future::ready;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Instant;
 
 use connectrpc::ConnectError;
 use futures_util::StreamExt as _;
@@ -38,9 +39,9 @@ impl Steps {
         let endpoint = shared.rpcs.as_ref()?;
         let path = request.uri().path();
         let unknown = || {
-            let is_grpc =
-                request.headers().get(CONTENT_TYPE)?.as_bytes().starts_with(b"application/grpc");
-            (is_grpc
+            let grpc = b"application/grpc";
+            let start = request.headers().get(CONTENT_TYPE)?.as_bytes().get(..grpc.len())?;
+            (start.eq_ignore_ascii_case(grpc)
                 && shared.fallback.is_none()
                 && shared.pipeline.index(request.method(), path).is_none())
             .then_some(Target::Unknown)
@@ -52,7 +53,7 @@ impl Steps {
     #[inline(never)]
     pub(super) fn call_rpc(
         &self,
-        request: Request,
+        mut request: Request,
         endpoint: Arc<Endpoint>,
         target: Target,
     ) -> Exchange {
@@ -65,13 +66,20 @@ impl Steps {
                 shortcut(bridge, body, endpoint, rpc, call)
             });
         }
+        // connectrpc knows media types only in lower case.
+        if let Some(media) = request.headers_mut().get_mut(CONTENT_TYPE)
+            && let Ok(lower) = media.as_bytes().to_ascii_lowercase().try_into()
+        {
+            *media = lower;
+        }
+        let deadline = unary::deadline(request.headers());
         let refusal = match target {
             Target::Reflection => self.reflection_refusal(&request),
             Target::Unknown => Some(Problem::new(404).with_detail("the server has no such method")),
             _ => None,
         };
         Bridge::serve(self, request, move |bridge, body| {
-            Caller { bridge, endpoint, target }.answer(body, refusal)
+            Caller { bridge, endpoint, target, deadline }.answer(body, refusal)
         })
     }
 
@@ -106,7 +114,7 @@ async fn shortcut(
     rpc: &'static Rpc,
     Unary { deadline }: Unary,
 ) -> Response {
-    let caller = |bridge| Caller { bridge, endpoint, target: Target::Method(rpc) };
+    let caller = |bridge| Caller { bridge, endpoint, target: Target::Method(rpc), deadline };
     let bytes = match before(deadline, pin!(codec::collect(&mut body, u64::MAX))).await {
         Some(Ok(bytes)) => bytes,
         Some(Err(rejection)) => {
@@ -134,6 +142,7 @@ struct Caller {
     bridge: Bridge,
     endpoint: Arc<Endpoint>,
     target: Target,
+    deadline: Option<Instant>,
 }
 
 impl Caller {
@@ -146,9 +155,11 @@ impl Caller {
         }
         // connectrpc would report the server's limits as internal errors.
         if refusal.is_none() && !matches!(self.target, Target::Reflection) {
-            match codec::collect(&mut body, u64::MAX).await {
-                Ok(bytes) => body = bytes.into(),
-                Err(rejection) => refusal = Some(rejection.into_problem()),
+            let upload = before(self.deadline, pin!(codec::collect(&mut body, u64::MAX))).await;
+            match upload {
+                Some(Ok(bytes)) => body = bytes.into(),
+                Some(Err(rejection)) => refusal = Some(rejection.into_problem()),
+                None => refusal = Some(late()),
             }
         }
         if let Some(problem) = refusal {
@@ -181,11 +192,11 @@ impl Caller {
 impl Handler for Caller {
     fn call(self: Box<Self>, received: Received) -> BoxFuture<Result<Reply, ConnectError>> {
         Box::pin(async move {
-            let Self { bridge, endpoint, target } = *self;
+            let Self { bridge, endpoint, target, deadline } = *self;
             let codec = endpoint.codec(bridge.head.uri.path(), received.format);
             let message = codec.request(received.message);
             if let Target::Method(rpc) = target {
-                return codec.reply(method::call(bridge, rpc, message, received.deadline).await?);
+                return codec.reply(method::call(bridge, rpc, message, deadline).await?);
             }
             // Like the probes of HTTP, these pass no layer.
             let message = message.map_err(|problem| status::of_problem(None, &problem))?;

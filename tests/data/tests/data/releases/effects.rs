@@ -130,8 +130,9 @@ async fn a_type_stays_wide_enough_for_the_default_that_a_rename_keeps() {
         shop.run("INSERT INTO item (id, fit, units) VALUES (2, 'Small', 2)").await;
 
         shop.expire("1.0").await;
-        shop.command(&renamed).await.unwrap();
-        shop.fails("INSERT INTO item (id, fit, units) VALUES (3, 'Huge', 3)").await;
+        let rest = shop.command(&renamed).await.unwrap();
+        assert!(rest.lines().all(|line| line.contains("--allow-data-loss")), "{rest}");
+        assert!(!shop.has("size").await);
         shop.expect("units", &[1, 2]).await;
     })
     .await;

@@ -36,6 +36,8 @@ FACADES = {
     "sqlx_sqlite": "sqlx::sqlite",
     "tracing_core": "tracing",
 }
+# Crates of which users see only what doudou-rt exports.
+NESTED = ("doudou_cluster", "doudou_context", "doudou_jobs")
 PRELUDE = "Box Clone Copy Default Eq From Into Option Ord PartialEq PartialOrd Send String Sync Vec"
 # Unstable traits, and auto traits that are not part of the promise.
 IGNORED = "Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone UnsafeUnpin UnwindSafe"
@@ -61,7 +63,16 @@ class Crate:
         self.json = json.loads(Path(file).read_text())
         root = self.item(self.json["root"])
         self.name, self.exports, self.public, self.self_type = root["name"], [], {}, "Self"
+        # The public paths of other crates' items, by their crate and name.
+        self.lent = {}
         self.visit(root, self.name)
+
+    def narrow_to(self, runtime):
+        """Keeps only the items that the runtime exports, under its paths."""
+        paths = {key: runtime.lent.get((self.name, self.item(key)["name"])) for key in self.public}
+        self.public = {key: path for key, path in paths.items() if path}
+        self.exports = []
+        self.lent = runtime.lent
 
     def item(self, key):
         return self.json["index"].get(str(key))
@@ -81,6 +92,8 @@ class Crate:
                 self.visit(item, f"{prefix}::{name}")
             elif item:
                 self.public.setdefault(item["id"], f"{prefix}::{name}")
+            elif origin := self.json["paths"].get(str(use["id"])):
+                self.lent.setdefault((origin["path"][0], name), f"{prefix}::{name}")
 
     def path(self, path):
         return self.path_name(path["id"]) + self.arguments(path["args"])
@@ -95,6 +108,8 @@ class Crate:
         # The runtime doesn't export this error, and the tests don't depend on `time`.
         if name == "StartError" or crate == "time":
             raise Unnameable
+        if crate == "doudou_jobs" and (crate, name) in self.lent:
+            return self.lent[crate, name]
         if crate in ("alloc", "core", "std"):
             return name if name in PRELUDE.split() else f"std::{modules[0]}::{name}"
         if crate == "tokio" and modules[0] == "sync":
@@ -253,10 +268,13 @@ def implement(crate, path, trait):
     return f"{{ struct Own<T>(T); {header} {{ {' '.join(methods)} }} }}"
 
 
-def use_impls(crate, keys):
+def use_impls(crate, definition):
     traits = {}
-    for block in (crate.item(key)["inner"]["impl"] for key in keys):
+    for block in (crate.item(key)["inner"]["impl"] for key in definition["impls"]):
         trait, generics = block["trait"], block["generics"]
+        if block["is_synthetic"]:
+            # rustdoc omits the type's own bounds from the implementation of an auto trait.
+            generics = generics | {"params": definition["generics"]["params"]}
         if block["blanket_impl"] or block["is_negative"]:
             continue
         if trait and trait["path"].split("::")[-1] in IGNORED.split():
@@ -291,7 +309,7 @@ def use_item(crate, path, item, *outer):
         elif kind == "trait" and value["items"]:
             yield implement(crate, path, value)
         elif kind in ("struct", "enum"):
-            yield from use_impls(crate, value["impls"])
+            yield from use_impls(crate, value)
             yield destructure(crate, path, item)
     except Unnameable:
         print(f"signature not checked: {path}", file=sys.stderr)
@@ -305,7 +323,10 @@ def exported(line):
 
 
 def main(output, *files):
-    for crate in map(Crate, files):
+    crates = {crate.name: crate for crate in map(Crate, files)}
+    for crate in crates.values():
+        if crate.name in NESTED:
+            crate.narrow_to(crates["doudou_rt"])
         lines = [f"use {path} as _;" for path in sorted(set(crate.exports))]
         for key, path in sorted(crate.public.items(), key=lambda it: it[1]):
             lines += filter(None, use_item(crate, path, crate.item(key)))

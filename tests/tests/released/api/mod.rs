@@ -5,7 +5,10 @@
 
 fn uses() {
     include!("doudou_build.rs.in");
+    include!("doudou_cluster.rs.in");
+    include!("doudou_context.rs.in");
     include!("doudou_db.rs.in");
     include!("doudou_ddl.rs.in");
+    include!("doudou_jobs.rs.in");
     include!("doudou_rt.rs.in");
 }

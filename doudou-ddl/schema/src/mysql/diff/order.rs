@@ -198,8 +198,8 @@ pub(super) fn plan(
 }
 
 /// Whether a foreign key must be added after its own table's `ALTER TABLE`. MySQL 9 crashes if the
-/// same statement renames one of its columns. MariaDB needs the index of a self-reference to exist
-/// already, and both servers need its referenced columns to have their new type.
+/// same statement renames one of its columns. A self-reference needs its index to exist already,
+/// and its referenced columns to have their new type.
 fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
     let TablePlan::Existing(pair, delta) = entry else { return false };
     let itself = key.table == pair.desired.name && key.database.is_none();
@@ -215,7 +215,7 @@ fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
     };
     let is_touched = |name: &String| delta.touched.contains(&name.to_lowercase());
     let is_new = other_engine || !indexes.any(leads);
-    itself && (pair.server.is_mariadb() && is_new || key.references.iter().any(is_touched))
+    itself && (is_new || key.references.iter().any(is_touched))
 }
 
 /// Maps each table's new name to its renamed and its original definition.

@@ -201,3 +201,12 @@ async fn partitions_made_at_run_time_follow_their_parent_and_are_not_pruned() {
         assert!(error.contains("under a new name"), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_table_is_not_renamed_to_the_name_of_an_index() {
+    let database = servers()[0].database("namesake").await;
+    database.run("CREATE TABLE t (id int PRIMARY KEY); CREATE INDEX u ON t (id)").await.unwrap();
+    let renamed = tables(r#"#[dd(rename_from = "t")] pub struct U { #[dd(pk)] id: i32 }"#);
+    let error = apply(&mut connect(&database.url).await, &renamed, &[]).await.unwrap_err();
+    assert!(error.to_string().contains("an index has its new name"), "{error}");
+}

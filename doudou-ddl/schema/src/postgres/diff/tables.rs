@@ -6,7 +6,7 @@ use super::Diff;
 use super::dependents::{Needed, forbidden};
 use super::rows::count_where;
 use super::step::{Slot, Step, change};
-use crate::plan::{Allow, Kept, Object, Risk, Sign, TableLock, Work, wording};
+use crate::plan::{Allow, Conflict, Kept, Object, Risk, Sign, TableLock, Work, wording};
 use crate::postgres::model::{Name, Oid, Parameters, Role, Table, write};
 use crate::postgres::names::{identifier, string};
 
@@ -30,9 +30,19 @@ impl Diff<'_> {
 
     pub(super) fn rename_tables(&mut self) {
         let existing = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
+        let all = existing.clone().chain(&self.compared.dropped);
+        let indexes =
+            BTreeSet::from_iter(all.flat_map(|table| {
+                table.indexes.iter().map(|index| table.name.beside(&index.name))
+            }));
         let by_label: HashMap<_, _> = existing.map(|old| (self.label(&old.stored), old)).collect();
         for rename in &self.compared.matched.renames {
             let old = by_label[&rename.from];
+            if indexes.contains(&old.name) {
+                let message =
+                    "an index has its new name: first rename or remove that index".to_owned();
+                self.conflicts.push(Conflict { table: rename.from.clone(), message });
+            }
             let sql =
                 format!("ALTER TABLE {} RENAME TO {}", old.stored, identifier(&old.name.name));
             let renamed =

@@ -86,7 +86,8 @@ impl Bench {
         let sql = format!(
             "SELECT relname || ': ' || part FROM pg_class JOIN (
                SELECT attrelid, concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull,
-                   attcollation, attidentity, attgenerated, pg_get_expr(adbin, adrelid))
+                   attcollation, attidentity, attgenerated,
+                   regexp_replace(pg_get_expr(adbin, adrelid), '([.][0-9]*[1-9])0+$', '\\1'))
                  FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
                  WHERE attnum > 0 AND NOT attisdropped
                UNION SELECT indrelid, indisunique || split_part(pg_get_indexdef(indexrelid), 'USING', 2)
@@ -129,7 +130,7 @@ impl Bench {
             for field in table.columns.iter().filter(|field| field.generated.is_none()) {
                 let name = identifier(&field.name);
                 let text = if field.ty == Type::Bytes {
-                    format!("encode({name}, 'escape')")
+                    format!("encode({name}::text::bytea, 'escape')")
                 } else {
                     format!("encode(convert_to({name}::text, 'UTF8'), 'escape')")
                 };
@@ -251,8 +252,17 @@ fn compare(was: &Values, now: &Values, tables: &[Table]) -> Result<(), String> {
         for field in &table.columns {
             let Some(found) = now.get(&(table.name.clone(), field.name.clone())) else { continue };
             let mut sources = Vec::new();
-            for owner in table.renamed_from.iter().chain([&table.name]) {
-                let names = field.renamed_from.iter().chain([&field.name]);
+            // The values of a name that is taken anew have gone with the rename.
+            let own_table = Some(&table.name).filter(|name| {
+                table.renamed_from.is_some()
+                    || tables.iter().all(|other| other.renamed_from.as_ref() != Some(name))
+            });
+            let own_name = Some(&field.name).filter(|name| {
+                field.renamed_from.is_some()
+                    || table.columns.iter().all(|other| other.renamed_from.as_ref() != Some(name))
+            });
+            for owner in table.renamed_from.iter().chain(own_table) {
+                let names = field.renamed_from.iter().chain(own_name);
                 sources.extend(names.filter_map(|name| was.get(&(owner.clone(), name.clone()))));
             }
             if !sources.is_empty() && !sources.contains(&found) {
@@ -319,7 +329,8 @@ async fn random_pairs_keep_their_properties() {
     let mut bench = Bench::new().await;
     let mut options = Options::default();
     options.prune = true;
-    for seed in 0..soak().unwrap_or(12) {
+    let first = std::env::var("DOUDOU_SEED").map_or(0, |seed| seed.parse().unwrap());
+    for seed in first..first + soak().unwrap_or(12) {
         let database = server::servers()[0].database("repeated").await;
         let mut source = open(&database).await;
         let server = source.server().clone();

@@ -123,7 +123,14 @@ async fn a_pooler_is_detected_and_drops_no_setting_unnoticed() {
     };
     for port in [strict.port, lenient.port] {
         assert!(connect(&url(port, "schema=public")).await.unwrap().is_pooled);
-        refused(&url(port, "schema=app"), "SET search_path = \"app\"").await;
+        // A current PgBouncer passes the search path on.
+        let with_schema = url(port, "schema=app");
+        if connect(&with_schema).await.is_ok() {
+            assert_eq!(ask(&url(port, ""), "SELECT current_schema()").await, "public");
+            assert_eq!(ask(&with_schema, "SELECT current_schema()").await, "app");
+        } else {
+            refused(&with_schema, "SET search_path = \"app\"").await;
+        }
         refused(&url(port, "options=-c%20work_mem%3D5MB"), "ALTER ROLE").await;
         refused(&url(port, "password=wrong"), "check the password").await;
     }

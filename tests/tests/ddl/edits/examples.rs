@@ -173,3 +173,24 @@ async fn an_embedded_struct_changes_when_its_tables_agree() {
         project.run("check").ended(0);
     }
 }
+
+#[tokio::test]
+async fn one_reverse_declares_an_index_that_a_foreign_key_no_longer_implies() {
+    let structs = r#"table struct Shelf { #[dd(pk)] id: i32 }
+        table #[dd(foreign_key(name = "own", columns(shelf), references(Shelf(id))))]
+        struct Book { #[dd(pk)] id: i32, shelf: i32 }"#;
+    for change in ["ADD KEY pair (shelf, id)", "DROP FOREIGN KEY own"] {
+        for mut project in Project::on("ma").await {
+            let tables = "CREATE TABLE north_shelf (id int PRIMARY KEY);
+                CREATE TABLE north_book (id int PRIMARY KEY, shelf int NOT NULL, KEY own (shelf),
+                    CONSTRAINT own FOREIGN KEY (shelf) REFERENCES north_shelf (id))";
+            project.sql(tables).await.unwrap();
+            declare(&project, structs);
+            project.run("sync").ended(0);
+            project.sql(&format!("ALTER TABLE north_book {change}")).await.unwrap();
+            project.run("sync -r").ended(0);
+            project.run("sync -r --dry-run").ended(0).prints("nothing to do");
+            project.run("check").ended(0);
+        }
+    }
+}

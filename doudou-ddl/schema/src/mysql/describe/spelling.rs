@@ -133,11 +133,28 @@ impl Comparison<'_> {
         };
         table.indexes.retain(|index| !differs(&index.name));
         let mut added = fresh.clone();
-        added
-            .indexes
-            .retain(|index| self.actual.index(&index.name).is_some() && differs(&index.name));
+        added.indexes.retain(|index| {
+            self.actual
+                .index(&index.name)
+                .is_some_and(|actual| differs(&index.name) || self.is_no_longer_implied(actual))
+        });
         fresh::omit_index_names(&mut added);
         table.indexes.append(&mut added.indexes);
+    }
+
+    /// Whether the struct has an index only through a foreign key, which is gone or has got another.
+    fn is_no_longer_implied(&self, index: &Index) -> bool {
+        let has_key =
+            |table: &Table| table.foreign_keys.iter().any(|key| index.columns().eq(&key.columns));
+        let replaces = |other: &Index| {
+            other.name != index.name
+                && other.columns().take(index.columns().count()).eq(index.columns())
+        };
+        let has_other =
+            |table: &Table| table.primary_key.iter().chain(&table.indexes).any(replaces);
+        self.declared.indexes.iter().all(|own| !same_name(&own.name, &index.name))
+            && has_key(self.meant)
+            && (!has_key(self.actual) || has_other(self.actual) && !has_other(self.meant))
     }
 
     fn foreign_keys(&self, table: &mut declared::Table, fresh: &declared::Table) {

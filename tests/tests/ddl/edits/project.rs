@@ -176,7 +176,10 @@ impl Project {
         let mut tables = BTreeMap::<_, Vec<_>>::new();
         for row in self.query(&columns).await.unwrap() {
             let [Some(table), Some(column)] = &*row else { panic!("{row:?}") };
-            tables.entry(table.clone()).or_default().push(column.clone());
+            // On MariaDB, such a column is part of a partial index.
+            if !column.starts_with("doudou_where_") {
+                tables.entry(table.clone()).or_default().push(column.clone());
+            }
         }
         let mut values = Values::new();
         for (table, columns) in tables.iter().filter(|(table, _)| table.starts_with(PREFIX)) {

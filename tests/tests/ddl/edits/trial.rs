@@ -194,6 +194,10 @@ impl Trial {
                 expected.remove(&key(&column));
             }
             _ if !before.contains(&field) => return Ok(()),
+            // The attribute would keep the column's name.
+            _ if before.to_lowercase().contains(&format!("sqlx(rename = {column:?})")) => {
+                return Ok(());
+            }
             _ => {
                 let new = self.name();
                 let text = rename_uses(&before, &column, &new);

@@ -169,5 +169,6 @@ fn a_newcomer_compiles_one_driver_and_little_twice() {
     assert_eq!(compiled_twice(&folder, ""), ["doudou-schema"]);
 
     let command = format!("--locked --manifest-path '{}/Cargo.toml'", env!("CARGO_MANIFEST_DIR"));
-    assert_eq!(compiled_twice(&folder, &command), [""; 0]);
+    // The macros of protox need these with other features.
+    assert_eq!(compiled_twice(&folder, &command), ["either", "regex-automata"]);
 }

@@ -16,7 +16,7 @@ impl chat_server::Chat for Loud {
     }
 }
 
-/// Calls somebody else's service.
+/// Calls another gRPC service.
 pub async fn ask(url: String, text: String) -> doudou_rt::Result<Option<Line>> {
     let mut client = chat_client::ChatClient::connect(url).await?;
     Ok(client.talk(stream::iter([Line { text }])).await?.into_inner().message().await?)

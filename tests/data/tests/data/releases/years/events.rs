@@ -238,7 +238,7 @@ impl Year {
         }
         self.story.push("a restore loses the triggers and views".to_owned());
         self.database.drops("doudou_", "item").iter().for_each(|sql| self.database.run(sql));
-        // Only a version with the `fill` knows its SQL. One that needs it is told to wait for that.
+        // Only the version with the `fill` can restore its trigger. Others are refused until it starts.
         let mut waiting = self.live.clone();
         waiting.retain(|build| match self.start(build, &[]) {
             Outcome::Done => false,

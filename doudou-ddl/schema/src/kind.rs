@@ -129,6 +129,11 @@ impl Kind {
         self != Self::MySql
     }
 
+    /// Whether a trigger can tell the action of a foreign key from a program's own statement.
+    pub(crate) fn triggers_recognise_cascades(self) -> bool {
+        self == Self::Postgres
+    }
+
     /// Whether a program computes with a stored decimal by the scale that its own struct states.
     pub(crate) fn has_decimals_as_text(self) -> bool {
         self == Self::Sqlite

@@ -44,6 +44,9 @@ pub(crate) struct Filling {
     pub(crate) down: Vec<Formula>,
     /// The fills of the other columns that replace the same ones, as in a split.
     pub(crate) siblings: Vec<Formula>,
+    /// Whether the column is required, although a foreign key sets it to `NULL`. That action must
+    /// fail: the fill would give the row another parent, or the deleted one.
+    pub(crate) is_cleared: bool,
 }
 
 impl Filling {

@@ -2,7 +2,7 @@
 
 use super::names;
 use crate::declared::{Column, Table, TableName};
-use crate::dialect::trigger::{Body, Trigger};
+use crate::dialect::trigger::{Body, Source, Trigger};
 use crate::dialect::{Dialect, Misfit, Probe, Right};
 
 pub(crate) struct Postgres;
@@ -10,6 +10,21 @@ pub(crate) struct Postgres;
 /// Returns the name of a trigger's function, which is in the namespace of its table.
 fn function(name: &str, table: &TableName) -> String {
     names::qualified(&TableName { namespace: table.namespace.clone(), name: name.to_owned() })
+}
+
+/// Returns the statement that fails the `SET NULL` of a foreign key, as `NOT NULL` will later. The
+/// server runs that action from a trigger of its own.
+fn clearing_guard(trigger: &Trigger<'_>) -> String {
+    if !matches!(trigger.source, Source::Fill(filling) if filling.is_cleared) {
+        return String::new();
+    }
+    let column = names::identifier(trigger.column);
+    let message = format!("a foreign key can't set the required column {} to NULL", trigger.column);
+    format!(
+        "IF pg_trigger_depth() > 1 AND NEW.{column} IS NULL AND OLD.{column} IS NOT NULL \
+         THEN RAISE USING MESSAGE = {}; END IF; ",
+        names::string(&message)
+    )
 }
 
 /// Holds on the servers whose views can run with the rights of their caller.
@@ -114,8 +129,9 @@ impl Dialect for Postgres {
         };
         let body = format!(
             "#variable_conflict use_column\n\
-             BEGIN IF TG_OP = 'INSERT' THEN {} ELSE {} END IF; RETURN NEW; END",
+             BEGIN IF TG_OP = 'INSERT' THEN {} ELSE {}{} END IF; RETURN NEW; END",
             body.on_insert(),
+            clearing_guard(trigger),
             body.on_update()
         );
         let name = &trigger.name;

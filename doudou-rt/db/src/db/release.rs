@@ -94,7 +94,8 @@ impl Db {
     /// - Change a foreign key from `cascade` or `set null`, or a default to an expression: release
     ///   code that relies on neither form, then run `doudou ddl sync` with `--ignore-versions`.
     /// - Require a column whose foreign key has `set null`: keep the `Option` until `doudou ddl
-    ///   sync` has removed that action.
+    ///   sync` has removed that action. PostgreSQL lets the struct keep the action, which then
+    ///   fails for all versions.
     /// - Widen a column of a foreign key on MySQL or MariaDB: stop the service, and run
     ///   `doudou ddl sync` with `--ignore-versions`.
     /// - `rename_from`, when both names exist already: drop the new column, or copy the values and

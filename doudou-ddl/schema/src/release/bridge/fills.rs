@@ -3,7 +3,7 @@
 use super::Role;
 use super::state::Pair;
 use crate::declared::names::hash;
-use crate::declared::{self, Column};
+use crate::declared::{self, Column, Table};
 use crate::dialect::Health;
 use crate::dialect::trigger::{Filling, Formula};
 use crate::release::attachment::Tie;
@@ -26,8 +26,13 @@ impl<'a> Pair<'a> {
             .missing_down(&filling)
             .or_else(|| self.clearing_key(own))
             .or_else(|| self.fill_problem(own, &link, &filling));
-        let caution = sentence(&writers, "fails to write a row for which it is NULL or an error")
-            .filter(|_| self.may_fail(&filling.value));
+        let failures = [
+            self.may_fail(&filling.value).then_some("write a row for which it is NULL or an error"),
+            filling.is_cleared.then_some("delete a row that it refers to"),
+        ];
+        let failures = Vec::from_iter(failures.into_iter().flatten()).join(", and to ");
+        let caution =
+            sentence(&writers, &format!("fails to {failures}")).filter(|_| !failures.is_empty());
         self.need(format!("fill `{}`", own.name), verdict.unwrap_or(Verdict::Now))
             .costs(cost::UPDATES)
             .caution = caution;
@@ -230,7 +235,10 @@ impl<'a> Pair<'a> {
                 Purpose::Fill { inputs, is_new, hash: self.fill_hash(own) },
             )
         };
-        (link, Filling { value, removed, awaited, twins, down, siblings })
+        let is_cleared = value.is_required
+            && self.kind().triggers_recognise_cascades()
+            && [self.actual, self.own].iter().any(|table| is_cleared(table, &own.name));
+        (link, Filling { value, removed, awaited, twins, down, siblings, is_cleared })
     }
 
     fn is_required_by_any(&self, own: &Column) -> bool {
@@ -261,20 +269,19 @@ impl<'a> Pair<'a> {
 
     /// Refuses to require a column that a foreign key sets to `NULL`. The fill's trigger would give
     /// the row another parent, or miss the change and leave a row that this version can't read.
+    ///
+    /// A struct that keeps the action asks for it to fail, which some triggers can do at once.
     fn clearing_key(&self, own: &Column) -> Option<Verdict> {
-        let names = self.names(own.renamed_from.as_ref().unwrap_or(&own.name));
-        let is_own = |column: &String| *column == own.name || names.contains(column);
-        let clears = Some(declared::Action::SetNull);
-        let is_cleared = self.actual.foreign_keys.iter().any(|key| {
-            let deletion_sets =
-                key.on_delete_sets.is_empty() || key.on_delete_sets.iter().any(is_own);
-            key.columns.iter().any(is_own)
-                && (key.on_update == clears || key.on_delete == clears && deletion_sets)
-        });
+        let mut names = self.names(own.renamed_from.as_ref().unwrap_or(&own.name));
+        let fails_it = self.kind().triggers_recognise_cascades()
+            && is_cleared(self.own, &own.name)
+            && names.iter().all(|name| *name == own.name || self.actual.column(name).is_none());
+        names.push(own.name.clone());
+        let is_unsafe = names.iter().any(|name| is_cleared(self.actual, name)) && !fails_it;
         let writers = self.without_value(own);
         let predicate = "accepts the NULL that its foreign key sets; keep the field an `Option` until \
                          `doudou ddl sync` has removed the `set null`";
-        (is_cleared && !own.nullable && !writers.is_empty())
+        (is_unsafe && !own.nullable && !writers.is_empty())
             .then(|| Verdict::unless_used(&writers, predicate))
     }
 
@@ -413,4 +420,13 @@ impl<'a> Pair<'a> {
             self.bridge.tasks.push(rest.remove(next));
         }
     }
+}
+
+/// Whether a foreign key of the table sets the column to `NULL`.
+fn is_cleared(table: &Table, column: &String) -> bool {
+    let clears = Some(declared::Action::SetNull);
+    table.foreign_keys.iter().filter(|key| key.columns.contains(column)).any(|key| {
+        let deletion_sets = key.on_delete_sets.is_empty() || key.on_delete_sets.contains(column);
+        key.on_update == clears || key.on_delete == clears && deletion_sets
+    })
 }

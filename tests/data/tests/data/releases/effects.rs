@@ -109,6 +109,35 @@ async fn a_column_stays_optional_while_a_foreign_key_clears_it() {
 }
 
 #[tokio::test]
+async fn a_foreign_key_fails_to_clear_a_column_that_is_being_required() {
+    let child = |field: &str| {
+        item(&format!(r#"#[dd(references(Owner.id, on_delete = "set null"))] {field}"#))
+            + "#[derive(Table)] struct Owner { #[dd(pk)] id: i32 }"
+    };
+    let optional = child("owner: Option<i32>");
+    let required = child(r#"#[dd(fill = "2")] owner: i32"#);
+    on_all(async |shop| {
+        // Elsewhere, such a struct is an error.
+        if shop.kind != Kind::Postgres {
+            return;
+        }
+        shop.start("1.0", &optional).await.unwrap();
+        shop.run("INSERT INTO owner VALUES (1), (2), (3)").await;
+        shop.run("INSERT INTO item VALUES (1, 1), (2, NULL), (3, 3)").await;
+        let offline = compare(shop.kind, &shop.tables(&optional), "1.0", &shop.tables(&required));
+        assert!(offline.iter().any(|change| change.to_string().contains("fails to delete")));
+        shop.start("2.0", &required).await.unwrap();
+        // The fill would move a row of the first owner, and leave one of the second without any.
+        shop.fails("DELETE FROM owner WHERE id = 1").await;
+        shop.fails("DELETE FROM owner WHERE id = 2").await;
+        shop.run("UPDATE item SET owner = NULL WHERE id = 3").await;
+        shop.run("DELETE FROM owner WHERE id = 3").await;
+        shop.expect("owner", &[1, 2, 2]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_type_stays_wide_enough_for_the_default_that_a_rename_keeps() {
     let sized =
         |fields, sizes| format!("{} #[derive(Value)] enum Size {{ {sizes} }}", item(fields));

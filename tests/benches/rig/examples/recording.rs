@@ -10,12 +10,13 @@ use doudou_bench_rig::process::Program;
 use doudou_bench_rig::{Error, callgrind};
 
 /// Turns the last two arguments, the address and the value of `GDD_RECORD`, into settings.
-/// The limit is small, so that new records displace old ones.
+/// The limit is small, so that new records displace old ones. The pool has one connection, or the
+/// logins of the others would be counted.
 const START: &str = r#"
     for word; do address=$record record=$word; done
     export GDD_HOST=127.0.0.1 GDD_PORT=${address##*:} GDD_RECORD=$record GDD_RECORD_LIMIT=1MiB
     export GDD_MANAGE_ENABLE=on GDD_LOG_LEVEL=error GDD_ENV=prod TOKIO_WORKER_THREADS=1
-    DATABASE_URL=${DATABASE_URL:-sqlite::memory:} exec "$@"
+    DB_POOL_SIZE=1 DATABASE_URL=${DATABASE_URL:-sqlite::memory:} exec "$@"
 "#;
 
 fn main() -> Result<(), Error> {

@@ -38,6 +38,8 @@ FACADES = {
 }
 # Crates of which users see only what doudou-rt exports.
 NESTED = ("doudou_cluster", "doudou_context", "doudou_jobs")
+# Traits that users can't name, each with a type that stands in for whatever must implement it.
+WITNESSES = {"Dated": "chrono::NaiveDate", "Origin": "()", "Refusal": "doudou_rt::Error", "Settled": "()"}
 PRELUDE = "Box Clone Copy Default Eq From Into Option Ord PartialEq PartialOrd Send String Sync Vec"
 # Unstable traits, and auto traits that are not part of the promise.
 IGNORED = "Drop Freeze RefUnwindSafe StructuralPartialEq TrivialClone UnsafeUnpin UnwindSafe"
@@ -54,6 +56,29 @@ def tagged(value):
 
 def angled(items):
     return f"<{', '.join(items)}>" if items else ""
+
+
+def witness(bounds):
+    """Returns the stand-in for a type with these bounds, if it needs one."""
+    traits = (bound["trait"]["path"] for kind, bound in map(tagged, bounds) if kind == "trait_bound")
+    return next((WITNESSES[name] for name in traits if name in WITNESSES), None)
+
+
+def stand_ins(*lists):
+    """Returns the generic parameters that need a stand-in, each with its type."""
+    pairs = []
+    for generics in lists:
+        for parameter in generics["params"]:
+            value = tagged(parameter["kind"])[1]
+            if not value.get("is_synthetic"):
+                pairs.append((parameter["name"], value.get("bounds", [])))
+        for _, clause in map(tagged, generics["where_predicates"]):
+            pairs.append((clause["type"].get("generic"), clause["bounds"]))
+    return {name: ty for name, bounds in pairs if name and (ty := witness(bounds))}
+
+
+def aliases(*lists):
+    return "".join(f"type {name} = {ty}; " for name, ty in stand_ins(*lists).items())
 
 
 class Crate:
@@ -132,8 +157,8 @@ class Crate:
             items.append(self.type(argument) if kind == "type" else argument)
         for constraint in value["constraints"]:
             kind, bound = tagged(constraint["binding"])
-            is_type = kind == "equality"
-            text = f" = {self.type(bound['type'])}" if is_type else f": {self.bounds(bound)}"
+            ty = self.type(bound["type"]) if kind == "equality" else witness(bound)
+            text = f" = {ty}" if ty else f": {self.bounds(bound)}"
             items.append(constraint["name"] + text)
         return angled(items)
 
@@ -168,7 +193,7 @@ class Crate:
                 lifetime = value["lifetime"] + " " if value["lifetime"] else ""
                 return f"&{lifetime}{'mut ' * value['is_mutable']}{self.type(value['type'])}"
             case "impl_trait":
-                return f"(impl {self.bounds(value)})"
+                return witness(value) or f"(impl {self.bounds(value)})"
             case "dyn_trait":
                 bounds = [self.path(it["trait"]) for it in value["traits"]] + [value["lifetime"]]
                 return f"(dyn {' + '.join(filter(None, bounds))})"
@@ -191,13 +216,16 @@ class Crate:
                 if value.get("is_synthetic"):
                     continue
                 names.append(name)
+                if name in stand_ins(*lists):
+                    continue
                 if kind == "const":
                     name = f"const {name}: {self.type(value['type'])}"
                 elif value.get("bounds"):
                     name += f": {self.bounds(value['bounds'])}"
                 declarations.append(name)
             for _, it in map(tagged, generics["where_predicates"]):
-                clauses.append(f"{self.type(it['type'])}: {self.bounds(it['bounds'])}")
+                if not witness(it["bounds"]):
+                    clauses.append(f"{self.type(it['type'])}: {self.bounds(it['bounds'])}")
         declarations.sort(key=lambda it: not it.startswith("'"))
         return angled(declarations), " where " + ", ".join(clauses) if clauses else "", names
 
@@ -205,7 +233,7 @@ class Crate:
 def probe(crate, generics, inputs, body, is_async=False):
     """Returns a function that is type-checked but never called."""
     parameters, where, _ = crate.generics(*generics)
-    return f"{{ {'async ' * is_async}fn f{parameters}({inputs}){where} {{ {body} }} }}"
+    return f"{{ {aliases(*generics)}{'async ' * is_async}fn f{parameters}({inputs}){where} {{ {body} }} }}"
 
 
 def call(crate, path, function, *outer):
@@ -296,7 +324,7 @@ def use_impls(crate, definition):
         except Unnameable:
             continue
         bounds = re.sub(r"&(?!')", "&'static ", bounds)
-        yield f"{{ fn f{parameters}(a: {ty}) -> impl {bounds}{where} {{ a }} }}"
+        yield f"{{ {aliases(generics)}fn f{parameters}(a: {ty}) -> impl {bounds}{where} {{ a }} }}"
 
 
 def use_item(crate, path, item, *outer):
@@ -312,7 +340,7 @@ def use_item(crate, path, item, *outer):
             yield from use_impls(crate, value)
             yield destructure(crate, path, item)
     except Unnameable:
-        print(f"signature not checked: {path}", file=sys.stderr)
+        sys.exit(f"{path} uses an item without a public path; export it, or add it to WITNESSES")
 
 
 def exported(line):

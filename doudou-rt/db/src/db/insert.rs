@@ -7,6 +7,7 @@ use std::mem::discriminant;
 
 use futures_util::future::BoxFuture;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
@@ -76,14 +77,7 @@ impl<S: Tenancy> Db<S> {
     pub fn insert<I: IntoInsert>(&self, row: I) -> impl Future<Output = Result<I::Table>> {
         let db = admit!(self, mut I::Table);
         async move {
-            let (shape, row) = (I::Table::shape(), row.into_insert().0);
-            db.write("insert", Access::Shared, move |session| {
-                Box::pin(async move {
-                    let inserted = session.insert(shape, row, None).await;
-                    session.end_with_row(inserted).await
-                })
-            })
-            .await
+            db.insert_row(RowType::of::<I::Table>(), row.into_insert().0).await.map(AnyRow::typed)
         }
     }
 
@@ -102,6 +96,16 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
+    async fn insert_row(&self, row_type: RowType, row: Changes) -> Result<AnyRow> {
+        self.write("insert", Access::Shared, move |session| {
+            Box::pin(async move {
+                let inserted = session.insert(row_type.shape, row, None).await;
+                session.end_with_row(row_type, inserted).await
+            })
+        })
+        .await
+    }
+
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
         // A write that shares a transaction is copied, and its neighbours wait for it.
         let access = if rows.len() <= MAX_SHARED_ROWS { Access::Shared } else { Access::Alone };

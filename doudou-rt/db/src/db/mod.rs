@@ -1,6 +1,7 @@
 //! [`Db`] and its operations. Generic methods only convert types; other functions do the work.
 
 mod additions;
+mod any_row;
 mod foreign_keys;
 mod handle;
 mod handwritten;

@@ -1,7 +1,9 @@
 //! Updates and deletes that return their rows.
 
+use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
@@ -26,7 +28,10 @@ impl<S: Tenancy> Db<S> {
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> BoxFuture<'_, Result<Vec<T>>> {
         let db = admit!(self, mut T);
-        Box::pin(db.change_returning("update_returning", condition.0, Some(changes(sets))))
+        let changes = Some(changes(sets));
+        let updated =
+            db.change_returning("update_returning", RowType::of::<T>(), condition.0, changes);
+        Box::pin(updated.map_ok(AnyRow::all_typed))
     }
 
     /// Like [`delete_where`](Self::delete_where), but returns the deleted rows, in any order. Of
@@ -37,22 +42,25 @@ impl<S: Tenancy> Db<S> {
     ) -> BoxFuture<'_, Result<Vec<T>>> {
         let db = admit!(self, mut T);
         let rows = Rows { with_deleted: false, ..condition.0 };
-        Box::pin(db.change_returning("delete_returning", rows, mark(T::shape())))
+        let deleted =
+            db.change_returning("delete_returning", RowType::of::<T>(), rows, mark(T::shape()));
+        Box::pin(deleted.map_ok(AnyRow::all_typed))
     }
 }
 
 impl Db {
     /// Updates rows, or deletes them if `changes` is `None`.
-    async fn change_returning<T: Keyed>(
+    async fn change_returning(
         &self,
         operation: &'static str,
+        row_type: RowType,
         rows: Rows,
         changes: Option<Changes>,
-    ) -> Result<Vec<T>> {
+    ) -> Result<Vec<AnyRow>> {
         warn_if_unindexed(&self.0.shared.options, &rows);
         if let Some(changes) = &changes {
             if changes.0.is_empty() {
-                return self.select(operation, &Select::new(rows)).await?.all();
+                return row_type.read_all(&self.select(operation, &Select::new(rows)).await?);
             }
             if rows.shape.key().iter().any(|column| changes.get(*column).is_some()) {
                 let message = "`update_returning` cannot set the primary key; use `update_where`";
@@ -63,7 +71,7 @@ impl Db {
             Box::pin(async move {
                 // A row that cannot be read undoes the write.
                 session.begin().await?;
-                let changed = session.change_returning(rows, changes.as_ref()).await;
+                let changed = session.change_returning(row_type, rows, changes.as_ref()).await;
                 session.end(changed).await
             })
         })
@@ -72,13 +80,14 @@ impl Db {
 }
 
 impl Session<'_> {
-    async fn change_returning<T: Keyed>(
+    async fn change_returning(
         &mut self,
+        row_type: RowType,
         rows: Rows,
         changes: Option<&Changes>,
-    ) -> Result<Vec<T>> {
+    ) -> Result<Vec<AnyRow>> {
         if !self.builder.can.update_returns {
-            return self.change_by_key(rows, changes).await;
+            return self.change_by_key(row_type, rows, changes).await;
         }
         let done = match changes {
             Some(changes) => self.update(&rows, changes, true).await?,
@@ -86,26 +95,25 @@ impl Session<'_> {
                 self.write(self.builder.delete_returning(&rows)?, true, &[], Some(&rows)).await?
             }
         };
-        done.rows.all()
+        row_type.read_all(&done.rows)
     }
 
     /// Locks the rows and changes exactly those. The condition could match others a moment later.
-    async fn change_by_key<T: Keyed>(
+    async fn change_by_key(
         &mut self,
+        row_type: RowType,
         rows: Rows,
         changes: Option<&Changes>,
-    ) -> Result<Vec<T>> {
+    ) -> Result<Vec<AnyRow>> {
         let shape = rows.shape;
-        let old: Vec<T> = self.select(&Select::new(rows).locked()).await?.all()?;
-        let keys = Vec::from_iter(
-            old.iter().flat_map(|row| shape.key().iter().map(|column| row.bind_column(*column))),
-        );
+        let old = row_type.read_all(&self.select(&Select::new(rows).locked()).await?)?;
+        let keys = Vec::from_iter(old.iter().flat_map(|row| row_type.key_of(row)));
         let mut new = Vec::new();
         for keys in keys.chunks(MAX_KEYS * shape.key().len()) {
             let batch = Rows::among(shape, shape.key(), keys).with_deleted();
             if let Some(changes) = changes {
                 self.update(&batch, changes, false).await?;
-                new.extend(self.read_back(batch).await?.all::<T>()?);
+                new.extend(row_type.read_all(&self.read_back(batch).await?)?);
             } else {
                 self.write(self.builder.delete(&batch)?, false, &[], Some(&batch)).await?;
             }

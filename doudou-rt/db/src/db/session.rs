@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use doudou_context::recording;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Shared;
 use super::lease::Lease;
 use crate::driver::Outcome;
@@ -12,7 +13,7 @@ use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::sql::tree::{Rows, Select};
 use crate::sql::{Builder, Effect, Statement};
-use crate::value::{Fetched, Read};
+use crate::value::Fetched;
 
 pub(super) struct Session<'a> {
     pub(super) lease: Lease,
@@ -82,12 +83,16 @@ impl Session<'_> {
 
     /// Reads the row that a write returned, and then ends the write. A row that cannot be read
     /// undoes it, or else is [`Error::Unreturned`].
-    pub(super) async fn end_with_row<T: Read + Send>(&mut self, row: Result<Fetched>) -> Result<T> {
+    pub(super) async fn end_with_row(
+        &mut self,
+        row_type: RowType,
+        row: Result<Fetched>,
+    ) -> Result<AnyRow> {
         let can_undo =
             self.lease.connection().is_ok_and(|connection| connection.depth > self.depth);
         let is_final = self.has_written && !can_undo;
         let failed = |error: Error| if is_final { error.after_write() } else { error };
-        self.end(row.and_then(|row| row.read(0, 0).map_err(failed))).await
+        self.end(row.and_then(|row| row_type.read(&row, 0).map_err(failed))).await
     }
 
     /// Makes a query see the current versions of its rows.

@@ -15,7 +15,7 @@ impl Session<'_> {
     /// Updates the row that an upsert conflicts with although it has other values, as after a
     /// trigger that normalizes them. Returns `None` if the database cannot name that row.
     pub(super) async fn patch_conflict(&mut self, upsert: &Upsert) -> Result<Option<Fetched>> {
-        let Upsert { shape, index, among, changes, key_of, .. } = upsert;
+        let Upsert { shape, index, among, changes, row_type, .. } = upsert;
         let mut row = upsert.row.clone();
         add_lost_defaults(&mut row, shape, &self.builder.layout(shape).columns);
         // A row that only shares a prefix is another row.
@@ -32,7 +32,7 @@ impl Session<'_> {
         let reported = self.undo_failed(reported).await?;
         self.lease.connection()?.roll_back(self.depth).await?;
         let key = match reported.id {
-            _ if !reported.rows.is_empty() => key_of(&reported.rows)?,
+            _ if !reported.rows.is_empty() => row_type.read_key(&reported.rows)?,
             0 => return Ok(None),
             id => vec![id.into()],
         };

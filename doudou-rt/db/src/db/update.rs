@@ -2,6 +2,7 @@
 
 use std::slice;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
@@ -40,16 +41,9 @@ impl<S: Tenancy> Db<S> {
     ) -> impl Future<Output = Result<T>> {
         let db = admit!(self, mut T);
         async move {
-            let (shape, key, changes) = (T::shape(), T::bind_key(key), changes(sets));
-            db.write("patch", Access::Shared, move |session| {
-                Box::pin(async move {
-                    let patched = session
-                        .patch(&Rows::new(shape, Node::Absent), shape.key(), key, &changes)
-                        .await;
-                    session.end_with_row(patched).await
-                })
-            })
-            .await
+            db.patch_row(RowType::of::<T>(), T::bind_key(key), changes(sets))
+                .await
+                .map(AnyRow::typed)
         }
     }
 
@@ -58,30 +52,7 @@ impl<S: Tenancy> Db<S> {
     /// Generated columns and those with `on_update` are left to the database.
     pub fn update<T: Keyed>(&self, row: &T) -> impl Future<Output = Result<()>> {
         let db = admit!(self, mut T);
-        async move {
-            let (shape, mut changes) = (T::shape(), whole_row(row));
-            let key = shape.key().iter().map(|column| row.bind_column(*column)).collect();
-            let layout = db.0.shared.pool.source.builder().layout(shape);
-            changes.0.retain(|(at, _)| {
-                !shape.key().contains(at) && !layout.columns[*at].is_maintained()
-            });
-            let rows = Rows::by(shape, shape.key(), key);
-            if changes.0.is_empty() {
-                return found(shape, db.count_rows("update", &Select::new(rows)).await?);
-            }
-            db.write("update", Access::Shared, move |session| {
-                Box::pin(async move {
-                    let result = match session.update(&rows, &changes, false).await {
-                        Ok(done) if done.affected == 0 => {
-                            Box::pin(session.skipped_row(rows, &changes)).await.map(drop)
-                        }
-                        other => other.map(drop),
-                    };
-                    session.end(result).await
-                })
-            })
-            .await
-        }
+        async move { db.update_row(T::shape(), whole_row(row)).await }
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
@@ -137,6 +108,48 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
+    async fn patch_row(
+        &self,
+        row_type: RowType,
+        key: Vec<Bound>,
+        changes: Changes,
+    ) -> Result<AnyRow> {
+        self.write("patch", Access::Shared, move |session| {
+            Box::pin(async move {
+                let all = Rows::new(row_type.shape, Node::Absent);
+                let patched = session.patch(&all, all.shape.key(), key, &changes).await;
+                session.end_with_row(row_type, patched).await
+            })
+        })
+        .await
+    }
+
+    /// Stores a row under its key. `changes` has a value for each column.
+    async fn update_row(&self, shape: &'static Shape, mut changes: Changes) -> Result<()> {
+        let value = |column: &usize| changes.value(*column).expect("the row is whole").clone();
+        let key = shape.key().iter().map(value).collect();
+        let layout = self.0.shared.pool.source.builder().layout(shape);
+        changes
+            .0
+            .retain(|(at, _)| !shape.key().contains(at) && !layout.columns[*at].is_maintained());
+        let rows = Rows::by(shape, shape.key(), key);
+        if changes.0.is_empty() {
+            return found(shape, self.count_rows("update", &Select::new(rows)).await?);
+        }
+        self.write("update", Access::Shared, move |session| {
+            Box::pin(async move {
+                let result = match session.update(&rows, &changes, false).await {
+                    Ok(done) if done.affected == 0 => {
+                        Box::pin(session.skipped_row(rows, &changes)).await.map(drop)
+                    }
+                    other => other.map(drop),
+                };
+                session.end(result).await
+            })
+        })
+        .await
+    }
+
     /// Updates rows, or deletes them if `changes` is `None`.
     pub(super) async fn change_rows(
         &self,

@@ -3,6 +3,7 @@
 use doudou_schema::declared::{self, IndexKey, IndexKind};
 use sea_query::BinOper;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::insert::omit_computed;
 use super::session::Session;
@@ -12,19 +13,11 @@ use crate::error::{Error, Index, Result};
 use crate::query::{IntoInsert, Set, changes};
 use crate::sql::Builder;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{PRIMARY, Shape, Table};
+use crate::table::{PRIMARY, Shape};
 use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
 pub(super) const RETRIES: u32 = 10;
-
-/// Reads the primary key of a whole row.
-pub(super) type KeyOf = fn(&Fetched) -> Result<Vec<Bound>>;
-
-pub(super) fn key_of<T: Table>(found: &Fetched) -> Result<Vec<Bound>> {
-    let row: T = found.read(0, 0)?;
-    Ok(T::shape().key().iter().map(|column| row.bind_column(*column)).collect())
-}
 
 /// The values that an upsert gives an existing row.
 #[derive(Clone)]
@@ -62,7 +55,7 @@ pub(super) struct Upsert {
     /// The values for a new row, and for an existing one.
     pub(super) row: Changes,
     pub(super) changes: Changes,
-    pub(super) key_of: KeyOf,
+    pub(super) row_type: RowType,
 }
 
 impl<S: Tenancy> Db<S> {
@@ -86,7 +79,8 @@ impl<S: Tenancy> Db<S> {
         let db = admit!(self, mut I::Table);
         async move {
             let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
-            db.upsert_row(row.into_insert().0, index, update).await
+            let row_type = RowType::of::<I::Table>();
+            db.upsert_row(row_type, row.into_insert().0, index, update).await.map(AnyRow::typed)
         }
     }
 
@@ -99,7 +93,11 @@ impl<S: Tenancy> Db<S> {
         sets: impl IntoIterator<Item = Set<I::Table>>,
     ) -> impl Future<Output = Result<I::Table>> {
         let db = admit!(self, mut I::Table);
-        async move { db.upsert_row(row.into_insert().0, index, Update::With(changes(sets))).await }
+        async move {
+            let row = row.into_insert().0;
+            let update = Update::With(changes(sets));
+            db.upsert_row(RowType::of::<I::Table>(), row, index, update).await.map(AnyRow::typed)
+        }
     }
 
     /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
@@ -111,29 +109,39 @@ impl<S: Tenancy> Db<S> {
     ) -> impl Future<Output = Result<Option<I::Table>>> {
         let db = admit!(self, mut I::Table);
         async move {
-            let (shape, row) = (I::Table::shape(), row.into_insert().0);
-            let inserted = db.write("insert_or_ignore", Access::Shared, move |session| {
-                Box::pin(async move {
-                    let inserted = session.contend(Write::Insert(shape, &row)).await;
-                    session.end_with_row(inserted).await
-                })
-            });
-            match inserted.await {
-                // A trigger can meet a duplicate in another table.
-                Err(Error::Duplicate(index)) if index.table == shape.name() => Ok(None),
-                other => other.map(Some),
-            }
+            let inserted = db.insert_if_new(RowType::of::<I::Table>(), row.into_insert().0).await?;
+            Ok(inserted.map(AnyRow::typed))
         }
     }
 }
 
 impl Db {
-    async fn upsert_row<T: Table>(&self, row: Changes, index: Index, update: Update) -> Result<T> {
+    async fn insert_if_new(&self, row_type: RowType, row: Changes) -> Result<Option<AnyRow>> {
+        let inserted = self.write("insert_or_ignore", Access::Shared, move |session| {
+            Box::pin(async move {
+                let inserted = session.contend(Write::Insert(row_type.shape, &row)).await;
+                session.end_with_row(row_type, inserted).await
+            })
+        });
+        match inserted.await {
+            // A trigger can meet a duplicate in another table.
+            Err(Error::Duplicate(index)) if index.table == row_type.shape.name() => Ok(None),
+            other => other.map(Some),
+        }
+    }
+
+    async fn upsert_row(
+        &self,
+        row_type: RowType,
+        row: Changes,
+        index: Index,
+        update: Update,
+    ) -> Result<AnyRow> {
         self.write("upsert", Access::Shared, move |session| {
             Box::pin(async move {
-                let upsert = session.plan(T::shape(), row, index, update, key_of::<T>)?;
+                let upsert = session.plan(row_type, row, index, update)?;
                 let stored = session.contend(Write::Upsert(&upsert)).await;
-                session.end_with_row(stored).await
+                session.end_with_row(row_type, stored).await
             })
         })
         .await
@@ -143,12 +151,12 @@ impl Db {
 impl Session<'_> {
     pub(super) fn plan(
         &self,
-        shape: &'static Shape,
+        row_type: RowType,
         mut row: Changes,
         index: Index,
         update: Update,
-        key_of: KeyOf,
     ) -> Result<Upsert> {
+        let shape = row_type.shape;
         let layout = self.builder.layout(shape);
         omit_computed(&mut row, &layout.columns);
         self.builder.give_tenant(shape, &mut row)?;
@@ -206,7 +214,7 @@ impl Session<'_> {
             values,
             row,
             changes,
-            key_of,
+            row_type,
         })
     }
 
@@ -255,11 +263,11 @@ impl Session<'_> {
     }
 
     async fn patch_existing(&mut self, upsert: &Upsert) -> Result<Fetched> {
-        let Upsert { shape, among, columns, values, changes, key_of, .. } = upsert;
+        let Upsert { shape, among, columns, values, changes, row_type, .. } = upsert;
         let (columns, values) = if upsert.is_computed && !self.builder.can.update_returns {
             // The plain columns of the index could not find the row again.
             let found = self.read_back(among.having(columns, values.clone())).await?;
-            ([shape.key(), columns].concat(), [key_of(&found)?, values.clone()].concat())
+            ([shape.key(), columns].concat(), [row_type.read_key(&found)?, values.clone()].concat())
         } else {
             (columns.clone(), values.clone())
         };
@@ -274,7 +282,7 @@ impl Session<'_> {
         is_missing: bool,
     ) -> Result<Fetched> {
         let Upsert {
-            shape, index, among, is_partial, columns, values, row, changes, key_of, ..
+            shape, index, among, is_partial, columns, values, row, changes, row_type, ..
         } = upsert;
         // A failed insert uses up an id and locks gaps, which blocks other keys. So look for the
         // row first, unless that read would itself take a shared lock.
@@ -283,7 +291,7 @@ impl Session<'_> {
             let found = self.select(&Select::new(rows)).await?;
             if !found.is_empty() {
                 // Access by the primary key locks no index entry that a concurrent upsert needs.
-                let (columns, values) = match key_of(&found) {
+                let (columns, values) = match row_type.read_key(&found) {
                     Ok(key) => ([shape.key(), columns].concat(), [key, values.clone()].concat()),
                     Err(error) if upsert.is_computed => return Err(error),
                     Err(_) => (columns.clone(), values.clone()),

@@ -10,16 +10,16 @@ use std::collections::HashSet;
 
 use futures_util::future::BoxFuture;
 
+use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::insert::{add_lost_defaults, batches, omit_computed};
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::transaction::Transaction;
-use super::upsert::{RETRIES, Update, Upsert, Write, key_of};
+use super::upsert::{RETRIES, Update, Upsert, Write};
 use crate::error::{Error, Index, Result};
 use crate::query::IntoInsert;
 use crate::sql::tree::{Cases, Change, Changes, Node, Projection, Rows, Select};
-use crate::table::Table;
 use crate::value::{Bound, Fetched};
 
 /// The maximum size of a batch. The database compares each of its rows with each key.
@@ -39,38 +39,52 @@ impl<S: Tenancy> Db<S> {
         let rows: Vec<_> = rows.into_iter().map(|row| row.into_insert().0).collect();
         let update = if I::IS_WHOLE_ROW { Update::WholeRow } else { Update::Given };
         Box::pin(async move {
-            let attempt = |db: Db| {
-                let (rows, update) = (rows.clone(), update.clone());
-                async move { db.upsert_rows(rows, index, update).await }
-            };
-            db.transaction_with(Transaction::new().retries(RETRIES), attempt).await
+            let row_type = RowType::of::<I::Table>();
+            db.upsert_atomically(row_type, rows, index, update).await.map(AnyRow::all_typed)
         })
     }
 }
 
 impl Db {
-    /// Upserts rows. This handle must be a transaction.
-    pub(super) async fn upsert_rows<T: Table>(
+    async fn upsert_atomically(
         &self,
+        row_type: RowType,
+        rows: Vec<Changes>,
+        index: Index,
+        update: Update,
+    ) -> Result<Vec<AnyRow>> {
+        let attempt = |db: Self| {
+            let rows = rows.clone();
+            let update = update.clone();
+            async move { db.upsert_rows(row_type, rows, index, update).await }
+        };
+        self.transaction_with(Transaction::new().retries(RETRIES), attempt).await
+    }
+
+    /// Upserts rows. This handle must be a transaction.
+    pub(super) async fn upsert_rows(
+        &self,
+        row_type: RowType,
         mut rows: Vec<Changes>,
         index: Index,
         update: Update,
-    ) -> Result<Vec<T>> {
-        let (shape, mut session) = (T::shape(), self.session("upsert_many").await?);
+    ) -> Result<Vec<AnyRow>> {
+        let mut session = self.session("upsert_many").await?;
         session.locks_results = !matches!(update, Update::Link);
-        let (layout, can) = (session.builder.layout(shape), session.builder.can);
+        let layout = session.builder.layout(row_type.shape);
+        let can = session.builder.can;
         rows.iter_mut().for_each(|row| omit_computed(row, &layout.columns));
         let mut stored = Vec::with_capacity(rows.len());
         for alike in batches(&mut rows, &can) {
             let plan = |row: &mut Changes| {
-                session.plan(shape, std::mem::take(row), index, update.clone(), key_of::<T>)
+                session.plan(row_type, std::mem::take(row), index, update.clone())
             };
             let upserts = alike.iter_mut().map(plan).collect::<Result<Vec<_>>>()?;
             let mut rest = &upserts[..];
             while !rest.is_empty() {
                 let batch;
                 (batch, rest) = rest.split_at(batch_size(rest, can.max_arguments));
-                stored.extend(session.upsert_all::<T>(batch).await?);
+                stored.extend(session.upsert_all(row_type, batch).await?);
             }
         }
         Ok(stored)
@@ -125,12 +139,13 @@ fn changes_of(upserts: &[&Upsert]) -> Changes {
 }
 
 impl Session<'_> {
-    async fn upsert_all<T: Table>(&mut self, batch: &[Upsert]) -> Result<Vec<T>> {
+    async fn upsert_all(&mut self, row_type: RowType, batch: &[Upsert]) -> Result<Vec<AnyRow>> {
         if batch.len() > 1 {
             let found = self.contend(Write::Batch(batch)).await.and_then(|found| {
-                (0..found.len())
-                    .map(|row| found.read::<(T, u32)>(row, 0))
-                    .collect::<Result<Vec<_>>>()
+                let width = row_type.shape.columns().len();
+                let numbered =
+                    |row| Ok((row_type.read(&found, row)?, found.read::<u32>(row, width)?));
+                (0..found.len()).map(numbered).collect::<Result<Vec<_>>>()
             });
             match self.end(found).await {
                 Err(Error::Duplicate(_)) => {}
@@ -144,7 +159,7 @@ impl Session<'_> {
         let mut rows = Vec::with_capacity(batch.len());
         for upsert in batch {
             let stored = self.contend(Write::Upsert(upsert)).await;
-            rows.push(self.end_with_row(stored).await?);
+            rows.push(self.end_with_row(row_type, stored).await?);
         }
         Ok(rows)
     }

@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 use sea_query::BinOper;
 
 use crate::db::Transaction;
+use crate::db::any_row::RowType;
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::db::update::mark;
@@ -12,7 +13,7 @@ use crate::db::upsert::{RETRIES, Update, unmarked};
 use crate::error::{Error, Index, Result};
 use crate::query::{Assign, Column};
 use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Term};
-use crate::table::{Shape, Table};
+use crate::table::Table;
 use crate::value::Bound;
 
 impl<S: Tenancy> Db<S> {
@@ -35,21 +36,18 @@ impl<S: Tenancy> Db<S> {
             _ => Bound::invalid("a link needs values, not `now()`"),
         };
         let links = Links {
-            shape: Link::shape(),
+            row_type: RowType::of::<Link>(),
             owner: from.relation(),
             key: bound(key.into_change()),
             column: to.position(),
             values: values.into_iter().map(|value| bound(value.into_change())).collect(),
         };
-        Box::pin(async move {
-            let settings = Transaction::new().retries(RETRIES);
-            db.transaction_with(settings, |db| links.store::<Link>(db)).await
-        })
+        Box::pin(links.replace(db))
     }
 }
 
 struct Links {
-    shape: &'static Shape,
+    row_type: RowType,
     owner: Relation,
     key: Bound,
     column: usize,
@@ -58,17 +56,17 @@ struct Links {
 
 impl Links {
     fn index(&self) -> Result<Index> {
-        let table = self.shape.name();
+        let shape = self.row_type.shape;
+        let table = shape.name();
         if self.owner.columns.len() > 1 {
             let message =
                 "`set_links` needs a key of one column; use `upsert_many` and `delete_where`";
             return Err(Error::Unsupported(message.into()));
         }
-        let names = [self.owner.columns[0], self.column].map(|at| &*self.shape.columns()[at].name);
-        let index = self.shape.indexes().find(|index| {
+        let names = [self.owner.columns[0], self.column].map(|at| &*shape.columns()[at].name);
+        let index = shape.indexes().find(|index| {
             let has_both = names.iter().all(|name| index.columns().any(|own| own == *name));
-            let tenant = self
-                .shape
+            let tenant = shape
                 .table()
                 .tenant()
                 .map(|column| &*column.name)
@@ -86,8 +84,14 @@ impl Links {
         })
     }
 
-    async fn store<Link: Table>(&self, db: Db) -> Result<()> {
-        let (Self { shape, owner, key, column, values }, index) = (self, self.index()?);
+    async fn replace(self, db: &Db) -> Result<()> {
+        db.transaction_with(Transaction::new().retries(RETRIES), |db| self.store(db)).await
+    }
+
+    async fn store(&self, db: Db) -> Result<()> {
+        let Self { row_type, owner, key, column, values } = self;
+        let shape = row_type.shape;
+        let index = self.index()?;
         // The lock makes concurrent calls take turns, so that their lists are not merged.
         let locked = Rows::by(owner.target, owner.target_columns, vec![key.clone()]);
         let locked = Select::new(locked).locked();
@@ -101,7 +105,7 @@ impl Links {
             row
         };
         let rows = values.iter().map(link).collect();
-        db.upsert_rows::<Link>(rows, index, Update::Link).await?;
+        db.upsert_rows(*row_type, rows, index, Update::Link).await?;
         // A delete may lock gaps, so inserts after it could deadlock with those for another key.
         let kept =
             Node::In(Term::column(*column), values.iter().cloned().map(Right::Value).collect());

@@ -85,7 +85,7 @@ async fn collect<'q>(
                 if rows.count == 0 {
                     see(row.columns());
                 }
-                rows.add_from_driver(&row)?;
+                rows.add_from_driver(row);
             }
             Either::Right(_) => {}
         }

@@ -4,7 +4,6 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 
 use sqlx::Row as _;
-use sqlx::ValueRef as _;
 use sqlx::postgres::PgRow;
 
 use super::fields::{Fields, malformed};
@@ -25,6 +24,8 @@ pub(super) struct RawRows {
     /// The offset of each value's length, row after row.
     starts: Vec<usize>,
     width: usize,
+    /// Without a pipeline, these rows take the place of the bytes.
+    from_driver: Vec<PgRow>,
     pub(super) count: usize,
     pub(super) affected: u64,
 }
@@ -47,26 +48,18 @@ impl RawRows {
         Ok(())
     }
 
-    pub(super) fn add_from_driver(&mut self, row: &PgRow) -> sqlx::Result<()> {
-        self.width = row.len();
-        self.starts.reserve(self.width);
-        self.bytes.reserve(self.width * 32);
-        for column in 0..self.width {
-            let value = row.try_get_raw(column)?;
-            let bytes = if value.is_null() { None } else { value.as_bytes().ok() };
-            self.starts.push(self.bytes.len());
-            self.bytes.extend(bytes.map_or(-1, |bytes| bytes.len() as i32).to_be_bytes());
-            self.bytes.extend_from_slice(bytes.unwrap_or_default());
-        }
+    pub(super) fn add_from_driver(&mut self, row: PgRow) {
+        self.from_driver.push(row);
         self.count += 1;
-        Ok(())
     }
 
     /// Returns `None` for `NULL`, and for a value that doesn't exist.
     #[inline]
     pub(super) fn value(&self, row: usize, column: usize) -> Option<&[u8]> {
-        let start = self.starts.get(row * self.width + column).filter(|_| column < self.width)?;
-        Fields(&self.bytes[*start..]).value().ok()?
+        match self.starts.get(row * self.width + column).filter(|_| column < self.width) {
+            Some(start) => Fields(&self.bytes[*start..]).value().ok()?,
+            None => self.from_driver.get(row)?.try_get_raw(column).ok()?.as_bytes().ok(),
+        }
     }
 
     pub(super) fn fixed<const N: usize>(&self, row: usize, column: usize) -> io::Result<[u8; N]> {

@@ -61,7 +61,9 @@ pub struct Token<'a> {
 impl Token<'_> {
     /// Returns whether this is one of the keywords or symbols in a list that spaces separate.
     pub fn is(&self, list: &str) -> bool {
-        list.split(' ').any(|word| self.text.eq_ignore_ascii_case(word))
+        // This runs for each token of handwritten SQL, and `str::split` is slow for short words.
+        let mut words = list.as_bytes().split(|byte| *byte == b' ');
+        words.any(|word| self.text.as_bytes().eq_ignore_ascii_case(word))
     }
 
     /// Returns the name that this token can stand for, in lower case and without quotes.

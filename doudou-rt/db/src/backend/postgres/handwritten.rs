@@ -71,7 +71,8 @@ fn type_of(value: &Bound) -> Option<&'static str> {
 /// Returns the syntax under which a statement has the given arguments, and their encoded values.
 fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
     tokens::refuse_nul(sql)?;
-    let syntax = if marks(sql, NUMBERED).next().is_some() { NUMBERED } else { PLAIN };
+    let is_numbered = sql.contains('$') && marks(sql, NUMBERED).next().is_some();
+    let syntax = if is_numbered { NUMBERED } else { PLAIN };
     let count = marks(sql, syntax).map(|(_, at)| at.saturating_add(1)).max().unwrap_or(0);
     // `$1` is also a parameter of a function that the statement creates.
     let is_definition = || arguments.is_empty() && is_at(&tokens::split(sql, syntax), 0, "CREATE");

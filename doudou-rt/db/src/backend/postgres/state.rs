@@ -23,12 +23,12 @@ impl State {
     pub(super) fn of(tokens: &[Token<'_>], values: &[Value]) -> Option<Self> {
         let is = |at, list| is_at(tokens, at, list);
         let find = |first, second| {
-            (0..tokens.len()).filter(move |at| is(*at, first) && is(at + 1, second))
+            (0..tokens.len()).filter(move |at| is(at + 1, second) && is(*at, first))
         };
         let has = |first, second| find(first, second).next().is_some();
-        let is_temporary = has("CREATE REPLACE LOCAL GLOBAL", "TEMP TEMPORARY") && is(0, "CREATE")
-            || has("INTO LOCAL GLOBAL", "TEMP TEMPORARY") && is(0, "SELECT WITH")
-            || has("TABLE VIEW FUNCTION SEQUENCE EXISTS", "pg_temp") && is(0, "CREATE");
+        let is_temporary = is(0, "CREATE") && has("CREATE REPLACE LOCAL GLOBAL", "TEMP TEMPORARY")
+            || is(0, "SELECT WITH") && has("INTO LOCAL GLOBAL", "TEMP TEMPORARY")
+            || is(0, "CREATE") && has("TABLE VIEW FUNCTION SEQUENCE EXISTS", "pg_temp");
         if is(0, "LISTEN") {
             Some(Self::Listener)
         } else if is(0, "PREPARE")

@@ -10,12 +10,12 @@ use std::{iter, ptr};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use prost::Message as _;
-use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use prost_reflect::prost_types::{Duration, Timestamp};
 use serde_json::value::RawValue;
 
 use super::encode::{MAX_DEPTH, check_range};
 use super::error::{Error, Result, Step};
+use super::wire::{WireType, decode_key, decode_varint, skip_field, take};
 use super::{DURATION, Enum, Field, Form, Kind, Label, Message};
 
 /// The limits of JSON bodies. Two bytes of protobuf can stand for a whole struct of zeros, so the
@@ -91,19 +91,6 @@ impl<'a> Child<'a> {
     }
 }
 
-/// Removes one value from the input, and returns it without its length.
-fn take<'a>(wire_type: WireType, input: &mut &'a [u8]) -> Result<&'a [u8]> {
-    let length = match wire_type {
-        WireType::Varint => {
-            input.iter().position(|byte| *byte < 0x80).map_or(usize::MAX, |last| last + 1)
-        }
-        WireType::ThirtyTwoBit => 4,
-        WireType::SixtyFourBit => 8,
-        _ => decode_varint(input)?.try_into().unwrap_or(usize::MAX),
-    };
-    input.split_off(..length).ok_or_else(|| Error::new("the message ends within a value"))
-}
-
 /// Returns the pieces of each field. Unknown fields are skipped.
 pub(super) fn split<'a>(message: &Message, pieces: Pieces<'a>) -> Result<Vec<Pieces<'a>>> {
     let Message(_, fields) = message;
@@ -116,7 +103,7 @@ pub(super) fn split<'a>(message: &Message, pieces: Pieces<'a>) -> Result<Vec<Pie
                 fields[*index].number == number || fields[*index].label == Label::Nullable(number)
             };
             let Some(index) = (previous..fields.len()).chain(0..previous).find(has_number) else {
-                skip_field(wire_type, number, &mut input, DecodeContext::default())?;
+                skip_field(wire_type, number, &mut input)?;
                 continue;
             };
             let field = &fields[index];

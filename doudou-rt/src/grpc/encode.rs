@@ -4,10 +4,11 @@
 //! a service compiles it once.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use prost::encoding::{self, WireType};
+use prost::Message as _;
 use prost_reflect::prost_types::Timestamp;
 
 use super::error::{Error, Result};
+use super::wire::{WireType, key, key_length, varint};
 use super::{Field, Form, Kind, Label, Message};
 
 /// `serde_json`'s limit of nested lists and objects.
@@ -44,21 +45,6 @@ pub(super) fn check_range(time: Timestamp) -> Result<Timestamp> {
     if is_valid { Ok(time) } else { Err(Error::new("it isn't a time in the years 1 to 9999")) }
 }
 
-#[inline]
-fn varint(out: &mut Vec<u8>, number: u64) {
-    if number < 0x80 { out.push(number as u8) } else { long_varint(out, number) }
-}
-
-#[inline(never)]
-fn long_varint(out: &mut Vec<u8>, number: u64) {
-    encoding::encode_varint(number, out);
-}
-
-#[inline]
-fn key(out: &mut Vec<u8>, number: u32, wire_type: WireType) {
-    varint(out, u64::from(number) << 3 | wire_type as u64);
-}
-
 /// Begins a field of unknown length, and returns the start of its content.
 #[inline]
 pub(super) fn open(out: &mut Vec<u8>, field: &Field) -> usize {
@@ -82,7 +68,7 @@ pub(super) fn close(out: &mut Vec<u8>, start: usize) {
 
 /// Removes the field whose content begins at `start`.
 pub(super) fn discard(out: &mut Vec<u8>, field: &Field, start: usize) {
-    out.truncate(start - 1 - encoding::key_len(field.number));
+    out.truncate(start - 1 - key_length(field.number));
 }
 
 #[derive(PartialEq, Eq)]
@@ -132,7 +118,10 @@ impl<'a> Slot<'a> {
 
     pub(super) fn null(self) -> Result<Written> {
         match (self.field.label, self.field.kind) {
-            (Label::Nullable(number), _) => encoding::int32::encode(number, &0, self.out),
+            (Label::Nullable(number), _) => {
+                key(self.out, number, WireType::Varint);
+                varint(self.out, 0);
+            }
             _ if self.is_optional() || self.is_collection() => {}
             (_, Kind::Message(Message(Form::Unit, _))) => _ = open(self.out, self.field),
             _ => return self.mismatch("null"),
@@ -221,7 +210,8 @@ impl<'a> Slot<'a> {
             Kind::Base64 => Ok(self.bytes(&BASE64_STANDARD.decode(text).map_err(Error::new)?)),
             Kind::Timestamp => {
                 let time = check_range(text.parse().map_err(Error::new)?)?;
-                encoding::message::encode(self.field.number, &time, self.out);
+                key(self.out, self.field.number, WireType::LengthDelimited);
+                time.encode_length_delimited(self.out).map_err(Error::new)?;
                 Ok(Written::Value)
             }
             Kind::Enum(names) => match names.values.iter().find(|(_, name)| *name == text) {

@@ -4,7 +4,7 @@
 //! by the path or the query. Only the body and the result stay protobuf: serde reads and writes
 //! them directly, guided by the generator's tables. There are no message types.
 //!
-//! connectrpc has the protocols, prost the primitives of the encoding, and prost-reflect
+//! connectrpc has the protocols, prost the fixed messages, and prost-reflect
 //! protobuf's JSON form.
 
 mod call;
@@ -24,6 +24,7 @@ mod serialize;
 pub(crate) mod status;
 pub(crate) mod stream;
 pub(crate) mod unary;
+mod wire;
 
 pub use crate::service::arguments::{Arity, Location};
 pub use crate::service::rpc::{

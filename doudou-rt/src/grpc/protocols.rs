@@ -6,9 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use connectrpc::dispatcher::{
-    Dispatcher, MethodDescriptor, StreamingResult, UnaryResult, unimplemented_unary,
-};
+use connectrpc::dispatcher::{Dispatcher, MethodDescriptor, StreamingResult, UnaryResult};
 use connectrpc::service::ConnectRpcBody;
 use connectrpc::{
     CodecFormat, CompressionPolicy, ConnectError, ConnectRpcService, DeadlinePolicy, EncodedStream,
@@ -201,12 +199,12 @@ impl Dispatcher for Unpack {
 
     fn call_client_streaming(
         &self,
-        path: &str,
+        _: &str,
         _: RequestContext,
         _: MessageStream,
         _: CodecFormat,
     ) -> UnaryResult {
-        unimplemented_unary(path)
+        Box::pin(async { Err(ConnectError::unimplemented("client streaming is not supported")) })
     }
 
     fn call_bidi_streaming(

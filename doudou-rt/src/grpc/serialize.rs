@@ -2,11 +2,11 @@
 
 use std::mem;
 
-use prost::encoding::WireType;
 use serde::ser::{self, Impossible, Serialize, Serializer};
 
 use super::encode::{Slot, Written, close, discard, open};
 use super::error::{Error, Result};
+use super::wire::WireType;
 use super::{Field, Form, Kind, Label, Message};
 use crate::codec::json::Writer;
 

@@ -22,9 +22,18 @@ pub(super) async fn connect(
     options: &Options,
     host: &Host,
 ) -> sqlx::Result<(PgConnection, Line)> {
-    let mut server = open(driver.get_ssl_mode(), options, host).await?;
+    let server = open(driver.get_ssl_mode(), options, host).await?;
+    log_in(driver, server, host).await
+}
+
+/// Lets the driver log in on a socket that is already connected to `host`.
+pub(super) async fn log_in(
+    driver: PgConnectOptions,
+    mut server: Box<dyn Stream>,
+    host: &Host,
+) -> sqlx::Result<(PgConnection, Line)> {
     let token = relay::random_token()?;
-    let name = format!("{token}{}", options.application_name);
+    let name = format!("{token}{}", driver.get_application_name().unwrap_or_default());
     let Some((door, driver)) =
         Door::open(driver.ssl_mode(PgSslMode::Disable).application_name(&name), host).await
     else {

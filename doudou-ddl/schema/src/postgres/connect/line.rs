@@ -243,3 +243,44 @@ impl fmt::Debug for Line {
         f.write_str("Line")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::postgres::connect::relay::framed;
+
+    /// Receives `bytes` in pieces of at most `piece` bytes, up to the first error.
+    async fn receive(bytes: Vec<u8>, piece: usize) -> (Vec<Vec<u8>>, io::Error) {
+        let (socket, mut server) = tokio::io::duplex(piece);
+        let (local, _driver) = tokio::io::duplex(1);
+        let mut line = Line::new(Box::new(local), Box::new(socket));
+        line.send(&[]).await.unwrap();
+        tokio::spawn(async move { server.write_all(&bytes).await });
+        let mut messages = Vec::new();
+        let keep = |message: &[u8]| {
+            messages.push(message.to_vec());
+            Ok(false)
+        };
+        let error = line.receive(keep).await.unwrap_err();
+        (messages, error)
+    }
+
+    #[tokio::test]
+    async fn messages_arrive_whole_however_the_network_splits_them() {
+        let sent = [0, 1, BUFFER + 1, 0, 7].map(|size| [b"D", &*framed(&vec![9; size])].concat());
+        for piece in [1, 3, HEADER, 1000, 4 * BUFFER] {
+            let (received, error) =
+                receive([&*sent.concat(), b"D\0\0\0\x09x"].concat(), piece).await;
+            assert_eq!(received, sent);
+            assert_eq!(error.kind(), ErrorKind::UnexpectedEof);
+        }
+    }
+
+    #[tokio::test]
+    async fn an_impossible_length_is_refused() {
+        for bytes in [&b"D\0\0\0\x03"[..], b"HTTP/1.1 400"] {
+            let (received, error) = receive(bytes.to_vec(), 64).await;
+            assert!(received.is_empty() && error.to_string().contains("malformed"), "{error}");
+        }
+    }
+}

@@ -10,6 +10,8 @@ mod login;
 mod options;
 mod passfile;
 mod relay;
+#[cfg(feature = "pipeline")]
+mod self_test;
 mod session;
 mod silence;
 mod syntax;
@@ -22,6 +24,8 @@ pub use error::{Outlook, describe};
 pub use line::Line;
 pub use login::Driver;
 pub use options::Options;
+#[cfg(feature = "pipeline")]
+pub use self_test::verify_driver;
 pub use session::{Opened, attempt, open};
 
 /// The socket of a connection. Only the feature `pipeline` provides one.

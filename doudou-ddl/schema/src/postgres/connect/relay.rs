@@ -101,6 +101,6 @@ fn token_position(startup: &[u8]) -> Option<usize> {
 }
 
 /// Puts a message's length in front of it.
-fn framed(body: &[u8]) -> Vec<u8> {
+pub(super) fn framed(body: &[u8]) -> Vec<u8> {
     [&(body.len() as u32 + 4).to_be_bytes(), body].concat()
 }

@@ -26,6 +26,8 @@ mod multiranges;
 #[cfg(feature = "pipeline")]
 mod pipeline;
 mod plain;
+#[cfg(feature = "pipeline")]
+mod responses;
 mod rows;
 mod search;
 mod server;
@@ -62,6 +64,18 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
     }
     let mut target = target.clone();
     target.wants_line = options.pipeline;
+    #[cfg(feature = "pipeline")]
+    if options.pipeline
+        && let Err(reason) = connect::verify_driver().await
+    {
+        doudou_text::log!(
+            WARN,
+            "the PostgreSQL pipeline is off, because sqlx failed its self-test: {reason}; queries \
+             use plain sqlx and take more round trips. Remove any `[patch]` of sqlx from \
+             Cargo.toml, or set DB_PIPELINE=false"
+        );
+        target.wants_line = false;
+    }
     target.may_tunnel = options.keepalives;
     let mut first =
         connect::open(&target).await.map_err(|error| Error::Connection(error.to_string()))?;

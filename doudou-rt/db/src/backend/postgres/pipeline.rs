@@ -11,16 +11,14 @@ use std::{io, mem};
 
 use sqlx::Connection as _;
 
-use super::exchange::{Command, IDLE, Results, Trip, Work};
-use super::fields::{Fields, malformed};
+use super::exchange::{Command, Results, Trip, Work};
+use super::fields::malformed;
 use super::link::PostgresLink;
 use super::messages::{Format, Messages};
+use super::responses::Parser;
 use super::rows::RawRows;
-use super::server::{IDENTIFY, Identity};
-use super::types::Description;
+use super::server::IDENTIFY;
 
-/// The bytes of notices from which a round trip logs no further ones.
-const MAX_NOTICES: usize = 1 << 20;
 const PIPELINED: &str = "only a connection with a pipeline gets here";
 
 impl PostgresLink {
@@ -113,49 +111,10 @@ impl PostgresLink {
     /// Reads answers until the round trip ends, or until `is_enough`.
     pub(super) async fn receive(&mut self, is_enough: impl Fn(&Trip) -> bool) -> io::Result<()> {
         let Self { line, trip, local, identity, status, statements, is_pooled, .. } = self;
-        let take = |message: &[u8]| {
-            let mut fields = Fields(message);
-            let [kind, ..] = fields.bytes::<5>()?;
-            match kind {
-                // `DataRow`.
-                b'D' if trip.fetch || !trip.commands.is_empty() => trip.current.add(fields)?,
-                // `CommandComplete`, whose text ends with a count, and `EmptyQueryResponse`.
-                b'C' | b'I' => {
-                    let mut rows = mem::take(&mut trip.current);
-                    match trip.commands.pop_front() {
-                        None => {
-                            let count = fields.text().ok().and_then(|tag| tag.rsplit(' ').next());
-                            rows.affected = count.and_then(|count| count.parse().ok()).unwrap_or(0);
-                            trip.results.push(rows);
-                        }
-                        Some(Command::Identify) => {
-                            *identity = Some(Identity::read(&rows)?);
-                            statements.has_own = true;
-                        }
-                        Some(Command::Original(name)) => {
-                            local.note_original(name, rows.value(0, 0));
-                        }
-                        Some(_) => {}
-                    }
-                }
-                b't' => trip.description = Some(Description::of_parameters(fields)?),
-                b'T' if let Some(described) = &mut trip.description => {
-                    described.add_columns(fields)?;
-                }
-                b'E' => trip.error = message.to_vec(),
-                b'N' if trip.notices.len() < MAX_NOTICES => trip.notices.extend(message),
-                // `ReadyForQuery`.
-                b'Z' if trip.commands.is_empty() || !trip.error.is_empty() => {
-                    [*status] = fields.bytes()?;
-                    identity.take_if(|_| *is_pooled && *status == IDLE);
-                    return Ok(true);
-                }
-                // Acknowledgements, notifications, changed settings, and unwanted rows or notices.
-                b'1' | b'2' | b'3' | b'n' | b'A' | b'S' | b'D' | b'T' | b'N' => {}
-                _ => return Err(malformed()),
-            }
-            Ok(is_enough(trip))
-        };
+        let has_identify = &mut statements.has_own;
+        let mut parser =
+            Parser { trip, local, identity, status, has_identify, is_pooled: *is_pooled };
+        let take = |message: &[u8]| Ok(parser.read(message)? || is_enough(parser.trip));
         line.as_mut().expect(PIPELINED).receive(take).await
     }
 }

@@ -1,0 +1,108 @@
+//! Verifies the undocumented behaviour of sqlx on which a [`Line`] relies.
+//!
+//! The real driver talks to a scripted server in memory. So the test costs no round trip, leaves no
+//! error in the database's log, and never mistakes a network failure for a changed driver.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::{ConnectOptions as _, Connection as _, Executor as _};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
+
+use super::options::Host;
+use super::relay::framed;
+use super::{Line, dial, error};
+
+/// The time after which a step fails. A changed driver may wait for a message that never comes.
+const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+const AUTHENTICATION_OK: &[u8] = b"R\0\0\0\x08\0\0\0\0";
+const READY_FOR_QUERY: &[u8] = b"Z\0\0\0\x05I";
+const SQL_STATE: &str = "23505";
+
+/// Checks that the linked version of sqlx can share its socket with a pipeline.
+///
+/// # Errors
+/// Fails with a description of the first assumption that doesn't hold.
+pub async fn verify_driver() -> Result<(), &'static str> {
+    let mut session =
+        step(Session::log_in()).await.ok_or("it can't log in through a local socket")?;
+    step(session.replay()).await.ok_or("its `ping` doesn't accept replayed messages")?;
+    step(session.drain()).await.ok_or("its `flush` doesn't read pending responses")?;
+    step(session.close()).await.ok_or("it sends unexpected messages")
+}
+
+async fn step<T>(check: impl Future<Output = Option<T>>) -> Option<T> {
+    tokio::time::timeout(STEP_TIMEOUT, Box::pin(check)).await.ok()?
+}
+
+fn error_response() -> Vec<u8> {
+    [b"E", &*framed(format!("SERROR\0C{SQL_STATE}\0Mself-test\0\0").as_bytes())].concat()
+}
+
+/// Both ends of a connection. Each method returns `None` if the driver behaves unexpectedly.
+struct Session {
+    driver: PgConnection,
+    line: Line,
+    server: DuplexStream,
+}
+
+impl Session {
+    async fn log_in() -> Option<Self> {
+        let (socket, mut server) = tokio::io::duplex(1 << 16);
+        let host = Host { name: "localhost".to_owned(), address: None, port: 5432 };
+        let options = PgConnectOptions::new_without_pgpass().host(&host.name).port(host.port);
+        let options = options.disable_statement_logging();
+        server.write_all(&[AUTHENTICATION_OK, READY_FOR_QUERY].concat()).await.ok()?;
+        let (driver, line) = dial::log_in(options, Box::new(socket), &host).await.ok()?;
+        skip_body(&mut server).await?;
+        Some(Self { driver, line, server })
+    }
+
+    /// A replayed error must come back as the driver's own error, and only once.
+    async fn replay(&mut self) -> Option<()> {
+        let replayed = self.line.replay(&mut self.driver, &error_response(), b'E').await.err()?;
+        self.line.replay(&mut self.driver, &[], b'I').await.ok()?;
+        error::has_state(&replayed, SQL_STATE).then_some(())
+    }
+
+    /// After a failed query, `flush` must wait for `ReadyForQuery`. The pipeline would otherwise
+    /// take that message for the end of its own round trip.
+    async fn drain(&mut self) -> Option<()> {
+        let fail = async {
+            self.server.read_u8().await.ok().filter(|kind| *kind == b'Q')?;
+            skip_body(&mut self.server).await?;
+            self.server.write_all(&error_response()).await.ok()
+        };
+        let (result, sent) = tokio::join!(self.driver.execute("SELECT"), fail);
+        sent.and(result.err())?;
+        let mut flush = pin!(self.driver.flush());
+        if flush.as_mut().now_or_never().is_some() {
+            return None;
+        }
+        self.server.write_all(READY_FOR_QUERY).await.ok()?;
+        flush.await.ok()
+    }
+
+    /// An idle driver must send nothing, so the next message is `Terminate`.
+    async fn close(mut self) -> Option<()> {
+        self.driver.flush().await.ok()?;
+        self.driver.close().await.ok()?;
+        (self.server.read_u8().await.ok()? == b'X').then_some(())
+    }
+}
+
+/// Reads the length and the body of a message from the driver.
+async fn skip_body(server: &mut DuplexStream) -> Option<()> {
+    let length = server.read_u32().await.ok()?.checked_sub(4)?;
+    tokio::io::copy(&mut server.take(length.into()), &mut tokio::io::sink()).await.ok().map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    #[tokio::test]
+    async fn the_locked_version_of_sqlx_passes() {
+        assert_eq!(super::verify_driver().await, Ok(()));
+    }
+}

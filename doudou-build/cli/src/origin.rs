@@ -44,6 +44,10 @@ impl Origin {
     /// Finds the source of this program in cargo's installation record. Without a record, it is
     /// the checkout in which the program was built.
     pub(crate) fn of_command() -> Result<Self> {
+        // A downloaded program has neither, so the release workflow names its `URL#COMMIT`.
+        if let Some(source) = option_env!("DOUDOU_RELEASE_SOURCE") {
+            return Self::parse(source);
+        }
         let origin = Self::installed().or_else(|| Self::above(env!("CARGO_MANIFEST_DIR").as_ref()));
         origin.ok_or_else(|| {
             failure!("the source from which this command was built no longer exists")

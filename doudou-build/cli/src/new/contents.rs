@@ -154,6 +154,16 @@ pub(super) fn shared(binary: &str) -> Files {
     files
 }
 
+/// Returns a Cargo.lock with the versions that doudou is tested with. The first build adds the
+/// project's own packages, and removes the unused ones.
+pub(super) fn lock_file() -> Files {
+    let tested = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", env!("DOUDOU_LOCK_FILE")));
+    let entries = tested.split("[[package]]");
+    let is_local = |entry: &str| entry.contains("\nname = ") && !entry.contains("\nsource = ");
+    let entries = Vec::from_iter(entries.filter(|entry| !is_local(entry)));
+    Files::from([("Cargo.lock".into(), entries.join("[[package]]"))])
+}
+
 /// Returns the files of a workspace without members.
 pub(super) fn workspace(name: &str, source: &Source) -> Files {
     let values = [("name", name), ("dependencies", &source.declarations()), ("profile", PROFILE)];

@@ -63,6 +63,8 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let mut project = contents::project(application, &names, &place);
     if has_code {
         project.retain(|path, _| !path.ends_with(".rs") || folder.join(path).exists());
+    } else if !is_member {
+        project.extend(contents::lock_file());
     }
     let workflow = contents::workflow(arguments.database.is_some());
     if !place.is_member && is_repository_root(&folder) {
@@ -71,6 +73,9 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let created = write(&folder, &project)?;
     if let Some(workspace) = workspace {
         let mut shared = contents::shared(&names.package);
+        if !has_code {
+            shared.extend(contents::lock_file());
+        }
         // Only with the first service: a team that removed the workflow doesn't get it back.
         if is_repository_root(&workspace.root) && !workspace.root.join("Dockerfile").exists() {
             shared.extend(workflow);

@@ -1,13 +1,13 @@
 //! `new`.
 
-use crate::support::{Folder, assert_has, before_and_after, styles};
+use crate::support::{Folder, assert_has, before_and_after, repository, styles};
 
 #[test]
 fn existing_files_stay() {
     let folder = Folder::empty();
     folder.write("shop/.env", "mine");
     folder.expect(2, "doudou new shop", &["not an empty folder"]);
-    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "16 files"]);
+    folder.expect(0, "doudou svc init shop", &["kept: .env\n", "17 files"]);
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
     assert_has(&folder.read("shop/Cargo.toml"), &["wide-columns = true"]);
@@ -20,6 +20,26 @@ fn existing_files_stay() {
         &["Added 1 file", "git ignores them"],
     );
     assert!(folder.has("shop/Dockerfile") && !folder.has("shop/src/shop.rs"));
+}
+
+#[test]
+fn a_project_starts_from_the_tested_versions() {
+    let checksums = |lock: &str| {
+        Vec::from_iter(lock.lines().filter(|line| line.starts_with("checksum")).map(str::to_owned))
+    };
+    let tested = checksums(&std::fs::read_to_string(repository().join("Cargo.lock")).unwrap());
+    let folder = Folder::empty();
+    folder.run(0, "doudou new shop && doudou new system --workspace && doudou new system/orders");
+    for project in ["shop", "system"] {
+        let lock = format!("{project}/Cargo.lock");
+        assert_eq!(checksums(&folder.read(&lock)), tested);
+        folder.run(0, &format!("cd {project} && cargo tree"));
+        assert!(checksums(&folder.read(&lock)).iter().all(|checksum| tested.contains(checksum)));
+    }
+    let resolved = folder.read("system/Cargo.lock");
+    folder.run(0, "doudou new system/billing");
+    assert_eq!(folder.read("system/Cargo.lock"), resolved);
+    assert!(!folder.has("system/orders/Cargo.lock"));
 }
 
 #[test]

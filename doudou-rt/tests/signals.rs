@@ -38,7 +38,7 @@ impl Service for Slow {
 const PATIENCE: Duration = Duration::from_secs(20);
 
 fn terminate() {
-    let killed = Command::new("kill").args(["-TERM", &id().to_string()]).status().unwrap();
+    let killed = Command::new("sh").args(["-c", &format!("kill -TERM {}", id())]).status().unwrap();
     assert!(killed.success());
 }
 

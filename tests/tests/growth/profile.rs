@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use crate::Scratch;
+use tempfile::tempdir;
 
 /// The size of the input, set for the process that Valgrind runs.
 const SIZE: &str = "DOUDOU_GROWTH_SIZE";
@@ -27,7 +27,7 @@ pub(super) fn assert_linear(work: impl Fn(usize)) {
 
 /// Counts the instructions of this project and of its diagnostics renderer, by function.
 fn instructions(size: usize) -> BTreeMap<String, u64> {
-    let folder = Scratch::new("profile");
+    let folder = tempdir().unwrap();
     let output = Command::new("valgrind")
         .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=profile"])
         // Mangled names tell the closures of a function apart.
@@ -36,14 +36,14 @@ fn instructions(size: usize) -> BTreeMap<String, u64> {
         .args(["--exact", std::thread::current().name().unwrap()])
         .env(SIZE, size.to_string())
         // The data layer is written there.
-        .env("OUT_DIR", &folder.0)
-        .current_dir(&folder.0)
+        .env("OUT_DIR", folder.path())
+        .current_dir(folder.path())
         .output()
         .expect("this test needs valgrind");
     let [out, error] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     assert!(output.status.success(), "{out}{error}");
     let (mut counts, mut function) = (BTreeMap::new(), "");
-    for line in std::fs::read_to_string(folder.0.join("profile")).unwrap().lines() {
+    for line in std::fs::read_to_string(folder.path().join("profile")).unwrap().lines() {
         if let Some(name) = line.strip_prefix("fn=") {
             function = name;
         } else if line.starts_with(|c: char| c.is_ascii_digit()) {

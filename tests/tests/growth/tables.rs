@@ -9,7 +9,7 @@ use doudou_ddl::{Options, Schema, Server, diff, sqlite};
 
 use super::profile::assert_linear;
 use super::services::expand;
-use crate::Scratch;
+use tempfile::tempdir;
 
 /// Tables of which each references the previous one. The numbers begin at 100; see [`declare`].
 const CHAIN: &str = "^T100 {%} «^T¶ {% #[dd(references(T§.id))] pub p: u32 }»";
@@ -43,9 +43,9 @@ const CHANGES: [(&str, &str, &str); 7] = [
 fn no_function_of_the_schema_tool_grows_quadratically() {
     assert_linear(|size| {
         for (before, after, verb) in CHANGES {
-            let scratch = Scratch::new("tables");
-            let (file, before) = declare(&scratch.0.join("before.rs"), before, size);
-            let (other, after) = declare(&scratch.0.join("after.rs"), after, size);
+            let scratch = tempdir().unwrap();
+            let (file, before) = declare(&scratch.path().join("before.rs"), before, size);
+            let (other, after) = declare(&scratch.path().join("after.rs"), after, size);
             doudou_ddl::compile(other);
             let plan = diff(&after, &before, &server(), &pruning()).unwrap();
             let expected = plan.statements.iter().filter(|it| it.sql.starts_with(verb));

@@ -67,7 +67,17 @@ fn left(domain: &Path, prefix: &str, actual: &Schema, server: &Server) -> Vec<St
 }
 
 /// Returns the changes that rustfmt would make in a folder.
+///
+/// Rust's minimal profile has no rustfmt, and the tests then check everything but the formatting.
+/// `tests/run` fails without rustfmt.
 fn unformatted(folder: &Path) -> String {
+    static HAS_RUSTFMT: std::sync::LazyLock<bool> = std::sync::LazyLock::new(|| {
+        let version = std::process::Command::new("rustfmt").arg("--version").output();
+        version.is_ok_and(|output| output.status.success())
+    });
+    if !*HAS_RUSTFMT {
+        return String::new();
+    }
     let files = files(folder);
     let output = std::process::Command::new("rustfmt")
         .args(["--edition", "2024", "--check"])

@@ -6,7 +6,7 @@ use doudou_data_tests::domain::{Sample, Team, User};
 use doudou_db::{Backend, Db, Error, Filter, Result};
 use rust_decimal::Decimal;
 
-use crate::{all_urls, named, names, quoted, server, start};
+use crate::{all_urls, named, names, quoted, start};
 
 on_each!(
     no_spelling_ends_a_transaction,
@@ -82,23 +82,6 @@ async fn no_spelling_ends_a_transaction(pool: Db) {
     });
     kept.await.unwrap();
     assert_eq!(names(&pool).await, ["kept"]);
-}
-
-#[tokio::test]
-async fn a_commit_that_cannot_be_foreseen_aborts_the_transaction() {
-    for server in server::servers() {
-        let schema = server.database("unforeseen").await;
-        let db = start(&schema.url, &[]).await.unwrap();
-        let hidden =
-            "CREATE PROCEDURE p() BEGIN PREPARE s FROM 'DROP TABLE IF EXISTS a'; EXECUTE s; END";
-        db.execute(hidden, ()).await.unwrap();
-        let transaction = db.transaction(async |db| {
-            fails!(db.execute("CALL p()", ()), Error::Unsupported(_), "may be committed");
-            db.insert(named("late")).await
-        });
-        fails!(transaction, Error::Aborted);
-        assert!(names(&db).await.is_empty());
-    }
 }
 
 async fn no_spelling_leaves_a_transaction_open(pool: Db) {

@@ -35,13 +35,8 @@ macro_rules! on_each {
     };
 }
 
-/// Asserts that a future fails with an error that matches the pattern and mentions the text.
-macro_rules! fails {
-    ($future:expr, $pattern:pat $(, $text:expr)?) => {{
-        let error = $future.await.map(drop).unwrap_err();
-        assert!(matches!(error, $pattern) $(&& error.to_string().contains($text))?, "{error:?}");
-    }};
-}
+#[macro_use]
+mod support;
 
 mod conversions;
 mod counter;
@@ -49,11 +44,11 @@ mod differential;
 mod faults;
 mod foreign;
 mod handwritten;
-mod journal;
 mod keepalives;
 mod lent;
 mod lists;
 mod model;
+mod mysql;
 mod operations;
 mod pool;
 mod postgres;
@@ -61,8 +56,6 @@ mod postgres;
 mod postgres_server;
 mod production;
 mod proxy;
-mod queue;
-mod rebuild;
 mod recording;
 mod relations;
 mod releases;
@@ -74,6 +67,7 @@ mod setup;
 mod size;
 #[path = "../../../src/skip.rs"]
 mod skip;
+mod sync_log;
 mod tenants;
 mod transactions;
 mod triggers;
@@ -84,29 +78,9 @@ mod views;
 mod warnings;
 mod writes;
 
-use doudou_data_tests::dao::{self, user};
-use doudou_db::{Backend, Db, Options};
+use doudou_data_tests::dao;
 
-fn named(name: &str) -> user::New {
-    user::New { name: name.to_owned() }
-}
-
-async fn names(db: &Db) -> Vec<String> {
-    db.list(user::all().select(user::NAME)).await.unwrap()
-}
-
-fn options(variables: &[(&str, &str)]) -> doudou_db::Result<Options> {
-    Options::from_variables(|name| {
-        variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned())
-    })
-}
-
-/// Connects with these variables and syncs the tables.
-async fn start(url: &str, variables: &[(&str, &str)]) -> doudou_db::Result<Db> {
-    let variables = [variables, &[("DATABASE_URL", url), ("GDD_ENV", "test")]].concat();
-    let db = Db::connect_with(options(&variables)?).await?;
-    db.sync(dao::TABLES).await.map(|()| db)
-}
+use self::support::{named, names, options, quoted, start};
 
 /// Returns the URLs of a new SQLite file and a new schema, and a guard that removes both.
 ///
@@ -128,9 +102,4 @@ async fn all_urls() -> (Vec<String>, impl Sized) {
     }
     let more = databases.iter().map(|database| database.url.clone());
     (urls.into_iter().chain(more).collect(), (guard, databases))
-}
-
-/// Quotes the table `user` in handwritten SQL where that is a keyword.
-fn quoted(db: &Db, sql: &str) -> String {
-    sql.replace(" user", if db.backend() == Backend::Postgres { " \"user\"" } else { " user" })
 }

@@ -1,8 +1,8 @@
 //! Every operation, with its errors.
 
-use doudou_data_tests::dao::{log, r#match, student, team, user};
+use doudou_data_tests::dao::{log, r#match, team, user};
 use doudou_data_tests::domain::{Dept, Match, Team, User};
-use doudou_db::{Backend, Bound, Condition, Db, Error, Filter, Sortable, count, now};
+use doudou_db::{Condition, Db, Error, Filter, Sortable, count, now};
 use futures_util::TryStreamExt as _;
 
 use crate::{all_urls, named, names, quoted, start};
@@ -225,54 +225,4 @@ async fn bulk(db: Db) {
     let line = log::New {}.with(log::LINE.set("x".repeat(1 << 20)));
     assert_eq!(db.insert_many(vec![line; 18]).await.unwrap(), 18);
     assert_eq!(db.insert_many(vec![log::New {}; 2]).await.unwrap(), 2);
-}
-
-/// The cases of `ddl/query/query_test.go` in go-doudou 0.7.2.
-#[test]
-fn the_queries_of_go_doudou_have_placeholders() {
-    use doudou_db::{Arguments as _, IntoQuery as _};
-    use student::*;
-    let first = || NAME.eq("wubin").or(SCHOOL.eq("havard")).and(AGE.eq(18));
-    let cases: [(_, _, Vec<Bound>); _] = [
-        (
-            first().into_query(),
-            "WHERE (`name` = ? OR `school` = ?) AND `age` = ?",
-            ("wubin", "havard", 18).into_arguments(),
-        ),
-        (
-            NAME.eq("wubin")
-                .or(SCHOOL.is_in(["havard", "beijing unv"]))
-                .and(DELETE_AT.is_not_null())
-                .into_query(),
-            "WHERE (`name` = ? OR `school` IN (?, ?)) AND `delete_at` IS NOT NULL",
-            ("wubin", "havard", "beijing unv").into_arguments(),
-        ),
-        (
-            NAME.ne("wubin").or(CREATE_AT.lt(now())).into_query(),
-            "WHERE `name` <> ? OR `create_at` < now(6)",
-            ("wubin",).into_arguments(),
-        ),
-        (
-            all().sort([CREATE_AT.desc(), SCORE.asc()]).offset(30).limit(5),
-            "ORDER BY `create_at` DESC, `score` ASC LIMIT ? OFFSET ?",
-            (5, 30).into_arguments(),
-        ),
-        (
-            first().or(SCORE.ge(90)).into_query(),
-            "WHERE ((`name` = ? OR `school` = ?) AND `age` = ?) OR `score` >= ?",
-            ("wubin", "havard", 18, 90).into_arguments(),
-        ),
-        (
-            PROJECT_ID.eq(1).and(DELETE_AT.is_null()).sort(CREATE_AT.desc()).limit(1),
-            "WHERE `project_id` = ? AND `delete_at` IS NULL ORDER BY `create_at` DESC LIMIT ?",
-            (1, 1).into_arguments(),
-        ),
-    ];
-    for (query, text, arguments) in cases {
-        let sql = query.to_sql(Backend::MySql).unwrap();
-        assert_eq!(
-            (sql.text.split_once("`student` ").unwrap().1, sql.arguments),
-            (text, arguments)
-        );
-    }
 }

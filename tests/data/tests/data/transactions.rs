@@ -3,13 +3,12 @@
 use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
 
 use doudou_data_tests::dao::user::{self, SCORE};
 use doudou_db::{Db, Error, Isolation, Result, Transaction};
 use tokio::sync::{Barrier, oneshot};
 
-use crate::{all_urls, named, names, production, server, start};
+use crate::{all_urls, named, names, production, start};
 
 on_each!(only_success_commits, cancelling_at_any_point_leaves_no_open_transaction);
 
@@ -153,35 +152,6 @@ async fn read_at_each_level(url: &str) {
             });
         assert_eq!(seen.await.unwrap(), expected);
     }
-}
-
-#[tokio::test]
-async fn a_killed_server_loses_nothing_that_was_acknowledged() {
-    let (server, home) = server::killable();
-    let schema = server.database("killed").await;
-    schema.run("SET GLOBAL innodb_flush_log_at_trx_commit = 1").await.unwrap();
-    let db = start(&schema.url, &[]).await.unwrap();
-    db.insert(named("alone")).await.unwrap();
-    db.transaction(async |db| db.insert(named("committed")).await).await.unwrap();
-    std::fs::write(home.join("again"), "").unwrap();
-    let interrupted = db.transaction(async |db| -> Result<()> {
-        db.insert(named("uncommitted")).await?;
-        let pid = std::fs::read_to_string(home.join("data/pid")).unwrap();
-        assert!(
-            std::process::Command::new("kill").args(["-9", pid.trim()]).status().unwrap().success()
-        );
-        loop {
-            db.ping().await?;
-        }
-    });
-    fails!(interrupted, Error::Connection(_));
-    let recovered = async {
-        while db.ready()().await.is_err() {
-            tokio::time::sleep(Duration::from_millis(600)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(300), recovered).await.unwrap();
-    assert_eq!(names(&db).await, ["alone", "committed"]);
 }
 
 #[tokio::test]

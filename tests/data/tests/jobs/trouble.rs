@@ -2,10 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
-use doudou_db::{Backend, Db, Error};
-use doudou_jobs::{
-    Failure, Job, Kind, Running, State, Store, TestWorker, Worker, cancel, store_all,
-};
+use doudou_db::Backend;
+use doudou_jobs::{Failure, Job, Kind, Running, State, Store, TestWorker, Worker, store_all};
 
 use crate::workers::{Gate, store};
 use crate::{HOUR, SECOND, counts, effects, job, open, open_with, record, recorder, until, worker};
@@ -16,95 +14,6 @@ on_each!(
     jobs_that_lost_two_workers_run_one_at_a_time,
     methods_take_turns_for_connections,
 );
-
-async fn on_servers(test: impl AsyncFn(&str)) {
-    for server in crate::server::servers() {
-        test(&server.database("jobs").await.url).await;
-    }
-    for server in crate::postgres_server::servers() {
-        test(&server.database("jobs").await.url).await;
-    }
-}
-
-#[tokio::test]
-async fn a_locked_row_delays_only_its_job() {
-    on_servers(async |url| {
-        let db = open(url).await;
-        let other = open(url).await;
-        let gate = Gate::new();
-        let id = job(8).later(&db).await.unwrap().unwrap();
-        job(9).later(&db).unique("key").await.unwrap();
-        let all = worker(gate.before(record).concurrency(2)).lease(HOUR);
-        let _running = Running::start(all, db.clone()).await.unwrap();
-        until(async || gate.arrived() == 2).await;
-        let lock = async |other: Db| {
-            assert!(
-                cancel(&other, &id).await? && job(9).later(&other).unique("key").await?.is_none()
-            );
-            gate.open();
-            store(&db, 5).await;
-            until(async || effects(&db).await.len() == 7).await;
-            Err::<(), _>(Error::Aborted)
-        };
-        assert!(matches!(other.transaction(lock).await, Err(Error::Aborted)));
-        until(async || counts(&db).await.is_empty()).await;
-        assert_eq!(effects(&db).await, [0, 1, 2, 3, 4, 8, 9]);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_unique_key_blocks_no_other_and_does_not_deadlock() {
-    on_servers(async |url| {
-        let db = open(url).await;
-        let other = open_with(url, |options| options.pool_size = 8).await;
-        job(0).later(&db).unique("b").await.unwrap();
-        // The open snapshot keeps the index entry of the cancelled job.
-        let hold = async |held: Db| {
-            counts(&held).await;
-            cancel(&db, &job(0).later(&db).unique("d").await?.unwrap()).await?;
-            assert!(job(0).later(&held).unique("b").await?.is_none());
-            assert!(job(0).later(&held).unique("d").await?.is_some());
-            job(0).later(&db).await?;
-            assert!(job(0).later(&db).unique("b").await?.is_none());
-            for (kind, key) in
-                [("work", "a"), ("work", "c"), ("work", "e"), ("a", "b"), ("works", "d")]
-            {
-                cancel(&db, &Job::new(kind, &0).later(&db).unique(key).await?.unwrap()).await?;
-            }
-            Ok::<_, Error>(())
-        };
-        other.transaction(hold).await.unwrap();
-
-        let _running = Running::start(recorder(), db.clone()).await.unwrap();
-        let client = async |first: usize| {
-            let mut stored = 0;
-            for turn in first..first + 20 {
-                let store = async |db: Db| job(1).later(&db).unique(turn % 3).await;
-                stored += i64::from(other.transaction(store).await.unwrap().is_some());
-            }
-            stored
-        };
-        let stored: i64 = futures_util::future::join_all((0..8).map(client)).await.iter().sum();
-        until(async || counts(&db).await.is_empty()).await;
-        assert_eq!(effects(&db).await.iter().sum::<i64>(), stored);
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn a_full_pool_does_not_stop_the_worker() {
-    on_servers(async |url| {
-        let other = open(url).await;
-        let db = open_with(url, |options| options.pool_size = 1).await;
-        let _running =
-            Running::start(worker(Kind::new("work", async |_| Ok(()))), db.clone()).await.unwrap();
-        let _request = db.connection().await.unwrap();
-        store(&other, 3).await;
-        until(async || counts(&other).await.is_empty()).await;
-    })
-    .await;
-}
 
 async fn an_unwritable_row_delays_only_its_job(url: &str) {
     let db = open(url).await;

@@ -169,40 +169,6 @@ async fn jobs_leave_connections_to_requests(url: &str) {
     until(async || counts(&db).await.is_empty()).await;
 }
 
-#[tokio::test]
-async fn an_open_transaction_holds_up_no_other_job_on_a_server() {
-    for server in crate::server::servers() {
-        run_jobs_beside_an_open_transaction(&server.database("jobs").await.url).await;
-    }
-    for server in crate::postgres_server::servers() {
-        run_jobs_beside_an_open_transaction(&server.database("jobs").await.url).await;
-    }
-}
-
-#[tokio::test]
-async fn jobs_run_behind_a_pooler() {
-    let server = &crate::postgres_server::servers()[0];
-    let (database, pooler) = (server.database("jobs").await, server.pooler(""));
-    let [direct, pooled] =
-        [server.process.as_ref().unwrap(), &pooler].map(|it| format!(":{}/", it.port));
-    let url = database.url.replace(&direct, &pooled);
-    // It would never return on a direct connection.
-    open(&url).await.listen("doudou_jobs", &|_| {}).await.unwrap();
-    run_jobs_beside_an_open_transaction(&url).await;
-}
-
-async fn run_jobs_beside_an_open_transaction(url: &str) {
-    let (db, other) = (open(url).await, open(url).await);
-    let _running = Running::start(recorder(), other.clone()).await.unwrap();
-    let slow = async |db: Db| {
-        job(9).later(&db).unique("key").await?;
-        store(&other, 5).await;
-        until(async || counts(&other).await.is_empty()).await;
-        Ok::<_, Error>(effects(&other).await)
-    };
-    assert_eq!(db.transaction(slow).await.unwrap(), [0, 1, 2, 3, 4]);
-}
-
 async fn a_commit_wakes_workers_without_a_poll(url: &str) {
     let db = open(url).await;
     store(&db, 1).await;
@@ -212,15 +178,6 @@ async fn a_commit_wakes_workers_without_a_poll(url: &str) {
     store(&db, 1).await;
     job(1).later(&db).delay(SECOND / 10).await.unwrap();
     until(async || effects(&db).await == [0, 0, 1]).await;
-
-    // Only the first server is known not to be a pooler.
-    if db.backend() == Backend::Postgres
-        && url.starts_with(&crate::postgres_server::servers()[0].url)
-    {
-        let other = open(url).await;
-        // The listener may still be connecting.
-        until(async || job(2).later(&other).await.is_ok() && effects(&db).await.contains(&2)).await;
-    }
 }
 
 async fn a_worker_outlasts_the_loss_of_its_table(url: &str) {

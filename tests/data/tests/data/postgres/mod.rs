@@ -1,5 +1,6 @@
 //! The features and faults that only PostgreSQL has.
 
+mod altered_sqlx;
 mod faults;
 mod hosts;
 mod logins;
@@ -39,11 +40,4 @@ async fn until_waiting(database: &Database, count: usize) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     panic!("never did {count} sessions wait");
-}
-
-#[test]
-fn the_planner_sees_the_limit() {
-    let query = crate::dao::user::all().limit(20).offset(40);
-    let sql = query.to_sql(doudou_db::Backend::Postgres).unwrap().text;
-    assert!(sql.contains(" LIMIT 20 OFFSET $1"), "{sql}");
 }

@@ -1,21 +1,19 @@
-//! Compares the document and the diagnostics of every case in `cases/` with its golden files.
+//! Compares the document and the diagnostics of every case in `tests/cases` with its golden files.
 //!
 //! `DOUDOU_BLESS=1` updates the golden files. Review the diff before committing.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
-#[cfg(target_os = "linux")]
-mod growth;
-#[path = "../cases/options.rs"]
+#[path = "../../cases/options.rs"]
 mod options;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use doudou_build::{Error, Reporter};
+use tempfile::tempdir;
 
 fn cases() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("cases")
+    Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("cases")
 }
 
 fn names() -> Vec<String> {
@@ -29,33 +27,23 @@ fn names() -> Vec<String> {
     names
 }
 
-/// A temporary folder that is removed when dropped.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Self {
-        static NUMBER: AtomicUsize = AtomicUsize::new(0);
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let dir = format!("doudou-golden-{name}-{}-{number}", std::process::id());
-        let dir = std::env::temp_dir().join(dir);
-        std::fs::create_dir_all(&dir).unwrap();
-        Self(dir)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        // A leftover temporary folder is harmless.
-        let _ = std::fs::remove_dir_all(&self.0);
+fn copy_folder(from: &Path, to: &Path) {
+    std::fs::create_dir(to).unwrap();
+    for entry in std::fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let copy = to.join(entry.file_name());
+        match entry.path().is_dir() {
+            true => copy_folder(&entry.path(), &copy),
+            false => _ = std::fs::copy(entry.path(), copy).unwrap(),
+        }
     }
 }
 
 /// Runs the generator on a case. Returns the JSON and YAML documents, if any, and the diagnostics
 /// with their reporters.
 fn run(name: &str) -> ([Option<String>; 2], String) {
-    let out = Scratch::new(name);
+    let out = tempdir().unwrap();
     let result =
-        options::builder(&cases(), name).out_dir(&out.0).try_compile(format!("{name}/svc.rs"));
+        options::builder(&cases(), name).out_dir(out.path()).try_compile(format!("{name}/svc.rs"));
     let mut findings = String::new();
     let diagnostics = match result {
         Ok(output) => output.diagnostics,
@@ -74,10 +62,11 @@ fn run(name: &str) -> ([Option<String>; 2], String) {
         };
         writeln!(findings, "{}\n(told by {by})\n", diagnostics.render(diagnostic)).unwrap();
     }
-    let findings = findings.replace(&*out.0.to_string_lossy(), "OUT_DIR");
+    let findings = findings.replace(&*out.path().to_string_lossy(), "OUT_DIR");
     let findings = findings.replace(&format!("'{}", cases().display()), "'cases");
-    let document =
-        |ending| std::fs::read_to_string(out.0.join(format!("{name}_svc.openapi.{ending}"))).ok();
+    let document = |ending| {
+        std::fs::read_to_string(out.path().join(format!("{name}_svc.openapi.{ending}"))).ok()
+    };
     (["json", "yaml"].map(document), findings)
 }
 
@@ -97,11 +86,11 @@ const IN_BOTH_VERSIONS: [&str; 10] = [
 
 /// The document of a case in OpenAPI 3.1.
 fn newer(name: &str) -> Option<String> {
-    let out = Scratch::new(name);
-    let builder = options::builder(&cases(), name).out_dir(&out.0);
+    let out = tempdir().unwrap();
+    let builder = options::builder(&cases(), name).out_dir(out.path());
     let builder = builder.openapi_version(doudou_build::OpenApiVersion::V3_1);
     builder.try_compile(format!("{name}/svc.rs")).unwrap();
-    std::fs::read_to_string(out.0.join(format!("{name}_svc.openapi.json"))).ok()
+    std::fs::read_to_string(out.path().join(format!("{name}_svc.openapi.json"))).ok()
 }
 
 /// Compares with the golden file, or updates it when blessing. Returns the difference, if any.
@@ -171,14 +160,14 @@ fn every_bad_case_is_refused_with_a_place_in_its_source() {
 
 #[test]
 fn the_same_input_gives_the_same_bytes_wherever_it_stands() {
+    let homes = [tempdir().unwrap(), tempdir().unwrap()];
+    for home in &homes {
+        copy_folder(&cases(), &home.path().join("cases"));
+    }
     for name in names().iter().filter(|name| !name.starts_with("bad_")) {
-        let outputs = ["a", "b"].map(|copy| {
-            let home = Scratch::new(&format!("{name}-{copy}"));
-            let status =
-                std::process::Command::new("cp").arg("-r").arg(cases()).arg(&home.0).status();
-            assert!(status.unwrap().success());
-            let out = Scratch::new(&format!("{name}-{copy}-out"));
-            let builder = options::builder(&home.0.join("cases"), name).out_dir(&out.0);
+        let outputs = homes.each_ref().map(|home| {
+            let out = tempdir().unwrap();
+            let builder = options::builder(&home.path().join("cases"), name).out_dir(out.path());
             let output = builder.try_compile(format!("{name}/svc.rs")).unwrap();
             let texts = output.files.iter().map(|(path, _)| std::fs::read(path).unwrap());
             texts.collect::<Vec<_>>()
@@ -189,20 +178,22 @@ fn the_same_input_gives_the_same_bytes_wherever_it_stands() {
 
 #[test]
 fn a_second_run_rewrites_nothing() {
-    let out = Scratch::new("again");
-    let run =
-        || options::builder(&cases(), "types").out_dir(&out.0).try_compile("types/svc.rs").unwrap();
+    let out = tempdir().unwrap();
+    let run = || {
+        options::builder(&cases(), "types").out_dir(out.path()).try_compile("types/svc.rs").unwrap()
+    };
     assert!(run().files.iter().all(|(_, changed)| *changed));
     assert!(run().files.iter().all(|(_, changed)| !*changed));
 }
 
 #[test]
 fn a_syntax_error_keeps_the_last_good_output() {
-    let out = Scratch::new("last-good");
-    let home = Scratch::new("last-good-source");
-    let write = |text: &str| std::fs::write(home.0.join("svc.rs"), text).unwrap();
-    let run = || doudou_build::configure().root(&home.0).out_dir(&out.0).try_compile("svc.rs");
-    let generated = || std::fs::read_to_string(out.0.join("svc.rs")).unwrap();
+    let out = tempdir().unwrap();
+    let home = tempdir().unwrap();
+    let write = |text: &str| std::fs::write(home.path().join("svc.rs"), text).unwrap();
+    let run =
+        || doudou_build::configure().root(home.path()).out_dir(out.path()).try_compile("svc.rs");
+    let generated = || std::fs::read_to_string(out.path().join("svc.rs")).unwrap();
 
     write("#[doudou_rt::service] pub trait A { async fn get_x(&self -> Result<u8>; }");
     assert!(!run().unwrap().diagnostics.iter().next().unwrap().message.is_empty());
@@ -231,76 +222,83 @@ fn a_syntax_error_keeps_the_last_good_output() {
 
 #[test]
 fn a_wrong_method_is_left_out_and_the_rest_is_generated() {
-    let out = Scratch::new("left-out");
-    let home = Scratch::new("left-out-source");
+    let out = tempdir().unwrap();
+    let home = tempdir().unwrap();
     let text = "#[doudou_rt::service] pub trait A { async fn get_x(&self, x: Nowhere) -> Result<u8>; async fn get_y(&self) -> Result<u8>; fn z(); }";
-    std::fs::write(home.0.join("svc.rs"), text).unwrap();
-    let error =
-        doudou_build::configure().root(&home.0).out_dir(&out.0).try_compile("svc.rs").unwrap_err();
+    std::fs::write(home.path().join("svc.rs"), text).unwrap();
+    let error = doudou_build::configure()
+        .root(home.path())
+        .out_dir(out.path())
+        .try_compile("svc.rs")
+        .unwrap_err();
     assert!(error.to_string().contains("unknown type `Nowhere`"), "{error}");
-    let generated = std::fs::read_to_string(out.0.join("svc.rs")).unwrap();
+    let generated = std::fs::read_to_string(out.path().join("svc.rs")).unwrap();
     assert!(generated.contains("service.get_y()") && !generated.contains("service.get_x("));
     // Outside a build script, the generated code reports the errors of the trait too.
-    let message = std::fs::read_to_string(out.0.join("svc.error-1.txt")).unwrap();
+    let message = std::fs::read_to_string(out.path().join("svc.error-1.txt")).unwrap();
     assert!(message.contains("unknown type `Nowhere`"), "{message}");
     assert!(generated.contains("compile_error!(include_str!(\"svc.error-1.txt\"))"));
 }
 
 #[test]
 fn files_that_are_not_there_are_named() {
-    let home = Scratch::new("not-there");
-    let builder = doudou_build::configure().root(&home.0).out_dir(&home.0);
+    let home = tempdir().unwrap();
+    let builder = doudou_build::configure().root(home.path()).out_dir(home.path());
     let error = builder.try_compile("svc.rs").unwrap_err().to_string();
     assert!(error.contains("doesn't exist: create ") && error.contains("src/svc.rs"), "{error}");
 
-    std::fs::create_dir(home.0.join("src")).unwrap();
+    std::fs::create_dir(home.path().join("src")).unwrap();
     for path in ["svc.rs", "src/svc.rs"] {
-        std::fs::write(home.0.join(path), "").unwrap();
+        std::fs::write(home.path().join(path), "").unwrap();
     }
     let error = builder.try_compile("svc.rs").unwrap_err().to_string();
     assert!(error.contains("remove one of them"), "{error}");
 
     let error = doudou_build::configure()
-        .root(&home.0)
-        .out_dir(home.0.join("nowhere"))
+        .root(home.path())
+        .out_dir(home.path().join("nowhere"))
         .try_compile("src/svc.rs");
     assert!(error.unwrap_err().to_string().contains("can't be written"));
 }
 
 #[test]
 fn an_attribute_for_a_type_that_is_not_generated_is_refused() {
-    let out = Scratch::new("lost-attribute");
-    let builder =
-        options::builder(&cases(), "minimal").out_dir(&out.0).type_attribute("PingerClint", "#[x]");
+    let out = tempdir().unwrap();
+    let builder = options::builder(&cases(), "minimal")
+        .out_dir(out.path())
+        .type_attribute("PingerClint", "#[x]");
     let error = builder.try_compile("minimal/svc.rs").unwrap_err().to_string();
     assert!(error.contains("did you mean `PingerClient`?"), "{error}");
 }
 
 #[test]
 fn a_mock_needs_no_document_for_callers() {
-    let out = Scratch::new("mock");
-    let builder = options::builder(&cases(), "minimal").out_dir(&out.0).mock(true);
+    let out = tempdir().unwrap();
+    let builder = options::builder(&cases(), "minimal").out_dir(out.path()).mock(true);
     builder.clone().openapi(false).try_compile("minimal/svc.rs").unwrap();
-    assert!(!out.0.join("minimal_svc.openapi.json").exists());
-    assert!(out.0.join("minimal_svc.mock.json").exists());
+    assert!(!out.path().join("minimal_svc.openapi.json").exists());
+    assert!(out.path().join("minimal_svc.mock.json").exists());
 
-    let generated = || std::fs::read_to_string(out.0.join("minimal_svc.rs")).unwrap();
+    let generated = || std::fs::read_to_string(out.path().join("minimal_svc.rs")).unwrap();
     builder.type_attribute("PingerMock", "#[x]").try_compile("minimal/svc.rs").unwrap();
     assert!(generated().contains("#[x]\n#[derive(Debug, Clone)]\npub struct PingerMock {"));
-    options::builder(&cases(), "minimal").out_dir(&out.0).try_compile("minimal/svc.rs").unwrap();
+    options::builder(&cases(), "minimal")
+        .out_dir(out.path())
+        .try_compile("minimal/svc.rs")
+        .unwrap();
     assert!(!generated().contains("PingerMock"), "off by default");
 }
 
 #[test]
 fn yaml_without_the_document_is_refused() {
-    let out = Scratch::new("yaml");
-    let builder = options::builder(&cases(), "minimal").out_dir(&out.0);
+    let out = tempdir().unwrap();
+    let builder = options::builder(&cases(), "minimal").out_dir(out.path());
     let error = builder.clone().yaml(true).openapi(false).try_compile("minimal/svc.rs");
     let error = error.unwrap_err().to_string();
     assert!(error.contains("remove `.openapi(false)` or `.yaml(true)`"), "{error}");
 
     builder.clone().yaml(true).try_compile("minimal/svc.rs").unwrap();
-    let generated = || std::fs::read_to_string(out.0.join("minimal_svc.rs")).unwrap();
+    let generated = || std::fs::read_to_string(out.path().join("minimal_svc.rs")).unwrap();
     let constant = "pub const OPENAPI_YAML: &str = include_str!(\"minimal_svc.openapi.yaml\");";
     assert!(generated().contains(constant));
     builder.try_compile("minimal/svc.rs").unwrap();
@@ -309,14 +307,14 @@ fn yaml_without_the_document_is_refused() {
 
 #[test]
 fn a_document_to_compare_with_is_watched_and_must_be_there() {
-    let (home, out) = (Scratch::new("compared"), Scratch::new("compared-out"));
+    let (home, out) = (tempdir().unwrap(), tempdir().unwrap());
     let write = |method: &str| {
         let text = format!("#[doudou_rt::service] pub trait A {{ {method} }}");
-        std::fs::write(home.0.join("svc.rs"), text).unwrap();
+        std::fs::write(home.path().join("svc.rs"), text).unwrap();
     };
-    let builder = doudou_build::configure().root(&home.0).out_dir(&out.0);
+    let builder = doudou_build::configure().root(home.path()).out_dir(out.path());
     let run = || builder.clone().compatible_with("api.json").try_compile("svc.rs");
-    let (generated, kept) = (out.0.join("svc.openapi.json"), home.0.join("api.json"));
+    let (generated, kept) = (out.path().join("svc.openapi.json"), home.path().join("api.json"));
 
     write("async fn get_x(&self) -> Result<u8>;");
     let error = run().unwrap_err();
@@ -346,17 +344,17 @@ fn a_document_to_compare_with_is_watched_and_must_be_there() {
 
 #[test]
 fn a_mock_implements_the_trait_only_when_it_has_every_method() {
-    let out = Scratch::new("mock-left-out");
-    let home = Scratch::new("mock-left-out-source");
+    let out = tempdir().unwrap();
+    let home = tempdir().unwrap();
     let generated = |method: &str| {
         let text = format!(
             "#[doudou_rt::service] pub trait A {{ async fn get_y(&self) -> Result<u8>; {method} }}"
         );
-        std::fs::write(home.0.join("svc.rs"), text).unwrap();
-        let builder = doudou_build::configure().root(&home.0).out_dir(&out.0).mock(true);
+        std::fs::write(home.path().join("svc.rs"), text).unwrap();
+        let builder = doudou_build::configure().root(home.path()).out_dir(out.path()).mock(true);
         // Errors also appear in the generated code.
         let _ = builder.try_compile("svc.rs");
-        std::fs::read_to_string(out.0.join("svc.rs")).unwrap()
+        std::fs::read_to_string(out.path().join("svc.rs")).unwrap()
     };
     assert!(generated("").contains("impl crate::svc::A for AMock {"));
     for wrong in ["fn z();", "async fn get_x(&self, x: Nowhere) -> Result<u8>;"] {

@@ -2,6 +2,7 @@
 //!
 //! Each test has one thread, so the writes of one `join!` all wait before the first one runs.
 
+#[cfg(unix)]
 mod proof;
 
 use std::future::poll_fn;

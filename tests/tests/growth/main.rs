@@ -1,4 +1,6 @@
 //! Checks that the work of the generators and of doudou-ddl grows linearly.
+#![cfg(target_os = "linux")]
+#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 mod profile;
 #[path = "../../benches/rig/src/growth.rs"]
@@ -6,13 +8,13 @@ mod profile;
 mod services;
 mod tables;
 
-use crate::Scratch;
+use tempfile::tempdir;
 
 #[test]
 fn no_function_of_the_generator_grows_quadratically() {
     profile::assert_linear(|size| {
         for dimension in services::DIMENSIONS {
-            dimension.generate(size, &Scratch::new("growth").0).unwrap();
+            dimension.generate(size, tempdir().unwrap().path()).unwrap();
         }
     });
 }
@@ -31,10 +33,10 @@ fn generate_deep_aliases() {
         ("pub type T0 = G0<u8>; «pub type G§<X> = G¶<X>;» pub type G§<X> = X;", true),
     ] {
         let mut chain = services::valid(items, "async fn a(&self) -> Result<T0>;", items);
-        chain.generate(100, &Scratch::new("aliases").0).unwrap();
+        chain.generate(100, tempdir().unwrap().path()).unwrap();
         if is_limited {
             chain.error = "nested more than 256 levels";
         }
-        chain.generate(5_000, &Scratch::new("aliases").0).unwrap();
+        chain.generate(5_000, tempdir().unwrap().path()).unwrap();
     }
 }

@@ -3,7 +3,6 @@
 mod dependents;
 mod expressions;
 mod foreign;
-mod log;
 mod rules;
 mod values;
 

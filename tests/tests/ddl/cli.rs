@@ -444,6 +444,17 @@ async fn the_readme_shows_what_happens() {
     run_code_blocks(include_str!("../../../docs/reference/doudou-ddl.md"), &project).await;
 }
 
+#[tokio::test]
+async fn the_readme_of_the_project_shows_the_output_on_mysql() {
+    let Some(mysql) = servers().iter().find(|server| !server.mariadb) else {
+        return doudou_tests::skip(crate::server::NO_MYSQL);
+    };
+    let project = Project::new(mysql.database("readme").await, "");
+    let section = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap().1;
+    run_code_blocks(section, &project).await;
+    assert_eq!(project.database.column("SELECT count(pages) FROM biz_book").await, ["0"]);
+}
+
 /// Runs the code blocks of a README and compares the output.
 async fn run_code_blocks(readme: &str, project: &Project) {
     project.folder.write(".env", "DB_PREFIX=biz_\n");

@@ -119,7 +119,9 @@ fn run(step: &Step, example: &Example) -> String {
 /// Runs the `curl` commands of a README against a new instance and returns their count.
 fn check(readme: &Path) -> usize {
     let text = std::fs::read_to_string(readme).unwrap();
-    let steps = steps(&text);
+    // The calls after this command go to the reader's own project.
+    let text = text.split("cargo new ").next().unwrap();
+    let steps = steps(text);
     let calls = steps.iter().filter(|step| step.is_curl()).count();
     let lines = text.lines().map(|line| line.trim_start_matches([' ', '$']));
     let written = lines.filter(|line| line.starts_with("curl ")).count();

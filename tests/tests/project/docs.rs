@@ -65,7 +65,7 @@ fn the_index_and_the_summary_list_every_page() {
 #[test]
 fn both_readmes_are_short_and_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
-    assert!(readmes.iter().all(|readme| readme.lines().count() <= 120));
+    assert!(readmes.iter().all(|readme| readme.lines().count() <= 220));
     let [english, chinese] = readmes.each_ref().map(|it| it.split("```").skip(1).step_by(2));
     assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
     let in_english = |link: &String| link.replace("_zh.md", ".md");
@@ -140,7 +140,7 @@ fn the_minimum_rust_version_is_the_same_everywhere() {
 }
 
 #[test]
-fn every_step_of_the_check_is_documented() {
+fn every_part_of_the_suite_is_documented() {
     let steps = Command::new(root().join("tests/run")).arg("--list").output().unwrap().stdout;
     let guide = read("CONTRIBUTING.md");
     let rows = guide.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());

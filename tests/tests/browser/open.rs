@@ -15,13 +15,10 @@ pub(crate) fn open(url: &str, options: &[&str]) -> Value {
         .output()
         .unwrap_or_else(|error| {
             let tool = tool.display();
-            panic!("{tool}: {error}; `tests/run browser-tools` installs what it needs")
+            panic!("{tool}: {error}; `tests/run test` installs what it needs")
         });
     let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.success(),
-        "{errors}`tests/run browser-tools` installs what the browser needs"
-    );
+    assert!(output.status.success(), "{errors}`tests/run test` installs what the browser needs");
     serde_json::from_slice(&output.stdout).unwrap()
 }
 

@@ -34,3 +34,11 @@ fn a_service_links_its_drivers_and_no_generator() {
         assert_eq!(found.collect::<Vec<_>>(), expected, "{features}");
     }
 }
+
+#[test]
+fn dependencies_whose_internals_are_used_have_exact_versions() {
+    let manifest = crate::read("Cargo.toml");
+    for name in ["garde", "sqlx"] {
+        assert!(manifest.contains(&format!("\n{name} = {{ version = \"=")), "{name}");
+    }
+}

@@ -7,6 +7,7 @@ mod dependencies;
 mod docs;
 mod modules;
 mod source;
+mod suite;
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! The TypeScript client. The tests that need Node.js run in the step `typescript` of `tests/run`.
+//! The TypeScript client. The tests that need Node.js run in the part `typescript` of `tests/run`.
 
 mod file;
 mod project;

@@ -1,0 +1,127 @@
+# shellcheck shell=bash
+# Downloads the tools that are no system packages, into ~/.cache/doudou and target/tools.
+
+ACTIONLINT=1.7
+CARGO_DENY=0.19.0
+GRPCURL=1.9
+KUBERNETES=1.34
+MYSQL=8.4
+TRAEFIK=3.7
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/doudou
+tools=$target/tools
+actionlint=$cache/actionlint-$ACTIONLINT
+deny=$cache/cargo-deny-$CARGO_DENY
+grpcurl=$cache/grpcurl-$GRPCURL
+kubernetes=$cache/kubernetes-$KUBERNETES
+mysql=$cache/mysql-$MYSQL
+pgbouncer=$cache/pgbouncer
+traefik=$cache/traefik-$TRAEFIK
+export DOUDOU_MYSQLD=${DOUDOU_MYSQLD:-$mysql/bin/mysqld}
+
+install_servers() {
+    # Without MySQL, its tests report a skip.
+    [[ -x $DOUDOU_MYSQLD || -x $mysql/bin/mysqld ]] || install_mysql || true
+    # PgBouncer keeps prepared statements from 1.21. Without it, those tests report a skip.
+    [[ -x $pgbouncer/bin/pgbouncer ]] || unpack pgbouncer "$pgbouncer" pgbouncer || true
+    # Some tests build packages of their own, without the network.
+    cargo fetch --locked
+}
+
+install_command_tools() {
+    command -v promtool >/dev/null || unpack_promtool
+    # Without Traefik, its test reports a skip.
+    [[ -x $traefik/bin/traefik ]] || conda_install "$traefik" "traefik=$TRAEFIK" || true
+    cargo fetch --locked
+}
+
+install_kubernetes() {
+    PATH=$kubernetes/bin:$PATH type kube-apiserver kube-controller-manager kubectl docker-compose &>/dev/null ||
+        conda_install "$kubernetes" "kubernetes-server=$KUBERNETES" "kubernetes-client=$KUBERNETES" docker-compose
+}
+
+# Debian 12 has promtool only in the package of the server, which an installation would start.
+unpack_promtool() (
+    [[ ! -x $tools/promtool/usr/bin/promtool ]] || return 0
+    apt-cache show prometheus &>/dev/null || apt-get update -qq || return
+    mkdir -p "$tools" && cd "$(mktemp -d "$scratch/apt.XXXXXX")" || return
+    apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus || return
+    dpkg-deb --extract ./*.deb "$tools/promtool"
+)
+
+install_mysql() {
+    if command -v micromamba >/dev/null && conda_install "$mysql" "mysql-server=$MYSQL"; then
+        return
+    fi
+    # Only Debian's unstable suite has MySQL, in a version of its own.
+    unpack mysql-server-core "$mysql" mysqld "--basedir=$mysql/root/usr" --secure-file-priv=NULL
+}
+
+# unpack PACKAGE FOLDER SERVER [OPTION...]: unpacks a server of Debian's unstable suite with its
+# libraries from the archive that apt already uses, as FOLDER/bin/SERVER. It installs nothing.
+unpack() {
+    local state archive package loader folder=$2 server=$3 options=("${@:4}")
+    command -v apt-get >/dev/null || return
+    state=$(mktemp -d "$scratch/apt.XXXXXX")
+    local apt=(apt-get -qq -o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=-
+        -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
+        -o Acquire::Languages=none -o "APT::Sandbox::User=$(id -un)")
+    # shellcheck disable=SC2016 # apt expands it
+    archive=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep '/debian/$' | sed -n 1p) || return
+    mkdir -p "$state"/{lists,archives}/partial "$folder"/{bin,root} && touch "$state/status" || return
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive sid main" >"$state/sources.list"
+    "${apt[@]}" update && "${apt[@]}" install --download-only --no-install-recommends "$1" || return
+    for package in "$state"/archives/*.deb; do
+        dpkg-deb --extract "$package" "$folder/root" || return
+    done
+    loader=$(find "$folder/root" -type f -name 'ld-linux-*' -print -quit)
+    printf '#!/usr/bin/env bash\nexec %q --library-path %q %q "$@" %s\n' "$loader" \
+        "${loader%/*}:$folder/root/usr/lib/mysql/private" "$folder/root/usr/sbin/$server" "${options[*]@Q}" >"$state/$server"
+    bash "$state/$server" --version && install "$state/$server" "$folder/bin"
+}
+
+install_deny() {
+    [[ ! -x $deny/bin/cargo-deny ]] || return 0
+    if command -v micromamba >/dev/null && conda_install "$deny" "cargo-deny=$CARGO_DENY"; then
+        return
+    fi
+    echo "building cargo-deny $CARGO_DENY, once; it takes a minute or two"
+    # Unoptimised it is built in a quarter of the time and still checks in two seconds. A target
+    # folder of the user's would be locked for the other parts.
+    CARGO_PROFILE_DEV_DEBUG=0 env -u CARGO_TARGET_DIR \
+        cargo install --quiet cargo-deny --version "$CARGO_DENY" --locked --debug --root "$deny"
+}
+
+install_grpc_tools() {
+    # They share one Node.js.
+    install_tools mcp
+    PATH=$tools/mcp/venv/bin:$PATH install_tools grpc
+    PATH=$grpcurl/bin:$PATH type grpcurl &>/dev/null || conda_install "$grpcurl" "grpcurl=$GRPCURL" || true
+}
+
+# conda_install FOLDER PACKAGE...
+conda_install() {
+    micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$@"
+}
+
+# install_tools FOLDER: installs the Python and npm packages that a folder of tests/tools
+# pins. Reinstalls them when a pin file changes.
+install_tools() {
+    local source=tests/tools/$1 home=$tools/$1 pins
+    local files=(requirements.txt)
+    [[ ! -f $source/package.json ]] || files+=(package.json package-lock.json .npmrc)
+    pins=$(cd "$source" && cat "${files[@]}" | sha256sum)
+    if [[ -f $home/pins && $(<"$home/pins") == "$pins" ]]; then
+        return
+    fi
+    rm -rf "$home"
+    mkdir -p "$home"
+    python3 -m venv "$home/venv"
+    "$home/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile --no-deps --requirement "$source/requirements.txt"
+    if [[ -f $source/package.json ]]; then
+        # Node.js itself is among Python's packages.
+        cp "$source"/{package.json,package-lock.json,.npmrc} "$home"
+        (cd "$home" && PATH=$home/venv/bin:$PATH npm ci)
+    fi
+    echo "$pins" >"$home/pins"
+}

@@ -63,6 +63,8 @@ fn project_on_packed_crates(name: &str) -> Folder {
             "set -e; tar xzf packed/package/{name}.crate -C unpacked; cd unpacked/{name}
             rm -f .cargo_vcs_info.json
             for file in LICENSE-MIT LICENSE-APACHE; do cmp $file '{root}'/$file; done
+            test -s README.md
+            ! grep -qF '[features]' Cargo.toml || grep -qF '[package.metadata.docs.rs]' Cargo.toml
             for it in src templates README.md; do test ! -e '{source}'/$it || diff -r $it '{source}'/$it; done"
         );
         folder.run(0, &script);

@@ -161,6 +161,8 @@ fn a_sqlite_file_becomes_a_service() {
         &["Found 5 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
     );
     folder.enter("blog");
+    // This feature has no effect on SQLite, and lets the project share the build of the others.
+    folder.replace("Cargo.toml", "db-sqlite", "db-sqlite\", \"db-pipeline");
     let test = r#"#[tokio::test]
         async fn the_structs_make_a_test_database() {
             let db = Db::test(blog::dao::TABLES).await;

@@ -303,9 +303,11 @@ fn the_guide_on_identity_works() {
         [&reader.blocks("guides/several-services.md")[..1], &reader.blocks("guides/identity.md")]
             .concat();
     for block in blocks {
-        // With jobs, `link` also writes an outbox.
-        let block = block
-            .replace("$ doudou link", "$ cargo add -p orders doudou-rt -F jobs\n$ doudou link");
+        // With jobs, `link` also writes an outbox. With MySQL, the ORM is built as for `tests/run deploy`.
+        let block = block.replace(
+            "$ doudou link",
+            "$ cargo add -p orders doudou-rt -F jobs,db-mysql\n$ doudou link",
+        );
         let names =
             [("orders", "sales"), ("Orders", "Sales"), ("stock", "shelf"), ("Stock", "Shelf")];
         reader.follow_block(&names.iter().fold(block, |text, (old, new)| text.replace(old, new)));

@@ -10,6 +10,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
+/// Returns a manifest whose features are those of `tests/desk`, so that both share one build.
 pub(super) fn manifest() -> String {
     let root = root().display();
     format!(
@@ -17,8 +18,10 @@ pub(super) fn manifest() -> String {
 name = "edited-structs"
 edition = "2024"
 [dependencies]
-chrono = {{ version = "0.4", default-features = false, features = ["serde"] }}
-doudou-rt = {{ path = "{root}/doudou-rt", default-features = false, features = ["db", "db-postgres"] }}
+chrono = {{ version = "0.4", features = ["serde"] }}
+doudou-rt = {{ path = "{root}/doudou-rt", features = ["client-tls", "db", "db-postgres", "identity", "logins", "topics"] }}
+garde = {{ version = "0.23", default-features = false, features = ["derive", "email", "regex"] }}
+lettre = {{ version = "0.11", default-features = false, features = ["builder", "ring", "rustls-native-certs", "smtp-transport", "tokio1-rustls"] }}
 rust_decimal = {{ version = "1", default-features = false, features = ["serde"] }}
 serde = {{ version = "1", features = ["derive"] }}
 serde_json = "1"

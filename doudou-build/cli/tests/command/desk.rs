@@ -15,6 +15,9 @@ fn the_help_desk_passes_its_tests_and_starts_with_one_command() {
     );
     folder.enter("desk");
     folder.write("Cargo.toml", &folder.read("Cargo.toml").replace("../..", &root.to_string()));
+    // With this feature, the random edits of doudou-ddl's tests share the build.
+    let uuid = "uuid = { version = '1', default-features = false, features = ['serde'] }";
+    folder.replace("notify/Cargo.toml", "[dependencies]", &format!("[dependencies]\n{uuid}"));
     folder.write(".cargo/config.toml", "build.rustc-workspace-wrapper = 'clippy-driver'");
     folder.run(0, "doudou generate -p tickets --check && doudou generate -p notify --check");
     let output = folder.run(0, "cargo test --test api");

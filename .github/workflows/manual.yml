@@ -21,6 +21,7 @@ jobs:
           cargo doc --locked --no-deps --lib --all-features
           mv target/doc target/book/api
           rm -f target/book/api/.lock
+          echo '<meta http-equiv="refresh" content="0; url=doudou_rt/">' > target/book/api/index.html
       - uses: actions/upload-pages-artifact@v4
         with:
           path: target/book

@@ -12,8 +12,8 @@ jobs:
   build:
     strategy:
       matrix:
-        # The oldest image, because a program needs the glibc that it was built with.
-        os: [ubuntu-22.04, macos-latest, windows-latest]
+        # A fixed image, because a program needs the glibc that it was built with.
+        os: [ubuntu-24.04, macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     steps:
       - uses: actions/checkout@v5

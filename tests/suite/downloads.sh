@@ -43,7 +43,7 @@ install_kubernetes() {
 # Debian 12 has promtool only in the package of the server, which an installation would start.
 unpack_promtool() (
     [[ ! -x $tools/promtool/usr/bin/promtool ]] || return 0
-    apt-cache show prometheus &>/dev/null || apt-get update -qq || return
+    apt-cache show prometheus &>/dev/null || apt-get update -qq || sudo -n apt-get update -qq || return
     mkdir -p "$tools" && cd "$(mktemp -d "$scratch/apt.XXXXXX")" || return
     apt-get -qq download promtool 2>/dev/null || apt-get -qq download prometheus || return
     dpkg-deb --extract ./*.deb "$tools/promtool"

@@ -29,7 +29,8 @@ programs_of() {
     documents) echo python3 ;;
     clients | grpc | import | schemathesis) echo "$build curl python3" ;;
     migrations) echo "$servers pt-online-schema-change" ;;
-    orm | orm-sqlx) echo "$servers" ;;
+    orm) echo "$servers chromium" ;;
+    orm-sqlx) echo "$servers" ;;
     command) echo "$servers nginx" ;;
     tokens | typescript) echo "$servers chromium nginx" ;;
     test) echo "$servers chromium etcd nginx valgrind wrk" ;;
@@ -58,7 +59,7 @@ run_tests() {
 
 # run_tests_except 'PROGRAM...' [OPTION...]: cargo can't exclude a test program, but a runner can.
 run_tests_except() {
-    local runner="case \$0 in */${1// /-*|*/}-*) ;; *) exec \"\$0\" \"\$@\" ;; esac"
+    local runner="case \${0##*/} in ${1// /-*|}-*) ;; *) exec \"\$0\" \"\$@\" ;; esac"
     run_tests --config "target.'cfg(all())'.runner = ['sh', '-c', '$runner']" "${@:2}"
 }
 

@@ -3,8 +3,8 @@
 # half an hour on two cores.
 
 SOAK_PARTS=(server simulator features systems manual packaging protocols gateway tokens edits
-    killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers pooler
-    mysql postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers
+    pooler{,-sqlx} mysql postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 
@@ -50,10 +50,10 @@ soak() {
         DOUDOU_ROUNDS=10 run_tests --test calls -- proof::topics
         PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/features/Cargo.toml --locked --test relay
         ;;
-    drivers)
-        run_tests --test data -- --ignored altered_sqlx::
+    drivers) run_tests --test data -- --ignored altered_sqlx:: ;;
+    pooler-sqlx)
         DB_PIPELINE=false run_tests --test calls
-        DB_PIPELINE=false DOUDOU_PRODUCTION=1 run_tests --test data --test jobs
+        DOUDOU_PRODUCTION=1 part_orm-sqlx
         ;;
     pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 run_tests --test data --test jobs ;;
     mysql) DOUDOU_WITH_MYSQL=1 run_tests --test data --test jobs ;;

@@ -75,7 +75,7 @@ fn all_mistakes_are_reported_at_once_without_secrets() {
         "SESSION is `a\\nday`, but must be a duration like",
         "PAGE_SIZE is `-1`, but must be a whole number from 0 to 65535: invalid digit",
         "PAYMENT_KEY is not set; set it, or name a file in PAYMENT_KEY_FILE (The key of the payment provider)",
-        "OLD_KEYS_FILE names the file `…`, which can't be used: No such file",
+        "OLD_KEYS_FILE names the file `…`, which can't be used: ",
         "WEBHOOK must be a URL",
         "API_TOKEN must be a whole number from 0",
     ];

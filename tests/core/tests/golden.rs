@@ -64,6 +64,7 @@ fn run(name: &str) -> ([Option<String>; 2], String) {
     }
     let findings = findings.replace(&*out.path().to_string_lossy(), "OUT_DIR");
     let findings = findings.replace(&format!("'{}", cases().display()), "'cases");
+    let findings = findings.replace("OUT_DIR\\", "OUT_DIR/").replace("'cases\\", "'cases/");
     let document = |ending| {
         std::fs::read_to_string(out.path().join(format!("{name}_svc.openapi.{ending}"))).ok()
     };
@@ -245,7 +246,10 @@ fn files_that_are_not_there_are_named() {
     let home = tempdir().unwrap();
     let builder = doudou_build::configure().root(home.path()).out_dir(home.path());
     let error = builder.try_compile("svc.rs").unwrap_err().to_string();
-    assert!(error.contains("doesn't exist: create ") && error.contains("src/svc.rs"), "{error}");
+    assert!(
+        error.contains("doesn't exist: create ") && error.replace('\\', "/").contains("src/svc.rs"),
+        "{error}"
+    );
 
     std::fs::create_dir(home.path().join("src")).unwrap();
     for path in ["svc.rs", "src/svc.rs"] {

@@ -42,6 +42,7 @@ fn the_service_of_the_readme_responds_as_shown() {
         assert!(added.status.success(), "{added:?}");
     }
     std::fs::copy(root().join("Cargo.lock"), package.dir.join("Cargo.lock")).unwrap();
+    package.check_ok();
     share_build(&package);
     let call = readme.split('`').find(|code| code.starts_with("api::ShopClient")).unwrap();
     let caller =

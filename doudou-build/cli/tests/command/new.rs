@@ -124,7 +124,8 @@ fn the_crates_come_from_the_source_of_the_command() {
             &[&format!("doudou-rt = {{ {expected}")],
         );
     }
-    folder.run(0, "cd a && touch Cargo.lock && doudou push");
+    folder.expect(2, "cd a && doudou push", &["cargo update"]);
+    folder.run(0, "cd a && : > Cargo.lock && doudou push");
     assert_eq!(folder.calls(), ["docker build -t a --build-arg SERVICE=a ."]);
     folder.expect(1, "cd a && GDD_PORT=0 doudou doctor", &["different sources"]);
     folder.expect(2, "doudou new d --doudou nowhere", &["neither a checkout"]);

@@ -70,8 +70,10 @@ pub(in crate::production) fn update_lock_file(workspace: &Workspace) -> Result<(
     let mut folders = members.chain(outside.folders());
     if !is_complete || folders.any(|folder| modified(folder.join("Cargo.toml")) >= locked) {
         let updated = tools::capture(Command::new("cargo").args(["update", "--workspace"]));
-        // After a failure, an existing lock file may still be right.
-        if locked.is_none() {
+        // After a failure, an existing lock file may still be right, except that of `doudou new`.
+        let is_seed = cargo.locked().next().is_some()
+            && !workspace.packages.iter().any(|member| is_locked(&member.name));
+        if locked.is_none() || is_seed {
             updated?;
         }
     }

@@ -25,12 +25,14 @@ const SQL_STATE: &str = "23505";
 ///
 /// # Errors
 /// Fails with a description of the first assumption that doesn't hold.
-pub async fn verify_driver() -> Result<(), &'static str> {
-    let mut session =
-        step(Session::log_in()).await.ok_or("it can't log in through a local socket")?;
+pub async fn verify_driver() -> Result<(), String> {
+    let login = step(Session::log_in().map(Some))
+        .await
+        .ok_or("it doesn't log in through a local socket")?;
+    let mut session = login.map_err(|error| format!("it can't use a local socket ({error})"))?;
     step(session.replay()).await.ok_or("its `ping` doesn't accept replayed messages")?;
     step(session.drain()).await.ok_or("its `flush` doesn't read pending responses")?;
-    step(session.close()).await.ok_or("it sends unexpected messages")
+    Ok(step(session.close()).await.ok_or("it sends unexpected messages")?)
 }
 
 async fn step<T>(check: impl Future<Output = Option<T>>) -> Option<T> {
@@ -41,7 +43,7 @@ fn error_response() -> Vec<u8> {
     [b"E", &*framed(format!("SERROR\0C{SQL_STATE}\0Mself-test\0\0").as_bytes())].concat()
 }
 
-/// Both ends of a connection. Each method returns `None` if the driver behaves unexpectedly.
+/// Both ends of a connection. Each check returns `None` if the driver behaves unexpectedly.
 struct Session {
     driver: PgConnection,
     line: Line,
@@ -49,15 +51,15 @@ struct Session {
 }
 
 impl Session {
-    async fn log_in() -> Option<Self> {
+    async fn log_in() -> sqlx::Result<Self> {
         let (socket, mut server) = tokio::io::duplex(1 << 16);
         let host = Host { name: "localhost".to_owned(), address: None, port: 5432 };
         let options = PgConnectOptions::new_without_pgpass().host(&host.name).port(host.port);
         let options = options.disable_statement_logging();
-        server.write_all(&[AUTHENTICATION_OK, READY_FOR_QUERY].concat()).await.ok()?;
-        let (driver, line) = dial::log_in(options, Box::new(socket), &host).await.ok()?;
+        server.write_all(&[AUTHENTICATION_OK, READY_FOR_QUERY].concat()).await?;
+        let (driver, line) = dial::log_in(options, Box::new(socket), &host).await?;
         skip_body(&mut server).await?;
-        Some(Self { driver, line, server })
+        Ok(Self { driver, line, server })
     }
 
     /// A replayed error must come back as the driver's own error, and only once.
@@ -72,7 +74,7 @@ impl Session {
     async fn drain(&mut self) -> Option<()> {
         let fail = async {
             self.server.read_u8().await.ok().filter(|kind| *kind == b'Q')?;
-            skip_body(&mut self.server).await?;
+            skip_body(&mut self.server).await.ok()?;
             self.server.write_all(&error_response()).await.ok()
         };
         let (result, sent) = tokio::join!(self.driver.execute("SELECT"), fail);
@@ -94,9 +96,9 @@ impl Session {
 }
 
 /// Reads the length and the body of a message from the driver.
-async fn skip_body(server: &mut DuplexStream) -> Option<()> {
-    let length = server.read_u32().await.ok()?.checked_sub(4)?;
-    tokio::io::copy(&mut server.take(length.into()), &mut tokio::io::sink()).await.ok().map(drop)
+async fn skip_body(server: &mut DuplexStream) -> std::io::Result<u64> {
+    let length = server.read_u32().await?.saturating_sub(4);
+    tokio::io::copy(&mut server.take(length.into()), &mut tokio::io::sink()).await
 }
 
 #[cfg(test)]

@@ -6,17 +6,18 @@ use std::process::Command;
 
 use crate::postgres_server::servers;
 
-/// Changes of sqlx-postgres: a name, a file in `src/connection`, a line, and the code to run before it.
+/// Changes of sqlx-postgres: words of the warning, a file in `src/connection`, a line, and
+/// the code to run before it.
 const ALTERATIONS: [(&str, &str, &str, &str); 4] = [
     (
-        "name",
+        "local socket",
         "establish.rs",
         "stream.write(Startup {",
         r#"params.retain(|it| it.0 != "application_name");"#,
     ),
     ("ping", "mod.rs", "// The simplest call-and-response", "return Ok(());"),
     ("flush", "mod.rs", "/* flush */", "return Ok(());"),
-    ("chatter", "mod.rs", "/* flush */", "self.write_sync();"),
+    ("unexpected", "mod.rs", "self.inner.stream.send(Terminate)", "self.write_sync();"),
 ];
 
 const PROGRAM: &str = r#"
@@ -98,5 +99,6 @@ async fn queries_work_with_a_warning() {
             run(program.arg(&database.url).envs([("ALTERATION", name), ("DB_PIPELINE", "true")]))
                 .concat();
         assert_eq!(log.contains("failed its self-test"), name != "none", "{name}: {log}");
+        assert!(name == "none" || log.contains(name), "{name}: {log}");
     }
 }

@@ -212,7 +212,11 @@ impl Running {
 
     /// Returns a client with a short timeout.
     fn hasty_client(&self) -> Client {
-        let http = reqwest::Client::builder().timeout(Duration::from_millis(300)).build().unwrap();
+        let http = reqwest::Client::builder()
+            .no_proxy()
+            .timeout(Duration::from_millis(300))
+            .build()
+            .unwrap();
         Client::with_http(&format!("http://{}", self.address), http).unwrap()
     }
 

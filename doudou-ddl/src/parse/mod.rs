@@ -2,7 +2,7 @@
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let file = std::env::temp_dir().join("doudou-ddl-parse-example.rs");
+//! # let file = std::env::temp_dir().join(format!("doudou-parse-{}.rs", std::process::id()));
 //! # std::fs::write(&file, r#"
 //! /// Accounts.
 //! #[derive(Table)]
@@ -15,6 +15,7 @@
 //! }
 //! # "#)?;
 //! let parsed = doudou_ddl::parse(&file, "app_")?;
+//! # std::fs::remove_file(&file)?;
 //! assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
 //! let user = parsed.schema.table("app_user").ok_or("no such table")?;
 //! assert_eq!(user.options.comment, "Accounts.");

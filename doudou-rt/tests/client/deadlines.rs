@@ -189,7 +189,7 @@ async fn a_handler_past_its_deadline_continues_but_its_calls_fail() {
     let one = Client::new(&format!("http://{}", node.address)).unwrap();
     for client in [second, one] {
         let first = Running::start(Relays(client)).await;
-        let http = reqwest::Client::new();
+        let http = reqwest::Client::builder().no_proxy().build().unwrap();
         let url = format!("{}/relay/late", first.url());
         for time in ["100", "0"] {
             let answer = http.get(&url).header("x-request-timeout", time).send().await.unwrap();

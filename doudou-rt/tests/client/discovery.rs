@@ -138,7 +138,11 @@ async fn https_without_the_feature_is_named_at_once_unless_another_node_answers(
     let node = Node::answering(1).await;
     let port = node.endpoint().base_url.rsplit(':').next().unwrap().to_owned();
     let alone = round_robin([secure(&port)]).build().unwrap();
-    let custom = Client::with_http(&secure(&port).base_url, reqwest::Client::new()).unwrap();
+    let custom = Client::with_http(
+        &secure(&port).base_url,
+        reqwest::Client::builder().no_proxy().build().unwrap(),
+    )
+    .unwrap();
     let mixed = round_robin([secure(&port), node.endpoint()]).build().unwrap();
     for _ in 0..4 {
         for client in [&alone, &custom] {
@@ -158,7 +162,7 @@ fn a_builder_says_what_is_missing() {
         "client of `users`: no endpoint provider; call `discover`"
     );
     let list = || StaticList::new(["http://127.0.0.1:1"]).unwrap();
-    let http = reqwest::Client::new();
+    let http = reqwest::Client::builder().no_proxy().build().unwrap();
     assert_eq!(
         text(Client::builder("users").discover(list()).http(http).http2(true).build()),
         "client of `users`: with `http`, set `connect_timeout` and `http2` on the `reqwest::Client`"

@@ -12,7 +12,8 @@ use crate::node::{Act, Manual, Node, PATIENCE, closed_port, get, post, until};
 
 async fn shown(server: &Running) -> Vec<String> {
     let url = format!("{}/go-doudou/prometheus", server.url());
-    let answer = reqwest::Client::new().get(url).send().await.unwrap();
+    let answer =
+        reqwest::Client::builder().no_proxy().build().unwrap().get(url).send().await.unwrap();
     let text = answer.error_for_status().unwrap().text().await.unwrap();
     text.lines().filter(|line| line.contains("\"counted")).map(str::to_owned).collect()
 }
@@ -27,7 +28,14 @@ async fn a_server_shows_discovery_failures() {
     // The service name makes the host invalid, so the lookup fails without a DNS query.
     let _client = Client::discover("a/b", Dns::new("http://{service}").unwrap()).unwrap();
     let server = Running::start(Tells).await;
-    let page = reqwest::get(format!("{}/go-doudou/prometheus", server.url())).await.unwrap();
+    let page = reqwest::Client::builder()
+        .no_proxy()
+        .build()
+        .unwrap()
+        .get(format!("{}/go-doudou/prometheus", server.url()))
+        .send()
+        .await
+        .unwrap();
     let text = page.text().await.unwrap();
     assert!(text.contains(r#"gdd_discover_failures_total{failure="look_up",provider="dns"}"#));
 }

@@ -123,6 +123,12 @@ fn a_secret_file_is_read_as_editors_save_it() {
 /// Runs a test of this program again, in a process with its own environment and files.
 fn run_child(test: &str, folder: &Path, variables: &[(&str, &str)]) {
     let mut command = Command::new(env::current_exe().unwrap());
+    // A developer's shell may name a real database.
+    for (name, _) in env::vars_os() {
+        if name == "DATABASE_URL" || name.to_string_lossy().starts_with("DB_") {
+            command.env_remove(name);
+        }
+    }
     command.arg(test).env("DOUDOU_TEST_CHILD", "1").envs(variables.iter().copied());
     let output = command.current_dir(folder).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);

@@ -21,6 +21,11 @@ async fn connect() -> (UsersvcClient, Db) {
     (UsersvcClient::from(testing::client(server)), db)
 }
 
+/// An HTTP client that ignores `http_proxy`.
+fn direct_client() -> reqwest::Client {
+    reqwest::Client::builder().no_proxy().build().unwrap()
+}
+
 /// The address of a service that runs until the test ends.
 async fn start() -> String {
     let db = sample_database().await;
@@ -155,7 +160,7 @@ async fn send(request: reqwest::RequestBuilder) -> (u16, String) {
 #[tokio::test]
 async fn the_wire_is_lower_camel_and_leaves_out_what_is_absent() {
     let url = start().await;
-    let http = reqwest::Client::new();
+    let http = direct_client();
     let (status, body) = send(http.get(format!("{url}/user?id=2"))).await;
     assert_eq!(status, 200);
     assert_eq!(
@@ -171,7 +176,7 @@ async fn the_wire_is_lower_camel_and_leaves_out_what_is_absent() {
 #[tokio::test]
 async fn an_empty_query_returns_the_first_unfiltered_page() {
     let url = start().await;
-    let request = reqwest::Client::new().post(format!("{url}/page/users"));
+    let request = direct_client().post(format!("{url}/page/users"));
     let (status, body) = send(request.header("content-type", "application/json").body("{}")).await;
     assert_eq!(status, 200, "{body}");
     assert!(body.ends_with(r#""pageNo":1,"pageSize":20,"total":5,"hasNext":false}"#), "{body}");
@@ -180,7 +185,7 @@ async fn an_empty_query_returns_the_first_unfiltered_page() {
 #[tokio::test]
 async fn the_new_department_is_read_from_the_form_or_the_query() {
     let url = start().await;
-    let http = reqwest::Client::new();
+    let http = direct_client();
     let path = format!("{url}/users/1/dept");
     let form = http.put(&path).header("content-type", "application/x-www-form-urlencoded");
     let (status, body) = send(form.body("dept=sales")).await;
@@ -192,7 +197,7 @@ async fn the_new_department_is_read_from_the_form_or_the_query() {
 #[tokio::test]
 async fn invalid_input_is_a_400_that_names_the_field() {
     let url = start().await;
-    let http = reqwest::Client::new();
+    let http = direct_client();
     let json = |body: &'static str| {
         let request = http.post(format!("{url}/page/users"));
         request.header("content-type", "application/json").body(body)

@@ -451,7 +451,10 @@ async fn the_readme_of_the_project_shows_the_output_on_mysql() {
     };
     let project = Project::new(mysql.database("readme").await, "");
     let section = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap().1;
-    run_code_blocks(section, &project).await;
+    // The note and the progress, with its times, go to the standard error.
+    let is_output = |line: &&str| !line.starts_with("note: ") && !line.ends_with(" s\n");
+    let section = String::from_iter(section.split_inclusive('\n').filter(is_output));
+    run_code_blocks(&section, &project).await;
     assert_eq!(project.database.column("SELECT count(pages) FROM biz_book").await, ["0"]);
 }
 

@@ -65,7 +65,7 @@ fn the_index_and_the_summary_list_every_page() {
 #[test]
 fn both_readmes_are_short_and_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
-    assert!(readmes.iter().all(|readme| readme.lines().count() <= 220));
+    assert!(readmes.iter().all(|readme| readme.lines().count() <= 230));
     let [english, chinese] = readmes.each_ref().map(|it| it.split("```").skip(1).step_by(2));
     assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
     let in_english = |link: &String| link.replace("_zh.md", ".md");

@@ -143,7 +143,9 @@ fn revalidated(pair: &Pair<'_>, index: &Index, object: &str) -> Option<Clause> {
 
 fn drop(pair: &Pair<'_>, index: &Index) -> Clause {
     let mut sql = format!("DROP INDEX {}", identifier(&index.name));
-    sql.extend(sql::condition_column(index, pair.server).map(|it| format!(", DROP COLUMN {it}")));
+    if let Some(column) = sql::condition_column(index, pair.server) {
+        sql += &format!(", {}", sql::clause(|alter| alter.drop_column(column)));
+    }
     Clause::new(Group::DropIndex, sql)
 }
 

@@ -1,5 +1,7 @@
 //! Builds the statements for whole tables and the clauses for foreign keys.
 
+use sea_query::MysqlQueryBuilder;
+
 use super::keys::describe;
 use super::table::{self, Clause, Group};
 use crate::matching::Rename;
@@ -34,7 +36,7 @@ pub(super) fn drop_table(table: &Table) -> Statement {
     };
     Statement {
         table: table.name.clone(),
-        sql: format!("DROP TABLE {name}"),
+        sql: sea_query::Table::drop().table(table.name.clone()).to_string(MysqlQueryBuilder),
         changes: vec![change],
         alter: false,
         instant: false,
@@ -43,7 +45,8 @@ pub(super) fn drop_table(table: &Table) -> Statement {
 }
 
 pub(super) fn rename_table(rename: &Rename) -> Statement {
-    let sql = format!("RENAME TABLE {} TO {}", identifier(&rename.from), identifier(&rename.to));
+    let Rename { from, to } = rename.clone();
+    let sql = sea_query::Table::rename().table(from, to).to_string(MysqlQueryBuilder);
     let reason = format!("renamed from `{}`", rename.from);
     let change = Change::safe(Sign::Change, Object::Table.into(), reason);
     Statement {
@@ -95,6 +98,6 @@ pub(super) fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {
 }
 
 pub(super) fn drop_key(key: &ForeignKey) -> Clause {
-    let sql = format!("DROP FOREIGN KEY {}", identifier(&key.name));
+    let sql = sql::clause(|alter| alter.drop_foreign_key(sql::key_name(&key.name)));
     Clause::new(Group::DropForeignKey, sql)
 }

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use sea_query::ColumnDef;
+
 use super::columns::{self, own_check, sequence};
 use super::counts::Rows;
 use super::method::Method;
@@ -63,6 +65,14 @@ impl Clause {
     pub(super) fn new(group: Group, sql: impl Into<String>) -> Self {
         let instant = matches!(group, Group::DropColumn | Group::Column);
         Self { group, sql: sql.into(), changes: Vec::new(), instant }
+    }
+
+    fn drop_column(name: &str) -> Self {
+        Self::new(Group::DropColumn, sql::clause(|alter| alter.drop_column(name.to_owned())))
+    }
+
+    fn add_column(definition: ColumnDef) -> Self {
+        Self::new(Group::Column, sql::clause(|alter| alter.add_column(definition)))
     }
 
     /// Creates a clause without SQL that only reports a change.
@@ -145,9 +155,9 @@ impl Pair<'_> {
         self.declared.column(&desired.name).unwrap_or(desired)
     }
 
-    fn definition(&self, desired: &Column) -> String {
+    fn definition(&self, desired: &Column, position: &str) -> ColumnDef {
         let check = own_check(&self.desired, &desired.name);
-        sql::column(self.declared_column(desired), check, self.server)
+        sql::column_def(self.declared_column(desired), check, position, self.server)
     }
 }
 
@@ -176,9 +186,8 @@ pub(super) fn delta(pair: &Pair<'_>) -> Delta {
     let mut recreated = Vec::new();
     for actual in &pair.actual.columns {
         if pair.desired.column(&actual.name).is_none() {
-            let sql = format!("DROP COLUMN {}", identifier(pair.old_name(&actual.name)));
             let change = columns::dropped(pair, actual);
-            delta.clauses.push(Clause::new(Group::DropColumn, sql).with(change));
+            delta.clauses.push(Clause::drop_column(pair.old_name(&actual.name)).with(change));
             delta.touched.push(actual.name.to_lowercase());
         }
     }
@@ -255,7 +264,6 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     // A last column needs no position unless other columns move.
     let in_order = sequence(&pair.desired, &pair.actual) == sequence(&pair.actual, &pair.desired);
     let place = if last && in_order { "" } else { place };
-    let sql = format!("ADD COLUMN {}{place}", pair.definition(desired));
     let object = Object::Column(&desired.name).to_string();
     let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
     let needs_one = match desired.ty {
@@ -276,7 +284,7 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     if let Some(computed) = computed::change(pair, desired, None) {
         change = Change { sign: Sign::Add, reason: change.reason, ..computed };
     }
-    let mut clause = Clause::new(Group::Column, sql).with(change);
+    let mut clause = Clause::add_column(pair.definition(desired, place)).with(change);
     if let Some(check) = own_check(&pair.desired, &desired.name) {
         clause = clause.with(keys::check_change(pair, Sign::Add, check));
     }
@@ -327,7 +335,6 @@ fn existing(
         return;
     }
     let only_renamed = renamed && changes.len() == 1 && pair.renames_columns();
-    let definition = pair.definition(desired);
     let position = place.map_or("", |(place, _)| place);
     let was_virtual = actual.generated.as_ref().is_some_and(|made| !made.stored);
     if desired.generated.is_none() && was_virtual {
@@ -336,20 +343,20 @@ fn existing(
         return;
     }
     if difference.recreated {
-        let drop = Clause::new(Group::DropColumn, format!("DROP COLUMN {}", identifier(old_name)));
-        delta.clauses.push(drop);
-        let place = position_clause(pair, desired);
-        let clause = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
+        delta.clauses.push(Clause::drop_column(old_name));
+        let clause = Clause::add_column(pair.definition(desired, &position_clause(pair, desired)));
         delta.clauses.push(Clause { changes, instant: false, ..clause });
         recreated.push(actual.name.clone());
         return;
     }
     let sql = if only_renamed {
-        format!("RENAME COLUMN {} TO {}", identifier(old_name), identifier(&desired.name))
+        sql::clause(|alter| alter.rename_column(old_name.to_owned(), desired.name.clone()))
     } else if renamed {
+        let check = own_check(&pair.desired, &desired.name);
+        let definition = sql::column(pair.declared_column(desired), check, pair.server);
         format!("CHANGE COLUMN {} {definition}{position}", identifier(old_name))
     } else {
-        format!("MODIFY COLUMN {definition}{position}")
+        sql::clause(|alter| alter.modify_column(pair.definition(desired, position)))
     };
     delta.clauses.push(Clause { changes, instant, ..Clause::new(Group::Column, sql) });
 }
@@ -380,14 +387,12 @@ fn materialise(
     }
     (stored.default, stored.on_update, stored.auto_increment) = (None, None, false);
     stored.nullable |= pair.server.is_mariadb();
-    let name = identifier(pair.old_name(&actual.name));
-    let definition = sql::column(&stored, None, pair.server);
     let place =
         if position.is_empty() { position_clause(pair, desired) } else { position.to_owned() };
-    delta.clauses.push(Clause::new(Group::DropColumn, format!("DROP COLUMN {name}")));
-    let add = Clause::new(Group::Column, format!("ADD COLUMN {definition}{place}"));
+    delta.clauses.push(Clause::drop_column(pair.old_name(&actual.name)));
+    let add = Clause::add_column(sql::column_def(&stored, None, &place, pair.server));
     delta.clauses.push(Clause { changes: changes.clone(), instant: false, ..add });
-    let sql = format!("MODIFY COLUMN {}", pair.definition(desired));
+    let sql = sql::clause(|alter| alter.modify_column(pair.definition(desired, "")));
     let free = Clause { changes, ..Clause::new(Group::Column, sql) };
     delta.after.extend(alter(&pair.desired.name, vec![free]));
 }

@@ -20,7 +20,7 @@ pub use quote::{identifier, string};
 pub use read::read_table;
 pub use values::default_value;
 pub use write::{check, column, create_table, foreign_key, index, options};
-pub(crate) use write::{default_sql, option};
+pub(crate) use write::{clause, column_def, default_sql, key_name, option};
 
 #[cfg(test)]
 mod tests;

@@ -11,15 +11,15 @@ fn column_name(index: &Index) -> String {
     format!("doudou_where_{:08x}", hash([&*index.name.to_lowercase()]))
 }
 
-/// Returns the quoted name of the column that holds the condition of an index, if it needs one.
+/// Returns the name of the column that holds the condition of an index, if it needs one.
 pub(crate) fn condition_column(index: &Index, server: &Server) -> Option<String> {
     let is_needed = server.mariadb(10, 3, 3) && index.condition().is_some();
-    is_needed.then(|| identifier(&column_name(index)))
+    is_needed.then(|| column_name(index))
 }
 
 /// Returns the definition of the [`condition_column`].
 pub(crate) fn condition_definition(index: &Index, server: &Server) -> Option<String> {
-    let (name, condition) = (condition_column(index, server)?, index.condition()?);
+    let (name, condition) = (identifier(&condition_column(index, server)?), index.condition()?);
     Some(format!(
         "{name} tinyint GENERATED ALWAYS AS (CASE WHEN {condition} THEN 1 END) VIRTUAL INVISIBLE"
     ))

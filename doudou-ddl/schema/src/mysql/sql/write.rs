@@ -1,75 +1,121 @@
-//! Writes table definitions as SQL.
+//! Writes table definitions with sea-query's schema builders.
 //!
-//! sea-query's builder isn't used. It lacks `AFTER`, column charsets, `SPATIAL`, `datetime(6)` and
-//! combined index changes, and escapes some values wrongly.
+//! This is the list of all text that we write ourselves, here and in `diff`:
+//!
+//! | text | reason | passed as |
+//! |---|---|---|
+//! | column types, charsets, collations | it lacks `datetime(6)`, `mediumint`, `set` and more, and doesn't escape enum labels | custom type |
+//! | defaults and comments | it writes the byte 26 as `\z`, which MySQL reads as a letter | custom keyword, extra |
+//! | `NOT NULL` of a generated column; a column's check | it puts them where the servers reject them | extra |
+//! | `SRID`, `ON UPDATE`, `INVISIBLE`, `FIRST`, `AFTER` | missing | extra |
+//! | backticks in the names of indexes and foreign keys | not escaped | escaped name |
+//! | `SPATIAL`, index options, `NOT ENFORCED`, a parent in another database | missing | added to its text |
+//! | the list in `CREATE TABLE` | it has no place for the row above | extra, from its parts |
+//! | table options except engine, charset and collation; partitions | missing, or only by columns | extra |
+//! | in `ALTER TABLE`: `CHANGE COLUMN`, indexes, checks, options, partitions, `ALGORITHM`, `LOCK` | missing | joined with its clauses |
 
 use std::fmt::Write;
 
+use sea_query::{
+    ColumnDef, Expr, ForeignKeyAction, IndexBuilder as _, IndexColumn, IndexOrder, Keyword,
+    MysqlQueryBuilder, TableAlterStatement, TableBuilder as _, TableForeignKey,
+};
+
 use super::{condition_column, condition_definition, identifier, string};
 use crate::mysql::model::{
-    Check, Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart,
-    Server, Table, TableOptions,
+    Action, Check, Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind,
+    IndexPart, Server, Table, TableOptions,
 };
 
 /// Writes a column definition for `CREATE TABLE` or `ALTER TABLE`. `check` is a column-level check
 /// constraint of MariaDB.
 #[must_use]
 pub fn column(column: &Column, check: Option<&Check>, server: &Server) -> String {
-    let mut sql = format!("{} {}", identifier(&column.name), column.ty);
+    written(|sql| MysqlQueryBuilder.prepare_column_def(&column_def(column, check, "", server), sql))
+}
+
+/// Builds a column. `position` is empty, or ` FIRST` or ` AFTER …`.
+pub(crate) fn column_def(
+    column: &Column,
+    check: Option<&Check>,
+    position: &str,
+    server: &Server,
+) -> ColumnDef {
+    let mut ty = column.ty.to_string();
     if let Some(charset) = &column.charset {
-        push(&mut sql, &["CHARACTER SET", charset]);
+        push(&mut ty, &["CHARACTER SET", charset]);
     }
     if let Some(collation) = &column.collation {
-        push(&mut sql, &["COLLATE", collation]);
+        push(&mut ty, &["COLLATE", collation]);
     }
+    let mut definition = ColumnDef::new(column.name.clone());
+    definition.custom(ty);
+    let mut extra = String::new();
+    // A nullable `timestamp` needs an explicit `NULL`.
+    let states_null = !column.nullable || matches!(column.ty, ColumnType::Timestamp(_));
     if let Some(generated) = &column.generated {
-        let kind = if generated.stored { "STORED" } else { "VIRTUAL" };
-        let expression = format!("({})", generated.expression);
-        push(&mut sql, &["GENERATED ALWAYS AS", &expression, kind]);
-    }
-    sql.push_str(null(column, server));
-    if let Some(srid) = column.srid {
-        push(&mut sql, &["SRID", &srid.to_string()]);
+        definition.generated(Expr::cust(generated.expression.clone()), generated.stored);
+        // MariaDB rejects the clause on generated columns.
+        if states_null && !server.is_mariadb() {
+            push(&mut extra, &[if column.nullable { "NULL" } else { "NOT NULL" }]);
+        }
+    } else if !column.nullable {
+        definition.not_null();
+    } else if states_null {
+        definition.null();
     }
     if let Some(default) = &column.default {
-        push(&mut sql, &["DEFAULT", &default_sql(default, &column.ty, server)]);
-    }
-    if let Some(digits) = column.on_update {
-        push(&mut sql, &["ON UPDATE", &current_timestamp(digits)]);
+        let sql = default_sql(default, &column.ty, server);
+        definition.default(Expr::Keyword(Keyword::Custom(sql.into())));
     }
     if column.auto_increment {
-        push(&mut sql, &["AUTO_INCREMENT"]);
+        definition.auto_increment();
+    }
+    if let Some(srid) = column.srid {
+        push(&mut extra, &["SRID", &srid.to_string()]);
+    }
+    if let Some(digits) = column.on_update {
+        push(&mut extra, &["ON UPDATE", &current_timestamp(digits)]);
     }
     if column.invisible {
-        push(&mut sql, &["INVISIBLE"]);
+        push(&mut extra, &["INVISIBLE"]);
     }
     if !column.comment.is_empty() {
-        push(&mut sql, &["COMMENT", &string(&column.comment)]);
+        push(&mut extra, &["COMMENT", &string(&column.comment)]);
     }
-    // MariaDB requires the check to be the last clause.
     if let Some(check) = check {
-        push(&mut sql, &[&check_clause(check)]);
+        push(&mut extra, &[&check_clause(None, check)]);
     }
+    if let Some(extra) = (extra + position).strip_prefix(' ') {
+        definition.extra(extra);
+    }
+    definition
+}
+
+fn written(write: impl FnOnce(&mut String)) -> String {
+    let mut sql = String::new();
+    write(&mut sql);
     sql
+}
+
+/// Writes the clause that `build` adds to an `ALTER TABLE`.
+pub(crate) fn clause(
+    build: impl FnOnce(&mut TableAlterStatement) -> &mut TableAlterStatement,
+) -> String {
+    build(&mut sea_query::Table::alter())
+        .to_string(MysqlQueryBuilder)
+        .split_off("ALTER TABLE ".len())
+}
+
+/// Returns the name of an index or a foreign key in the form that sea-query needs.
+pub(crate) fn key_name(name: &str) -> String {
+    name.replace('`', "``")
 }
 
 fn push(sql: &mut String, words: &[&str]) {
     for word in words {
         sql.push(' ');
         sql.push_str(word);
-    }
-}
-
-/// Returns the nullability clause. A nullable `timestamp` needs an explicit `NULL`.
-fn null(column: &Column, server: &Server) -> &'static str {
-    if column.generated.is_some() && server.is_mariadb() {
-        // MariaDB rejects the clause on generated columns.
-        return "";
-    }
-    match (column.nullable, &column.ty) {
-        (false, _) => " NOT NULL",
-        (true, ColumnType::Timestamp(_)) => " NULL",
-        (true, _) => "",
     }
 }
 
@@ -130,18 +176,22 @@ fn current_timestamp(digits: u8) -> String {
 /// Writes an index definition for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn index(index: &Index, server: &Server) -> String {
-    let mut sql = match index.kind {
-        IndexKind::Primary => "PRIMARY KEY".to_owned(),
-        IndexKind::Unique => format!("UNIQUE KEY {}", identifier(&index.name)),
-        IndexKind::Plain => format!("KEY {}", identifier(&index.name)),
-        IndexKind::Fulltext => format!("FULLTEXT KEY {}", identifier(&index.name)),
-        IndexKind::Spatial => format!("SPATIAL KEY {}", identifier(&index.name)),
+    let mut key = sea_query::Index::create();
+    match index.kind {
+        IndexKind::Primary => key.primary(),
+        IndexKind::Unique => key.name(key_name(&index.name)).unique(),
+        IndexKind::Fulltext => key.name(key_name(&index.name)).full_text(),
+        IndexKind::Plain | IndexKind::Spatial => key.name(key_name(&index.name)),
     };
     let mut parts: Vec<_> = index.parts.iter().map(index_part).collect();
     if let Some((column, last)) = condition_column(index, server).zip(parts.last_mut()) {
-        *last = column;
+        *last = column.into();
     }
-    push(&mut sql, &[&format!("({})", parts.join(","))]);
+    for part in parts {
+        key.col(part);
+    }
+    let mut sql = String::from(if index.kind == IndexKind::Spatial { "SPATIAL " } else { "" });
+    MysqlQueryBuilder.prepare_table_index_expression(&key, &mut sql);
     if let Some(size) = index.key_block_size {
         push(&mut sql, &[&format!("KEY_BLOCK_SIZE={size}")]);
     }
@@ -160,76 +210,91 @@ pub fn index(index: &Index, server: &Server) -> String {
     sql
 }
 
-fn index_part(part: &IndexPart) -> String {
-    let mut sql = match &part.key {
-        IndexKey::Column(name) => identifier(name),
-        IndexKey::Expression(expression) => format!("({expression})"),
-    };
-    if let Some(prefix) = part.prefix {
-        let _ = write!(sql, "({prefix})");
+fn index_part(part: &IndexPart) -> IndexColumn {
+    match (part.key.clone(), part.prefix, part.descending) {
+        (IndexKey::Column(name), None, false) => name.into(),
+        (IndexKey::Column(name), None, true) => (name, IndexOrder::Desc).into(),
+        (IndexKey::Column(name), Some(prefix), false) => (name, prefix).into(),
+        (IndexKey::Column(name), Some(prefix), true) => (name, prefix, IndexOrder::Desc).into(),
+        (IndexKey::Expression(sql), _, false) => Expr::cust(sql).into(),
+        (IndexKey::Expression(sql), _, true) => (Expr::cust(sql), IndexOrder::Desc).into(),
     }
-    if part.descending {
-        sql.push_str(" DESC");
-    }
-    sql
 }
 
 /// Writes a foreign key definition for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn foreign_key(key: &ForeignKey) -> String {
-    let database = key.database.as_ref().map(|name| identifier(name) + ".").unwrap_or_default();
-    let mut sql = format!(
-        "CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {database}{} ({})",
-        identifier(&key.name),
-        names(&key.columns),
-        identifier(&key.table),
-        names(&key.references),
-    );
-    if let Some(action) = key.on_delete {
-        push(&mut sql, &["ON DELETE", action.as_sql()]);
+    let mut built = TableForeignKey::new();
+    built.name(key_name(&key.name)).to_tbl(key.table.clone());
+    for column in &key.columns {
+        built.from_col(column.clone());
     }
-    if let Some(action) = key.on_update {
-        push(&mut sql, &["ON UPDATE", action.as_sql()]);
+    for column in &key.references {
+        built.to_col(column.clone());
+    }
+    if let Some(on_delete) = key.on_delete {
+        built.on_delete(action(on_delete));
+    }
+    if let Some(on_update) = key.on_update {
+        built.on_update(action(on_update));
+    }
+    let mut sql = clause(|alter| alter.add_foreign_key(&built)).split_off("ADD ".len());
+    if let Some(database) = &key.database
+        && let Some(at) = sql.rfind(&format!(" {} (`", identifier(&key.table)))
+    {
+        sql.insert_str(at + 1, &(identifier(database) + "."));
     }
     sql
 }
 
-fn names(names: &[String]) -> String {
-    let names: Vec<_> = names.iter().map(|name| identifier(name)).collect();
-    names.join(", ")
+fn action(action: Action) -> ForeignKeyAction {
+    match action {
+        Action::Restrict => ForeignKeyAction::Restrict,
+        Action::NoAction => ForeignKeyAction::NoAction,
+        Action::Cascade => ForeignKeyAction::Cascade,
+        Action::SetNull => ForeignKeyAction::SetNull,
+        Action::SetDefault => ForeignKeyAction::SetDefault,
+    }
 }
 
 /// Writes a table-level check constraint for `CREATE TABLE` or `ADD`.
 #[must_use]
 pub fn check(check: &Check, server: &Server) -> String {
-    let clause = check_clause(check);
     let enforced = if check.enforced || server.is_mariadb() { "" } else { " NOT ENFORCED" };
-    match &check.name {
-        Some(name) => format!("CONSTRAINT {} {clause}{enforced}", identifier(name)),
-        None => clause + enforced,
-    }
+    check_clause(check.name.clone(), check) + enforced
 }
 
-fn check_clause(check: &Check) -> String {
-    format!("CHECK ({})", check.expression)
+fn check_clause(name: Option<String>, check: &Check) -> String {
+    let condition = Expr::cust(check.expression.clone());
+    let built = match name {
+        Some(name) => sea_query::Check::named(name, condition),
+        None => sea_query::Check::unnamed(condition),
+    };
+    written(|sql| MysqlQueryBuilder.prepare_check_constraint(&built, sql))
 }
 
 /// Writes the declared table options. The result is empty if there are none.
 #[must_use]
 pub fn options(options: &TableOptions) -> String {
-    let said = [
-        ("ENGINE", &options.engine),
-        ("DEFAULT CHARSET", &options.charset),
-        ("COLLATE", &options.collation),
-        ("ROW_FORMAT", &options.row_format),
-    ];
-    let said = said.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
-    let more = options.more.iter().map(|(name, value)| (&**name, value));
-    let mut all: Vec<_> = said.chain(more).map(|(name, value)| option(name, value)).collect();
-    if !options.comment.is_empty() {
-        all.push(format!("COMMENT={}", string(&options.comment)));
+    let mut create = sea_query::Table::create();
+    if let Some(engine) = &options.engine {
+        create.engine(engine);
     }
-    all.join(" ")
+    if let Some(charset) = &options.charset {
+        create.character_set(charset);
+    }
+    if let Some(collation) = &options.collation {
+        create.collate(collation);
+    }
+    let mut sql = written(|sql| MysqlQueryBuilder.prepare_table_opt(&create, sql));
+    let format = options.row_format.iter().map(|format| ("ROW_FORMAT", format));
+    for (name, value) in format.chain(options.more.iter().map(|(name, value)| (&**name, value))) {
+        push(&mut sql, &[&option(name, value)]);
+    }
+    if !options.comment.is_empty() {
+        push(&mut sql, &[&option("COMMENT", &string(&options.comment))]);
+    }
+    sql.trim_start().to_owned()
 }
 
 /// Writes the `CREATE TABLE` statement, without a semicolon. Foreign keys are included only if
@@ -253,8 +318,7 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
     let keys = table.foreign_keys.iter().filter(|_| foreign_keys).map(foreign_key);
     let checks = table.checks.iter().filter(|it| !of_column(it)).map(|it| check(it, server));
     let lines: Vec<_> = columns.chain(indexes).chain(keys).chain(checks).collect();
-    let mut sql =
-        format!("CREATE TABLE {} (\n  {}\n)", identifier(&table.name), lines.join(",\n  "));
+    let mut sql = format!("(\n  {}\n)", lines.join(",\n  "));
     let options = options(&table.options);
     if !options.is_empty() {
         push(&mut sql, &[&options]);
@@ -265,7 +329,7 @@ pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> Strin
         sql.push('\n');
         sql.push_str(partitioning);
     }
-    sql
+    sea_query::Table::create().table(table.name.clone()).extra(sql).to_string(MysqlQueryBuilder)
 }
 
 /// Returns one table option. `STORAGE` is the only one that takes no `=`.

@@ -12,7 +12,7 @@ use crate::mysql::model::{Flavor, Schema};
 pub use crate::plan::Waits;
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress,
-    Report, Statement,
+    Report, Statement, Wrapper,
 };
 use crate::target::Target;
 
@@ -209,6 +209,24 @@ impl Connection {
         each!(self, own => own.plan(tables, &options.with_fields(tables)).await)
     }
 
+    /// Makes later plans try their statements on an empty copy where the server chooses the cost, and
+    /// run as tried. `wrapper` then makes the changes of large tables.
+    ///
+    /// # Errors
+    /// The database has no use for a wrapper, or the wrapper couldn't reach it.
+    pub fn measure_costs(&mut self, wrapper: Option<Wrapper>) -> Result<(), Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.0.measure_costs(wrapper),
+            #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
+            _ => wrapper.map_or(Ok(()), |_| {
+                Err(Error::Unsupported(
+                    "`--alter-wrapper` needs MySQL or MariaDB: leave it out".into(),
+                ))
+            }),
+        }
+    }
+
     /// Returns the lock and the work of a statement of the latest plan.
     #[must_use]
     pub fn cost(&self, statement: &Statement) -> Option<Cost> {
@@ -218,9 +236,8 @@ impl Connection {
     /// Returns the statements of the latest plan that would block writes while they scan or copy a
     /// table with more than `rows` rows. It reads at most `rows + 1` rows for each table.
     ///
-    /// Call it under the [lock](Self::lock): MySQL and MariaDB try the statements of large tables on
-    /// an empty table with a fixed name. SQLite's `ADD COLUMN` is not listed although it reads the
-    /// rows once, because SQLite has no cheaper way to add a column.
+    /// MySQL and MariaDB try the statements of large tables on an empty copy. SQLite's `ADD COLUMN`
+    /// is not listed although it reads the rows once, because there is no cheaper way to add a column.
     ///
     /// # Errors
     /// A query fails.
@@ -373,6 +390,19 @@ impl Connection {
     /// Removes and returns the warnings collected so far. Show them to the user.
     pub fn take_warnings(&mut self) -> Vec<String> {
         each!(self, own => own.take_warnings())
+    }
+
+    /// Replaces the warnings collected so far.
+    #[cfg_attr(not(any(feature = "mysql", feature = "postgres")), expect(unused_variables))]
+    pub(crate) fn set_warnings(&mut self, warnings: Vec<String>) {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.0.warnings = warnings,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => own.warnings = warnings,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => {}
+        }
     }
 
     /// Ends the session.

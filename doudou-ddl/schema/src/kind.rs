@@ -52,6 +52,17 @@ impl Kind {
         self == Self::MySql
     }
 
+    /// Whether the type of a column has the labels of its field's enum.
+    #[must_use]
+    pub fn stores_labels(self, column: &declared::Column) -> bool {
+        column.sql_type.is_none()
+            && match column.ty {
+                declared::Type::List(_) => self.has_arrays(),
+                declared::Type::Enum { .. } => true,
+                _ => false,
+            }
+    }
+
     /// Whether a list is stored as an array, not as JSON.
     pub(crate) fn has_arrays(self) -> bool {
         self == Self::Postgres
@@ -107,6 +118,16 @@ impl Kind {
     /// Whether a rename also changes the text of triggers and views.
     pub(crate) fn renames_in_code(self) -> bool {
         self == Self::Sqlite
+    }
+
+    /// Whether its planner refuses by itself what would break a trigger, a view or a handwritten rule.
+    pub(crate) fn checks_unmanaged(self) -> bool {
+        self == Self::Sqlite
+    }
+
+    /// Whether an `INSERT` without a list of columns needs a value for each.
+    pub(crate) fn inserts_whole_rows(self) -> bool {
+        self != Self::Postgres
     }
 
     /// Whether the grants on a column survive its rename.

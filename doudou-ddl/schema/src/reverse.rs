@@ -65,8 +65,26 @@ pub async fn describe(
                 .warnings
                 .push(format!("`{name}`: the fields may not fit the rows: {error}"));
         }
+        declared.into_iter().for_each(|declared| keep_renamed_variants(table, declared));
     }
     Ok(Reversed { described, ..scan.result })
+}
+
+/// Describes the enums of a table as they are after the pending renames of their variants.
+fn keep_renamed_variants(table: &mut Table, declared: &Table) {
+    for column in &mut table.columns {
+        let ty = match &mut column.ty {
+            Type::List(element) => element,
+            ty => ty,
+        };
+        if let (Some(field), Type::Enum { labels, .. }) = (declared.column(&column.name), ty)
+            && !field.pending_labels(labels).is_empty()
+        {
+            *labels = field.relabel(labels);
+            column.sql_type = None;
+            column.default.clone_from(&field.default);
+        }
+    }
 }
 
 /// Describes the views with the prefix, except those through which a release renames a table.

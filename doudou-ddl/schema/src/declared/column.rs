@@ -9,6 +9,8 @@ pub struct Column {
     pub renamed_from: Option<String>,
     /// The further names in `rename_from`, latest first. Only a release reads them.
     pub earlier_names: Vec<String>,
+    /// The old and the new label of each variant of its enum that has `rename_from`.
+    pub renamed_labels: Vec<(String, String)>,
     /// The values of the field's Rust type.
     pub ty: Type,
     /// `type = "…"`. Without it, the database chooses a type for `ty`.
@@ -62,6 +64,23 @@ impl Column {
             }
             DefaultValue::Bool(_) | DefaultValue::Number(_) => true,
         })
+    }
+
+    /// Returns the [renames](Self::renamed_labels) whose old label is among the stored ones.
+    pub(crate) fn pending_labels(&self, stored: &[String]) -> Vec<&(String, String)> {
+        self.renamed_labels.iter().filter(|(old, _)| stored.contains(old)).collect()
+    }
+
+    /// Returns the stored labels as they are after those renames.
+    #[cfg(feature = "connect")]
+    pub(crate) fn relabel(&self, stored: &[String]) -> Vec<String> {
+        let mut labels = Vec::new();
+        for label in stored {
+            let rename = self.renamed_labels.iter().find(|(old, _)| old == label);
+            let label = rename.map_or(label, |(_, new)| new);
+            labels.extend((!labels.contains(label)).then(|| label.clone()));
+        }
+        labels
     }
 
     /// Whether its field holds characters.

@@ -217,6 +217,47 @@ pub(crate) trait Dialect: Sync {
     /// `next_name`. Its columns are the kind, the name, the tie and the text of an attachment.
     fn attachments(&self, table: &TableName, next_name: &str) -> String;
 
+    /// Returns a query for the unmanaged triggers that an update of a table may run: the name, and
+    /// a definition that has the events before its first `ON`.
+    fn triggers(&self, table: &TableName) -> String;
+
+    /// Returns a query for the account's grants, if the catalogue hides triggers and views without them.
+    fn grants(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns the statement that tells triggers that a backfill makes the updates after it.
+    fn mark_backfill(&self) -> &'static str {
+        ""
+    }
+
+    /// Returns the way in which a trigger can skip the updates of a backfill.
+    fn skip_backfill(&self) -> &'static str {
+        "limit it with `UPDATE OF` to the other columns"
+    }
+
+    /// Returns a query for the rough number of a table's rows.
+    fn estimate(&self, table: &TableName) -> String {
+        format!("SELECT count(*) FROM {}", self.table(table))
+    }
+
+    /// Returns a query for the level, code and text of the last query's warnings, if that only warns
+    /// of a value which would fail a write.
+    fn warnings(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns the condition that a value is no UUID in its stored form, or fails for its type.
+    fn is_no_uuid(&self, value: &str) -> String {
+        format!("length({value}) <> 16")
+    }
+
+    /// Returns the clause that gives an optional column its final `definition`, and the work of
+    /// making it required.
+    fn redefine(&self, _column: &Column, _definition: &str) -> Option<(String, &'static str)> {
+        None
+    }
+
     /// Returns the statements that give a filled column its statistics, and the grants of its twin.
     fn after_fill(&self, _table: &TableName, _column: &str, _twin: Option<&str>) -> Option<String> {
         None

@@ -72,7 +72,7 @@ impl Connection {
     }
 
     pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        self.0.steps.of(statement).map(|step| step.cost)
+        self.0.cost(statement)
     }
 
     pub(crate) async fn blocking_work(
@@ -164,7 +164,12 @@ impl Connection {
             let is_locked = steps.is_locked(&group[0]);
             script.extend(is_locked.then(|| format!("\n{};\n", steps.lock)));
             for statement in group {
-                let shown = show(statement);
+                let mut pinned = statement.clone();
+                let step = steps.of(statement).filter(|step| {
+                    !step.cost.is_estimate && !matches!(step.key_checks, KeyChecks::Afterwards(_))
+                });
+                pinned.sql.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
+                let shown = show(&pinned);
                 script += &match steps.of(statement).map(|step| &step.key_checks) {
                     Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
                     Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),

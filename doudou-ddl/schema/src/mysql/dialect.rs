@@ -8,6 +8,10 @@ use crate::dialect::{Dialect, Health, Misfit, Probe, Right};
 
 const EVENTS: [&str; 2] = ["insert", "update"];
 
+/// The triggers that are neither ours nor those of pt-online-schema-change.
+const UNMANAGED_TRIGGERS: &str = "triggers WHERE event_object_schema = DATABASE() \
+    AND LEFT(trigger_name, 12) <> 'doudou_link_' AND LEFT(trigger_name, 7) <> 'pt_osc_'";
+
 // The servers' error codes.
 const NO_COLUMN: &[u16] = &[1054];
 const NO_TABLE: &[u16] = &[1142, 1146];
@@ -222,9 +226,16 @@ impl Dialect for MySql {
         [
             select(
                 ["'trigger'", "trigger_name", &timing, "action_statement"],
-                "triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 12) <> 'doudou_link_'",
+                UNMANAGED_TRIGGERS,
             ),
             select(["'view'", "table_name", "'code'", "view_definition"], "views WHERE table_schema = DATABASE()"),
+            select(
+                ["'view'", "CONCAT(table_schema, '.', table_name)", "'code'", "view_definition"],
+                &format!(
+                    "views WHERE table_schema NOT IN (DATABASE(), 'sys', 'mysql', 'information_schema') \
+                     AND INSTR(CAST(view_definition AS BINARY), CAST(CONCAT('`', DATABASE(), '`.`', {table}, '`') AS BINARY))"
+                ),
+            ),
             select(["'routine'", "routine_name", "'code'", "routine_definition"], "routines WHERE routine_schema = DATABASE()"),
             select(["'event'", "event_name", "'code'", "event_definition"], "events WHERE event_schema = DATABASE()"),
             select(["'grant'", grant, "'grant'", "column_name"], &format!("column_privileges WHERE {is_own}")),
@@ -238,6 +249,38 @@ impl Dialect for MySql {
             ),
         ]
         .join(" UNION ALL ")
+    }
+
+    fn triggers(&self, table: &TableName) -> String {
+        format!(
+            "SELECT trigger_name, CONCAT_WS(' ', event_manipulation, 'ON', action_statement) \
+             FROM information_schema.{UNMANAGED_TRIGGERS} AND event_object_table = {}",
+            sql::string(&table.name)
+        )
+    }
+
+    fn grants(&self) -> Option<&'static str> {
+        Some("SHOW GRANTS")
+    }
+
+    fn mark_backfill(&self) -> &'static str {
+        "SET @doudou_backfill = 1; "
+    }
+
+    fn skip_backfill(&self) -> &'static str {
+        "put its body in `IF @doudou_backfill IS NULL THEN … END IF`"
+    }
+
+    fn estimate(&self, table: &TableName) -> String {
+        self.exists(table).replacen("SELECT 1", "SELECT table_rows", 1)
+    }
+
+    fn warnings(&self) -> Option<&'static str> {
+        Some("SHOW WARNINGS")
+    }
+
+    fn redefine(&self, _: &Column, definition: &str) -> Option<(String, &'static str)> {
+        Some((format!("MODIFY COLUMN {definition}"), "copies the table"))
     }
 
     fn utc(&self, milliseconds: &str) -> String {

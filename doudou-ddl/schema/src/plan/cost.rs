@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The cost of a statement. On MySQL and MariaDB it is a prediction.
+/// The cost of a statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 #[non_exhaustive]
@@ -13,6 +13,10 @@ pub struct Cost {
     pub work: Work,
     /// The number of the statement's transaction, from 1. `None` if it runs outside of one.
     pub transaction: Option<usize>,
+    /// Whether the server chooses how to run the statement, and no trial has shown its choice.
+    pub is_estimate: bool,
+    /// Whether a [`Wrapper`](super::Wrapper) makes the change.
+    pub is_wrapped: bool,
     /// Whether the text names the lock and the transaction, in PostgreSQL's terms.
     #[cfg_attr(feature = "serde", serde(skip))]
     pub(crate) is_detailed: bool,
@@ -22,7 +26,7 @@ impl Cost {
     /// Creates a cost whose text has only the effect of the lock, and the work.
     #[cfg(any(feature = "mysql", feature = "sqlite"))]
     pub(crate) fn plain(lock: Option<TableLock>, work: Work, transaction: Option<usize>) -> Self {
-        Self { lock, work, transaction, is_detailed: false }
+        Self { lock, work, transaction, is_estimate: false, is_wrapped: false, is_detailed: false }
     }
 
     /// Whether writes wait until the statement's work is done.
@@ -90,11 +94,15 @@ impl fmt::Display for Cost {
             write!(f, "blocks {blocked}; ")?;
         }
         if !self.is_detailed {
-            return f.write_str(match self.work {
+            f.write_str(match self.work {
                 Work::None => "no scan or copy",
                 Work::Scan => "scans the table",
                 Work::Rewrite => "copies the table",
-            });
+            })?;
+            if self.is_wrapped {
+                f.write_str(" through --alter-wrapper")?;
+            }
+            return f.write_str(if self.is_estimate { " (an estimate)" } else { "" });
         }
         match self.work {
             Work::None => {}

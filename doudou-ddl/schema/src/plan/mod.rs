@@ -2,16 +2,19 @@
 
 #[cfg(feature = "connect")]
 pub(crate) mod blocking;
+mod clauses;
 mod cost;
 mod error;
 mod options;
 mod policy;
 mod run;
 pub(crate) mod wording;
+mod wrapper;
 
 pub use crate::declared::Kept;
 #[cfg(feature = "connect")]
 pub use blocking::Blocking;
+pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::{Conflict, Options};
@@ -20,6 +23,7 @@ pub use policy::{admit, refused};
 pub(crate) use run::AdvisoryLock;
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage, Waits};
 pub use wording::{Effect, Object};
+pub use wrapper::Wrapper;
 
 /// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -25,6 +25,9 @@ pub struct Options {
     /// Whether [`AtStake::what`](super::AtStake::what) ends with one of the affected values. Leave
     /// it off for plans that are logged.
     pub shows_values: bool,
+    /// Whether the rows of dropped tables and columns stay uncounted, which saves a scan.
+    #[doc(hidden)]
+    pub skips_drop_counts: bool,
     /// MySQL and MariaDB: the time zone of the sessions that use the tables, such as `+08:00`.
     /// Default: UTC or the server's zone, as the rows show.
     pub time_zone: Option<String>,
@@ -47,6 +50,7 @@ impl Options {
         for table in tables {
             for column in &table.columns {
                 if column.sql_type.is_some()
+                    || !column.renamed_labels.is_empty()
                     || matches!(
                         column.ty,
                         Address | Int { bits: 8, unsigned: false } | Json | List(_) | Time | Uuid

@@ -30,6 +30,10 @@ impl Change {
             Some((_, Cause { is_new_column: true, .. })) => {
                 "add the column as an `Option` without a default first, fill it, then add the rest"
             }
+            Some((_, Cause { is_mentioned: true, .. })) => {
+                "drop these objects, run again, and create them anew; if they don't need it, pass \
+                 `--ignore-mentions`"
+            }
             Some((_, Cause { is_needed: true, .. })) => {
                 "drop these objects, run again, and create them anew"
             }

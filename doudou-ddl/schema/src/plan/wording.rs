@@ -165,6 +165,30 @@ pub(crate) fn example(values: &str) -> String {
     format!("{SUCH_AS}{}", Vec::from_iter(values.splitn(2, ARROW).map(show)).join(" → "))
 }
 
+/// Returns the name that a change takes from a table, a column or an index by renaming it.
+#[cfg(feature = "connect")]
+pub(crate) fn former_name(change: &Change) -> Option<&str> {
+    change.reason.strip_prefix("renamed from `")?.strip_suffix('`')
+}
+
+/// Whether a change gives a column another position.
+#[cfg(feature = "connect")]
+pub(crate) fn is_move(change: &Change) -> bool {
+    change.reason.starts_with("moved ")
+}
+
+/// Returns the name of the index or the constraint that a change concerns.
+#[cfg(feature = "connect")]
+pub(crate) fn rule_name(change: &Change) -> Option<&str> {
+    let (kind, name) = change.object.strip_suffix('`')?.split_once(" `")?;
+    ["index", "foreign key", "check", "exclusion"].contains(&kind).then_some(name)
+}
+
+/// Returns [`Change::reason`] for a renamed label of an enum.
+pub(crate) fn relabelled(old: &str, new: &str) -> String {
+    format!("the variant `{old}` becomes `{new}`")
+}
+
 const AFTER_ADDING: &str = " after adding column ";
 
 /// Returns [`AtStake::what`] for `rows` that are at stake because of a column that doesn't exist yet.
@@ -183,6 +207,14 @@ pub(crate) fn dependents(names: &[&str]) -> String {
     format!("{DEPENDENTS} ({})", names.join(", "))
 }
 
+const MENTIONS: &str = "objects that it would break or fire";
+
+/// Returns [`AtStake::what`] for a change that the code of unmanaged objects forbids.
+#[cfg(feature = "connect")]
+pub(crate) fn mentions(titles: &[String]) -> String {
+    format!("{MENTIONS} ({})", titles.join(", "))
+}
+
 /// The reason why rows are at stake.
 #[derive(Clone, Copy)]
 pub(crate) struct Cause {
@@ -192,6 +224,8 @@ pub(crate) struct Cause {
     pub(crate) is_new_column: bool,
     /// Whether other objects forbid the change.
     pub(crate) is_needed: bool,
+    /// Whether only the words in their code show that.
+    pub(crate) is_mentioned: bool,
     /// Whether the database has no statement for the change.
     pub(crate) is_unalterable: bool,
     /// Whether the values have no counterpart in the new type.
@@ -206,6 +240,7 @@ impl Cause {
             is_computed: stake.what.starts_with(COMPUTED),
             is_new_column: stake.what.contains(AFTER_ADDING),
             is_needed: stake.what.starts_with(DEPENDENTS),
+            is_mentioned: stake.what.starts_with(MENTIONS),
             is_unalterable: stake.what == UNALTERABLE,
             is_inconvertible: stake.what.starts_with(INCONVERTIBLE),
             lacks_value: stake.what == NO_VALUE,

@@ -41,7 +41,7 @@ pub struct Connection {
     costs: HashMap<String, Cost>,
     /// The table of each of those statements that scans or rewrites it while requests wait.
     blocking: HashMap<String, Oid>,
-    warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 fn reading(fault: Fault) -> Error {

@@ -233,6 +233,43 @@ impl Dialect for Postgres {
         )
     }
 
+    /// The triggers of partitions and child tables run too, and so do rules.
+    fn triggers(&self, table: &TableName) -> String {
+        format!("WITH RECURSIVE family (id) AS (SELECT {0}::oid
+              UNION SELECT inhrelid FROM family JOIN pg_inherits ON inhparent = id)
+            SELECT tgname, pg_get_triggerdef(t.oid) || prosrc
+            FROM family JOIN pg_trigger t ON tgrelid = id JOIN pg_proc p ON p.oid = tgfoid
+            WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND left(tgname, 12) <> 'doudou_link_'
+            UNION SELECT rulename, 'UPDATE ON ' || pg_get_ruledef(oid) FROM pg_rewrite
+            WHERE ev_class = {0} AND ev_type = '2' AND ev_enabled IN ('O', 'A')", oid(table))
+    }
+
+    fn mark_backfill(&self) -> &'static str {
+        "SET LOCAL doudou.backfill = 'on'; "
+    }
+
+    fn skip_backfill(&self) -> &'static str {
+        "give it `WHEN (current_setting('doudou.backfill', true) IS DISTINCT FROM 'on')`"
+    }
+
+    fn estimate(&self, table: &TableName) -> String {
+        format!(
+            "SELECT CASE WHEN reltuples > 0 THEN reltuples::bigint ELSE (SELECT count(*) FROM {}) END \
+             FROM pg_class WHERE oid = {}",
+            self.table(table),
+            oid(table)
+        )
+    }
+
+    fn is_no_uuid(&self, value: &str) -> String {
+        format!("{value} = NULL::uuid")
+    }
+
+    fn redefine(&self, column: &Column, _: &str) -> Option<(String, &'static str)> {
+        let clause = format!("ALTER COLUMN {} SET NOT NULL", names::identifier(&column.name));
+        (!column.nullable).then_some((clause, "scans the table"))
+    }
+
     fn after_fill(&self, table: &TableName, column: &str, twin: Option<&str>) -> Option<String> {
         let column = format!("({})", names::identifier(column));
         let mut sql = format!("ANALYZE (SKIP_LOCKED) {} {column}", self.table(table));

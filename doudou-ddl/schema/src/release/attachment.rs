@@ -1,4 +1,4 @@
-//! Other people's triggers, views, routines, policies and grants on a table.
+//! The unmanaged triggers, views, routines, policies and grants on a table.
 
 use crate::declared::TableName;
 use crate::declared::names::same_name;
@@ -61,13 +61,107 @@ pub(super) async fn read(
         };
         let is_own_view = kind == "view" && name == next_name;
         if !is_own_view && (tie != Tie::Code || names(&text, &table.name)) {
+            let text = if tie == Tie::Code {
+                without_other_columns(&kind, &text, &table.name)
+            } else {
+                text
+            };
             attachments.push(Attachment { title: format!("the {kind} `{name}`"), tie, text });
         }
     }
     Ok(attachments)
 }
 
+/// Removes the columns that are known to belong to another table than `table`: the rows of another
+/// table's trigger, and the qualified names in which MySQL stores a view.
+fn without_other_columns(kind: &str, code: &str, table: &str) -> String {
+    let lower = code.to_lowercase();
+    let is_other = |qualifier: &str| match kind {
+        "trigger" => same_name(qualifier, "new") || same_name(qualifier, "old"),
+        "view" => {
+            qualifier.len() > 2
+                && qualifier.starts_with('`')
+                && qualifier.ends_with('`')
+                && !same_name(qualifier.trim_matches('`'), table)
+                && code.starts_with("select ")
+                && !lower.contains(&format!("`{table}` {qualifier}").to_lowercase())
+                && !lower.contains(" partition (")
+        }
+        _ => false,
+    };
+    let is_part = |letter: char| is_letter(letter) || ".`".contains(letter);
+    let pieces = code.split_inclusive(|letter| !is_part(letter));
+    pieces
+        .map(|piece| match piece.rsplit('.').nth(1).is_some_and(is_other) && !names(piece, table) {
+            true => piece.trim_start_matches(is_part),
+            false => piece,
+        })
+        .collect()
+}
+
+/// Whether the trigger with this definition runs when a statement sets a column.
+pub(super) fn fires(definition: &str, column: &str) -> bool {
+    let head = words(definition).take_while(|word| !same_name(word, "on"));
+    match &Vec::from_iter(head.skip_while(|word| !same_name(word, "update")))[..] {
+        [] => false,
+        [_, of, columns @ ..] if same_name(of, "of") => {
+            words(column).all(|part| columns.iter().any(|word| same_name(word, part)))
+        }
+        _ => true,
+    }
+}
+
 impl Attachment {
+    pub(super) fn is_grant(&self) -> bool {
+        self.title.starts_with("the grant ")
+    }
+
+    /// Whether its code has a text as a literal.
+    pub(super) fn quotes(&self, text: &str) -> bool {
+        self.is_code() && self.text.contains(&format!("'{text}'"))
+    }
+
+    /// Whether its code names an index in a hint.
+    pub(super) fn hints(&self, index: &str) -> bool {
+        let code = self.compact();
+        let mut lists = code.split("index(").skip(1).filter_map(|rest| rest.split(')').next());
+        lists.any(|list| names(list, index))
+    }
+
+    /// Returns the columns that each of its inserts into a table names, or `None` for one that
+    /// goes by their positions.
+    pub(super) fn inserts(&self, table: &str) -> Vec<Option<Vec<&str>>> {
+        let all = Vec::from_iter(words(&self.text));
+        let is_any = |word: &str, list: &[&str]| list.iter().any(|other| same_name(word, other));
+        // A schema may stand between `INTO` and the table.
+        let is_target = |at: &usize| {
+            let start = all[*at].as_ptr().addr() - self.text.as_ptr().addr();
+            let is_qualified = self.text[..start].trim_end_matches(['`', '"']).ends_with('.');
+            same_name(all[*at], table)
+                && matches!(all[..*at - usize::from(is_qualified)], [.., verb, into] if same_name(into, "into") && is_any(verb, &["insert", "ignore", "replace"]))
+        };
+        let columns = |at: usize| {
+            let list = all[at + 1..]
+                .iter()
+                .copied()
+                .take_while(|word| !is_any(word, &["values", "select"]));
+            Some(Vec::from_iter(list)).filter(|list| !list.is_empty())
+        };
+        (1..all.len()).filter(is_target).map(columns).collect()
+    }
+
+    /// Whether it inserts whole rows of a table into another one.
+    pub(super) fn copies_rows(&self, table: &str) -> bool {
+        let code = self.compact().replace(['`', '"'], "");
+        let source = format!("select*from{}", table.to_lowercase());
+        let copies = |statement: &str| {
+            statement.split_once(&source).is_some_and(|(head, rest)| {
+                head.contains("into") && !head.ends_with("exists(") && !rest.starts_with('_')
+            })
+        };
+        self.counts_columns() || code.split(';').any(copies)
+    }
+
     /// Whether only its text shows which columns it uses.
     pub(super) fn is_code(&self) -> bool {
         !matches!(self.tie, Tie::Bound | Tie::Grant | Tie::Event)

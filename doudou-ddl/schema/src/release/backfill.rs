@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::Replicas;
+use super::difference::rough;
 use crate::Connection;
 use crate::declared::{Column, Table};
 use crate::dialect::Dialect;
@@ -10,7 +12,7 @@ use crate::plan::{Error, Progress};
 /// The largest number of rows in one transaction.
 const BATCH: u64 = 1000;
 /// The time between two reports of the progress.
-const REPORT: Duration = Duration::from_secs(5);
+pub(super) const REPORT: Duration = Duration::from_secs(5);
 
 /// Sets `column` to `value` wherever `condition` holds. The SQL may use the table's columns.
 pub(super) struct Backfill {
@@ -49,6 +51,7 @@ impl Backfill {
         &self,
         connection: &mut Connection,
         table: &Table,
+        replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let dialect = connection.dialect();
@@ -56,8 +59,9 @@ impl Backfill {
         let doing = format!("filling `{}`.`{}`", table.full_name(), self.column);
         let set = self.set(dialect, table);
         let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();
+        let estimate = dialect.estimate(&table.full_name());
         let table = dialect.table(&table.full_name());
-        let settings = connection.like_writers();
+        let settings = connection.like_writers() + dialect.mark_backfill();
         if key.is_empty() {
             let update = settings + &dialect.batch(&table, &set, "1 = 1", &condition, true);
             return connection.query(&doing, &update).await.map(|_| true);
@@ -71,7 +75,9 @@ impl Backfill {
         let mut size = BATCH;
         let mut done = 0;
         let mut reported = Instant::now();
+        let (begun, mut total, mut throttle) = (reported, None, replicas.throttle());
         while !progress.interrupted() {
+            throttle.wait(connection, &doing, progress).await?;
             let last = format!(
                 "SELECT {order} FROM {table} WHERE {after} ORDER BY {order} LIMIT 1 OFFSET {}",
                 size - 1
@@ -102,7 +108,13 @@ impl Backfill {
             done += size;
             size = BATCH.min(size * 2);
             if reported.elapsed() >= REPORT {
-                progress.noted(&format!("{doing}: {done} rows are done"));
+                if total.is_none() {
+                    total = super::pass::count(connection, &estimate).await?;
+                }
+                progress.noted(&format!(
+                    "{doing}: {}",
+                    status(done, total.unwrap_or(0), begun.elapsed())
+                ));
                 reported = Instant::now();
             }
             if dialect.has_one_writer() {
@@ -111,5 +123,29 @@ impl Backfill {
             }
         }
         Ok(false)
+    }
+}
+
+/// Describes the progress. `total` is an estimate, which `done` can exceed.
+fn status(done: u64, total: u64, elapsed: Duration) -> String {
+    if done >= total {
+        return format!("{done} rows are done");
+    }
+    let left = rough(elapsed.mul_f64((total - done) as f64 / done as f64));
+    format!("{done} of about {total} rows are done ({}%), about {left} left", done * 100 / total)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_left_follows_the_rate_so_far() {
+        let minute = Duration::from_mins(1);
+        assert_eq!(
+            status(1000, 4000, minute),
+            "1000 of about 4000 rows are done (25%), about 3 min left"
+        );
+        assert_eq!(status(5000, 4000, minute), "5000 rows are done");
     }
 }

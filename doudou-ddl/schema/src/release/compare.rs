@@ -26,6 +26,7 @@ pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<
         facts: &facts,
         role: Role::Recorded,
         prunes: true,
+        restarted: None,
         finishes_renames: false,
         running: vec![&version],
         readers: vec![&version],

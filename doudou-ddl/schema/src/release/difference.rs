@@ -143,6 +143,15 @@ impl Difference {
     }
 }
 
+/// Writes a time in whole seconds, minutes or hours.
+pub(super) fn rough(time: Duration) -> String {
+    match time.as_secs() + 1 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ 120..7200 => format!("{} min", (seconds + 30) / 60),
+        seconds => format!("{} h", (seconds + 1800) / 3600),
+    }
+}
+
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -150,12 +159,7 @@ impl fmt::Display for Verdict {
             Self::Next => f.write_str("follows when the rows have their values"),
             Self::Waits { versions, time, .. } => {
                 write!(f, "waits for {}", versions.join(" and "))?;
-                let Some(seconds) = time.map(|time| time.as_secs() + 1) else { return Ok(()) };
-                match seconds {
-                    ..120 => write!(f, ", at least {seconds} s"),
-                    120..7200 => write!(f, ", at least {} min", (seconds + 30) / 60),
-                    _ => write!(f, ", at least {} h", (seconds + 1800) / 3600),
-                }
+                time.iter().try_for_each(|time| write!(f, ", at least {}", rough(*time)))
             }
             Self::Left(reason) => f.write_str(reason),
             Self::Refused(refusal) => refusal.fmt(f),

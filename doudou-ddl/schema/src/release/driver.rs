@@ -20,6 +20,7 @@ use crate::Connection;
 use crate::connection::Guard;
 use crate::plan::{
     AdvisoryLock, Allow, ApplyOptions, Blocking, Conflict, Error, Object, Plan, Progress, Report,
+    Statement, Work,
 };
 
 /// More passes than any sync needs: a rename of a table and a column that ends at once takes eight.
@@ -187,6 +188,10 @@ impl Release {
             if pass.is_refused() {
                 return Ok((report, pass));
             }
+            let mut actions = pass.survey.bridge.tasks.iter().map(|task| &task.action);
+            if actions.any(|action| matches!(action, Action::Copy | Action::Fill(_))) {
+                self.replicas.check().await?;
+            }
             for task in &pass.survey.bridge.tasks {
                 task.check(connection, &pass.survey).await?;
             }
@@ -197,6 +202,7 @@ impl Release {
                 move_links(connection, &pass.survey.facts).await?;
             }
             if pass.is_empty() {
+                self.settle(connection, &pass.survey).await?;
                 return Ok((report, pass));
             }
             for caution in pass.survey.cautions().filter(|caution| cautions.insert(caution.clone()))
@@ -280,8 +286,23 @@ impl Release {
         }
         let tables = &pass.survey.bridge.tables;
         let options = self.options(&pass.survey.bridge, &pass.survey.facts);
-        let statements =
-            pass.plan.statements.iter().map(|statement| statement.sql.clone()).collect();
+        let mut statements = Vec::new();
+        for statement @ Statement { table, sql, estimate, .. } in &pass.plan.statements {
+            let cost = connection.cost(statement);
+            let is_large =
+                estimate.zip(self.blocking_rows).is_some_and(|(size, most)| size.rows > most);
+            if is_large
+                && cost.is_some_and(|cost| cost.work == Work::Rewrite && !cost.blocks_writes())
+            {
+                progress.warned(&format!("`{table}` has more than DB_BLOCKING_ROWS rows and is rebuilt; writes continue, \
+                     but replicas fall behind; `doudou ddl sync --alter-wrapper` avoids that"));
+            }
+            let is_wrapped = cost.is_some_and(|cost| cost.is_wrapped);
+            statements.push(format!(
+                "{}{sql}",
+                if is_wrapped { "/* through --alter-wrapper */ " } else { "" }
+            ));
+        }
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
         let lock = if turn.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
         let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
@@ -302,7 +323,7 @@ impl Release {
             }
             let statements = task.statements(connection.dialect(), table);
             let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
-            let is_complete = task.run(connection, table, progress).await;
+            let is_complete = task.run(connection, table, &self.replicas, progress).await;
             entry.end(connection, is_complete.as_ref().copied().map_err(Error::to_string)).await;
             if !is_complete? {
                 return Ok(false);

@@ -18,7 +18,7 @@ use crate::plan::Error;
 use crate::{Connection, Kind};
 
 /// A prefix that no table has.
-const NO_TABLES: &str = "\u{1}";
+pub(super) const NO_TABLES: &str = "\u{1}";
 
 /// The state of a database.
 #[derive(Debug, Clone)]
@@ -137,6 +137,7 @@ impl Release {
             }
         }
         let prefix = if self.drops_tables() { &self.options.prefix } else { NO_TABLES };
+        let warnings = connection.take_warnings();
         let mut tables = connection.describe_like(&named, prefix).await?.tables;
         if self.drops_tables() {
             let key = |table: &Table| table.full_name().to_string().to_lowercase();
@@ -149,8 +150,8 @@ impl Release {
                 |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;
             tables.retain(|table| names.contains(&key(table)) || is_dropped(table));
         }
-        // These are about structs that would be written from the tables.
-        connection.take_warnings();
+        // The new ones are about structs that would be written from the tables.
+        connection.set_warnings(warnings);
         Ok(tables)
     }
 }

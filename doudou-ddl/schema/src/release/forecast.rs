@@ -6,7 +6,8 @@ use super::operations::Operation;
 use super::{Pass, Release};
 use crate::Connection;
 use crate::declared::Table;
-use crate::plan::Error;
+use crate::declared::names::same_name;
+use crate::plan::{Error, Plan, Statement, Work, split_alter};
 
 /// The most passes that are foreseen.
 const HORIZON: usize = 24;
@@ -66,11 +67,12 @@ impl Release {
         let tables = Vec::from_iter(bridge.tables.iter().zip(present).map(under_present_name));
         match connection.plan(&tables, &release.options(&bridge, &facts)).await {
             Ok(plan) => {
-                let is_shown =
-                    |sql: &String| pass.plan.statements.iter().any(|first| first.sql == *sql);
-                statements.extend(
-                    plan.statements.into_iter().map(|later| later.sql).filter(|sql| !is_shown(sql)),
-                );
+                for later in &plan.statements {
+                    let table = tables
+                        .iter()
+                        .find(|table| same_name(&table.full_name().to_string(), &later.table));
+                    statements.extend(remainder(connection, later, &pass.plan, table));
+                }
             }
             Err(error) => {
                 statements.push(format!("-- the later changes can't be planned yet: {error}"));
@@ -81,4 +83,45 @@ impl Release {
         connection.take_warnings();
         Ok(statements)
     }
+}
+
+/// Returns the part of a statement that is left once the `first` plan has run, with its cost.
+fn remainder(
+    connection: &Connection,
+    later: &Statement,
+    first: &Plan,
+    table: Option<&Table>,
+) -> Option<String> {
+    let dialect = connection.dialect();
+    let earlier = first.statements.iter().filter(|first| first.table == later.table);
+    if earlier.clone().any(|first| first.sql == later.sql) {
+        return None;
+    }
+    let cost = connection.cost(later).filter(|cost| cost.work != Work::None);
+    let mut cost = cost.map(|cost| format!("/* {cost} */ "));
+    let Some((head, clauses)) = split_alter(&later.sql).filter(|_| !later.sql.contains(";\n"))
+    else {
+        return Some(cost.unwrap_or_default() + &later.sql);
+    };
+    let done = Vec::from_iter(
+        earlier.filter_map(|first| split_alter(&first.sql)).flat_map(|(_, clauses)| clauses),
+    );
+    let mut rest = Vec::new();
+    for clause in clauses.into_iter().filter(|clause| !done.contains(clause)) {
+        let added = table.iter().flat_map(|table| &table.columns).find(|column| {
+            let start = format!("ADD COLUMN {} ", dialect.identifier(&column.name));
+            clause.starts_with(&start) && done.iter().any(|first| first.starts_with(&start))
+        });
+        let Some(column) = added else {
+            rest.push(clause.to_owned());
+            continue;
+        };
+        if let Some((clause, work)) = dialect.redefine(column, &clause["ADD COLUMN ".len()..]) {
+            rest.push(clause);
+            if !column.nullable {
+                cost = Some(format!("/* {work} (an estimate) */ "));
+            }
+        }
+    }
+    (!rest.is_empty()).then(|| format!("{}{head} {}", cost.unwrap_or_default(), rest.join(", ")))
 }

@@ -45,6 +45,35 @@ pub async fn read(connection: &mut Connection, limit: u32) -> Result<Vec<Event>,
     Ok(events.collect())
 }
 
+/// Whether a sync has created an index or a constraint of this name on a table.
+pub(super) async fn has_created(
+    connection: &mut Connection,
+    table: &str,
+    name: &str,
+) -> Result<bool, Error> {
+    if !store::exists(connection, HISTORY).await? {
+        return Ok(false);
+    }
+    let dialect = connection.dialect();
+    let [table, name] = [table, name].map(|name| dialect.identifier(name));
+    let query = format!(
+        "SELECT statements FROM {HISTORY} WHERE outcome = 'done' AND position({} IN statements) > 0 ORDER BY id",
+        dialect.string(&name)
+    );
+    let rows = connection.query("reading the history", &query).await?;
+    let statements = rows.iter().flatten().flatten().flat_map(|all| all.split(";\n"));
+    // A sync also drops an unmanaged one to add it again, so only the first mention counts.
+    let mut heads = statements.filter(|sql| sql.contains(&table)).flat_map(|sql| {
+        sql.match_indices(&name).filter_map(|(at, _)| sql[..at].rsplit(',').next())
+    });
+    let first = heads.find(|head| {
+        ["KEY ", "INDEX ", "CONSTRAINT ", "CHECK ", "CONCURRENTLY "]
+            .iter()
+            .any(|word| head.ends_with(word))
+    });
+    Ok(first.is_some_and(|head| !head.contains("DROP ")))
+}
+
 pub(super) async fn prepare(connection: &mut Connection) -> Result<(), Error> {
     let (text, _) = connection.dialect().storage();
     let columns = format!(

@@ -33,6 +33,7 @@ impl Aspect {
             name: _,
             renamed_from: _,
             earlier_names: _,
+            renamed_labels: _,
             ty: _,
             sql_type: _,
             unsigned: _,

@@ -27,6 +27,7 @@ mod difference;
 mod driver;
 mod facts;
 mod forecast;
+mod handmade;
 pub mod history;
 mod link;
 mod meaning;
@@ -34,10 +35,12 @@ mod operations;
 mod pass;
 pub mod records;
 mod rehearsal;
+mod replicas;
 mod rule;
 mod store;
 mod survey;
 mod tasks;
+mod unmanaged;
 mod usage;
 mod version;
 
@@ -50,6 +53,7 @@ pub use compare::compare;
 pub use difference::{Difference, Refusal, Verdict};
 pub use driver::{Locking, Turn};
 pub use pass::Pass;
+pub use replicas::Replicas;
 pub use store::heartbeat_interval;
 pub use survey::Survey;
 pub use version::{DEVELOPMENT, Version};
@@ -75,6 +79,8 @@ pub struct Release {
     pub finishes_renames: bool,
     /// The most rows that a table may have if a statement blocks its writers. Default: no limit.
     pub blocking_rows: Option<u64>,
+    /// The replicas for which backfills pause. Default: none.
+    pub replicas: Replicas,
     tables: Vec<Table>,
     options: Options,
     role: Role,
@@ -126,6 +132,7 @@ impl Release {
             ignores_mentions: false,
             finishes_renames: matches!(role, Role::Command | Role::Development),
             blocking_rows: None,
+            replicas: Replicas::default(),
             tables,
             options,
             role,

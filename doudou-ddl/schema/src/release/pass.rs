@@ -8,7 +8,8 @@ use super::facts::Facts;
 use super::link::Action;
 use super::rule::Rule;
 use super::survey::Survey;
-use super::{Mode, Release};
+use super::unmanaged::Subject;
+use super::{Mode, Release, handmade};
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
@@ -48,7 +49,7 @@ impl Pass {
     fn allow_stale_columns(&mut self) -> Vec<RefusedChange> {
         let is_stale =
             |RefusedChange { table, change }: &mut RefusedChange| match Object::of(change) {
-                Object::Column(name) if change.sign == Sign::Remove => {
+                Object::Column(name) if change.sign == Sign::Remove && change.allow.is_some() => {
                     self.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
                 }
                 _ => false,
@@ -97,6 +98,9 @@ impl Release {
             if !survey.has_started && self.role != Role::Command {
                 refuse_unreadable(connection, &mut survey).await?;
             }
+            if survey.refusals().is_empty() {
+                self.refuse_firing(connection, &mut survey).await?;
+            }
             let mut pass = Pass { survey, plan: Plan::default(), allow: allow.to_vec() };
             if pass.is_refused() || self.mode == Mode::Off {
                 return Ok(pass);
@@ -109,10 +113,13 @@ impl Release {
             pass.plan
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
-            // A program asks its compiled fields instead.
+            let subjects = Subject::all(&pass);
+            // A program keeps all that is undeclared, and asks its compiled fields about zeros.
             if self.role == Role::Command {
+                Box::pin(handmade::review(connection, &mut pass, &subjects)).await?;
                 refuse_zeros(connection, &mut pass, &self.options).await?;
             }
+            Box::pin(self.refuse_breakage(connection, &mut pass, &subjects)).await?;
             let known = self.learned.obstacles.len();
             for RefusedChange { table, change } in pass.allow_stale_columns() {
                 self.learn(&pass.survey, &table, &change, obstacle(&change));
@@ -152,7 +159,7 @@ impl Release {
     }
 }
 
-async fn count(connection: &mut Connection, query: &str) -> Result<Option<u64>, Error> {
+pub(super) async fn count(connection: &mut Connection, query: &str) -> Result<Option<u64>, Error> {
     let rows = connection.query("counting rows", query).await?;
     Ok(rows.into_iter().flatten().flatten().next().and_then(|count| count.parse().ok()))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::bridge::unsettled;
 use super::version::{READER, Version};
 use super::{Mode, Recording, Release, Role, Survey, history, store};
 use crate::Connection;
@@ -72,6 +73,31 @@ impl Release {
             store::forget_oldest(connection, records, &self.version.service).await?;
         }
         Ok(())
+    }
+
+    /// Records which parts of the tables have had this version's form, at the end of a sync.
+    pub(super) async fn settle(
+        &self,
+        connection: &mut Connection,
+        Survey { facts, .. }: &Survey,
+    ) -> Result<(), Error> {
+        if self.role != Role::Recorded || !self.is_recorded() || !facts.records.has_versions {
+            return Ok(());
+        }
+        let stored = facts.records.version(&self.version.id).unwrap_or(&self.version);
+        let mut version = stored.clone();
+        for own in &facts.wanted {
+            if let Some(used) = version.tables.get_mut(&own.full_name().to_string())
+                && let Some(now) = unsettled(facts, own)
+            {
+                used.unsettled =
+                    Some(used.unsettled.as_ref().map(|before| before & &now).unwrap_or(now));
+            }
+        }
+        if version.tables == stored.tables {
+            return Ok(());
+        }
+        store::update_version(connection, &version).await
     }
 
     /// Records that the version is running. Its record is written again if a restore has lost it.

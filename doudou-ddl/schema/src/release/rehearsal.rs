@@ -5,7 +5,7 @@ use super::operations::Operation;
 use super::rule::mentions;
 use super::survey::Survey;
 use crate::capacity::Capacity;
-use crate::declared::Table;
+use crate::declared::{Table, Type};
 use crate::dialect::Dialect;
 use crate::dialect::trigger::{Filling, Formula};
 
@@ -33,10 +33,29 @@ impl Rehearsal<'_> {
                 &task.unfilled(dialect),
             ));
             operations.extend(self.expect_fit(value));
+            operations.extend(self.explain(value));
         } else {
             operations.extend(self.compile(value));
         }
         operations
+    }
+
+    /// Lets the database plan an update with a subquery. MySQL refuses one that reads the same table.
+    fn explain(&self, formula: &Formula) -> Option<Operation> {
+        let Self { dialect, actual, planned, .. } = *self;
+        let column = actual
+            .columns
+            .iter()
+            .find(|column| column.generated.is_none() && column.auto.is_none())?;
+        let query = format!(
+            "EXPLAIN UPDATE {} AS {} SET {2} = CASE WHEN {3} IS NULL THEN {2} END",
+            dialect.table(&actual.full_name()),
+            dialect.identifier(&planned.name),
+            dialect.identifier(&column.name),
+            formula.enclosed()
+        );
+        let doing = format!("trying the `fill` of `{}`.`{}`", self.task.table, formula.column);
+        mentions(&formula.sql, "select").then_some(Operation::Try { query, doing })
     }
 
     /// Whether an input exists, and doesn't wait for another task to fill it.
@@ -73,11 +92,14 @@ impl Rehearsal<'_> {
     /// Expects that no row gets a number, a length or a label that the column lacks.
     fn expect_fit(&self, formula: &Formula) -> Option<Operation> {
         let Self { task, dialect, planned, .. } = *self;
-        let holds = self.survey.facts.kind.capacity(planned, planned.column(&formula.column)?);
+        let column = planned.column(&formula.column)?;
+        let holds = self.survey.facts.kind.capacity(planned, column);
         let value = formula.enclosed();
         // The servers round numbers and cut final spaces.
         let text = format!("rtrim(concat({value}))");
         let exceeds = match &holds {
+            _ if column.ty == Type::Uuid && column.sql_type.is_none() => dialect.is_no_uuid(&value),
+            Capacity::Decimal(whole @ ..100, _) => format!("abs({value} + 0.0) > 1e{whole}"),
             Capacity::Integer(min, max) => {
                 format!("{value} + 0.0 NOT BETWEEN {min} - 0.5 AND {max} + 0.5")
             }

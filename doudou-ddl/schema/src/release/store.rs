@@ -6,11 +6,13 @@
 use std::time::Duration;
 
 use super::link::Link;
+use super::meaning;
+use super::rule::mentions;
 use super::usage::TableUse;
-use super::version::{READER, Version};
+use super::version::{READER, UNRECORDED, Version};
 use crate::Connection;
-use crate::declared::TableName;
 use crate::declared::names::{STEPS, VERSIONS};
+use crate::declared::{Table, TableName};
 use crate::dialect::Dialect;
 use crate::plan::Error;
 
@@ -50,6 +52,37 @@ impl Records {
 
     pub(super) fn version(&self, id: &str) -> Option<&Version> {
         self.versions.iter().find(|version| version.id == id)
+    }
+
+    /// Returns the forms in which structs have declared a table.
+    pub(super) fn declarations(&self, table: &Table) -> impl Iterator<Item = &TableUse> {
+        let programs = self
+            .versions
+            .iter()
+            .filter(|version| version.name != UNRECORDED && !version.is_reader());
+        programs.filter_map(|version| version.table(table))
+    }
+
+    /// Lists the partitions of `actual` that neither `own` nor a recorded struct names, if `own` has any.
+    pub(super) fn handmade_partitions(&self, own: &Table, actual: &Table) -> Option<String> {
+        let declared = own.partition_by.as_ref().filter(|clause| !clause.is_empty())?;
+        let recorded =
+            self.declarations(own).filter_map(|used| used.meanings.as_ref()?.get(meaning::TABLE));
+        let known = Vec::from_iter(recorded.chain([declared]));
+        let words = Vec::from_iter(
+            actual
+                .partition_by
+                .as_ref()?
+                .split([' ', '\n', '(', ')', ',', '`'])
+                .filter(|word| !word.is_empty()),
+        );
+        let names = words
+            .windows(2)
+            .filter(|pair| pair[0].eq_ignore_ascii_case("partition"))
+            .map(|pair| pair[1]);
+        let unknown =
+            Vec::from_iter(names.filter(|name| !known.iter().any(|clause| mentions(clause, name))));
+        (!unknown.is_empty()).then(|| format!("`{}`", unknown.join("`, `")))
     }
 
     pub(super) fn has_link(&self, link: &Link) -> bool {
@@ -177,6 +210,14 @@ pub(super) async fn add_version(
     );
     sql.extend(window.map(|window| format!("; {}", heartbeat(dialect, &version.id, window))));
     write(connection, sql).await
+}
+
+pub(super) async fn update_version(
+    connection: &mut Connection,
+    version: &Version,
+) -> Result<(), Error> {
+    let [id, tables] = [&version.id, &version.json()].map(|text| connection.dialect().string(text));
+    write(connection, format!("UPDATE {VERSIONS} SET definition = {tables} WHERE id = {id}")).await
 }
 
 /// Returns the statement which records that a version is running.

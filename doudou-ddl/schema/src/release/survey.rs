@@ -12,7 +12,7 @@ use super::usage::TableUse;
 use super::version::{UNRECORDED, Version};
 use super::{Recording, Release};
 use crate::Connection;
-use crate::declared::Table;
+use crate::declared::{Column, Table};
 use crate::plan::Error;
 
 /// The state of a database, with the decisions for it.
@@ -22,6 +22,8 @@ pub struct Survey {
     pub(super) bridge: Bridge,
     /// Whether this version has completed a start on this database.
     pub(super) has_started: bool,
+    /// The cautions that belong to no difference.
+    pub(super) notes: Vec<String>,
 }
 
 impl Survey {
@@ -44,7 +46,11 @@ impl Survey {
     pub fn cautions(&self) -> impl Iterator<Item = String> {
         let is_risky =
             |change: &&Difference| change.verdict == Verdict::Now && change.caution.is_some();
-        self.differences().iter().filter(is_risky).map(Difference::to_string)
+        self.differences()
+            .iter()
+            .filter(is_risky)
+            .map(Difference::to_string)
+            .chain(self.notes.clone())
     }
 
     /// Describes the work that follows the plan's statements.
@@ -80,6 +86,28 @@ impl Survey {
     #[must_use]
     pub fn suits_restart(&self) -> bool {
         self.has_started && self.differences().iter().all(|change| !change.is_needed)
+    }
+
+    /// Whether the version has completed a start on this database.
+    #[must_use]
+    pub fn has_started(&self) -> bool {
+        self.has_started
+    }
+
+    /// Returns for each field of the struct at `position` whether its column has its name, its type
+    /// and its values. `None` if the table is new.
+    #[must_use]
+    pub fn ready_fields(&self, position: usize) -> Option<Vec<bool>> {
+        let Facts { kind, wanted, .. } = &self.facts;
+        let own = &wanted[position];
+        let actual = self.facts.table_of(own)?;
+        let is_ready = |field: &Column| {
+            let column = actual.column(&field.name).filter(|_| {
+                actual.name == own.name && field.fill.is_none() && field.renamed_from.is_none()
+            });
+            column.is_some_and(|column| kind.capacity(own, column) == kind.capacity(own, field))
+        };
+        Some(own.columns.iter().map(is_ready).collect())
     }
 
     /// Whether a step of a program's own has finished.
@@ -128,6 +156,7 @@ impl Release {
         let facts = self.read(connection).await?;
         Ok(Survey {
             bridge: self.decide(&facts),
+            notes: Vec::new(),
             has_started: self.has_started(&facts.records),
             facts,
         })
@@ -164,6 +193,7 @@ impl Release {
             facts,
             role: self.role,
             prunes: self.drops_tables(),
+            restarted: (self.role == Role::Recorded && self.has_started(records)).then_some(own),
             finishes_renames: self.finishes_renames,
             running: others.clone().filter(|version| version.needed_for.is_some()).collect(),
             readers: others.filter(|version| self.may_return(records, version)).collect(),

@@ -4,7 +4,7 @@ use super::link::{Action, Task};
 use super::operations::Operation;
 use super::rehearsal::Rehearsal;
 use super::rule::remove_column;
-use super::{Survey, store};
+use super::{Replicas, Survey, store};
 use crate::Connection;
 use crate::declared::{Table, TableName};
 use crate::dialect::{Health, Right};
@@ -39,13 +39,39 @@ impl Task {
                 let dialect = connection.dialect();
                 let trials =
                     Rehearsal { task: self, survey, dialect, actual, planned }.operations(filling);
-                self.perform(connection, actual, trials, &mut ()).await.map(drop)
+                for trial in trials {
+                    let reads_rows = matches!(trial, Operation::ExpectNone { .. });
+                    self.perform(connection, actual, vec![trial], &Replicas::default(), &mut ())
+                        .await?;
+                    if reads_rows {
+                        self.check_warnings(connection).await?;
+                    }
+                }
+                Ok(())
             }
             Action::Close => {
                 check_drop(connection, actual, self.link.twin().unwrap_or_default()).await
             }
             _ => Ok(()),
         }
+    }
+
+    /// Fails if the last trial has met an invalid number or time, which an update would reject.
+    async fn check_warnings(&self, connection: &mut Connection) -> Result<(), Error> {
+        let Some(query) = connection.dialect().warnings() else { return Ok(()) };
+        for row in connection.query("reading the warnings", query).await? {
+            if let [Some("Warning"), Some("1292" | "1366" | "1411"), Some(text)] =
+                [0, 1, 2].map(|at| row[at].as_deref())
+            {
+                // The rest is a stored value.
+                let cause = text.split(':').next().unwrap_or_default();
+                return Err(self.conflict(format!(
+                    "the `fill` of `{}` fails for some rows ({cause}); correct it or those rows",
+                    self.link.target
+                )));
+            }
+        }
+        Ok(())
     }
 
     async fn check_rights(
@@ -83,11 +109,13 @@ impl Task {
         &self,
         connection: &mut Connection,
         table: &Table,
+        replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let dialect = connection.dialect();
-        let result =
-            self.perform(connection, table, self.operations(dialect, table), progress).await;
+        let result = self
+            .perform(connection, table, self.operations(dialect, table), replicas, progress)
+            .await;
         if result.is_err() && matches!(self.action, Action::Copy | Action::Fill(_)) {
             // The same fault may fail the writes of other versions.
             let _ = connection
@@ -102,6 +130,7 @@ impl Task {
         connection: &mut Connection,
         table: &Table,
         operations: Vec<Operation>,
+        replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let subject = format!("`{}`.`{}`", self.table, self.link.target);
@@ -113,7 +142,7 @@ impl Task {
                         .await?;
                 }
                 Operation::Update(backfill) => {
-                    if !backfill.run(connection, table, progress).await? {
+                    if !backfill.run(connection, table, replicas, progress).await? {
                         return Ok(false);
                     }
                 }

@@ -3,7 +3,7 @@
 //! Every release reads the records of the others, so fields may only be added, with a default. A
 //! record holds no SQL that is ever run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +34,10 @@ pub(super) struct TableUse {
     /// The `fill` of each column that has one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) fills: BTreeMap<String, String>,
+    /// The columns, rules and options that have never had this version's form since it started. `None`
+    /// until its first sync has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unsettled: Option<BTreeSet<String>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,6 +112,7 @@ impl TableUse {
             rules: Rule::all(table).map(Rule::text).collect(),
             details: crate::declared::names::hash(details.chain([&*table.comment])),
             meanings: Some(meaning::all(table)),
+            unsettled: None,
             fills: table
                 .columns
                 .iter()
@@ -128,9 +133,9 @@ impl TableUse {
         }
     }
 
-    /// Returns it without the earlier names, which older records lack.
+    /// Returns it without the earlier names and the progress, which older records lack.
     pub(super) fn form(&self) -> Self {
-        Self { earlier_names: Vec::new(), ..self.clone() }
+        Self { earlier_names: Vec::new(), unsettled: None, ..self.clone() }
     }
 
     /// Whether the table had this name before.

@@ -12,7 +12,8 @@ use super::undeclared::Comparison;
 use super::violations::{Outlook, Parents};
 use super::{indexes, search, write};
 use crate::declared::reading::reads_zero;
-use crate::mysql::model::{Column, Table};
+use crate::mysql::model::{Column, ColumnType, Table};
+use crate::plan::wording::relabelled;
 use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
 
 /// Name of a table while it is rebuilt.
@@ -174,7 +175,19 @@ impl<'a> Columns<'a> {
             return is_stored.then_some(name);
         }
         let field = options.field(&table.name, &column.name);
-        let mut conversion = convert(&name, stored.recorded.as_ref(), ty);
+        let mut source = name.clone();
+        if let (Some(field), Some(ColumnType::Enum(labels))) = (field, &stored.recorded) {
+            for (old, new) in field.pending_labels(labels) {
+                source = format!("iif({name} = {}, {}, {source})", string(old), string(new));
+                self.changes.push(change(
+                    Sign::Change,
+                    &object,
+                    relabelled(old, new),
+                    Risk::Rebuild,
+                ));
+            }
+        }
+        let mut conversion = convert(&source, stored.recorded.as_ref(), ty);
         if let Some(field) = field.filter(|_| stored.recorded.as_ref() != Some(ty)) {
             conversion.limit_to(field);
         }

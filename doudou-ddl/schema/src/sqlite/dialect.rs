@@ -102,6 +102,14 @@ impl Dialect for Sqlite {
         )
     }
 
+    fn triggers(&self, table: &TableName) -> String {
+        format!(
+            "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = {} COLLATE NOCASE \
+             AND name NOT GLOB 'doudou_link_*' AND NOT instr(name, '{MARK}')",
+            string(&table.name)
+        )
+    }
+
     fn utc(&self, milliseconds: &str) -> String {
         format!("datetime({milliseconds} / 1000, 'unixepoch')")
     }

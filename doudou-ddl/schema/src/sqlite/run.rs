@@ -194,6 +194,9 @@ async fn rename_and_plan(
     for mut statement in plan.statements {
         for change in &mut statement.changes {
             let Some(stake) = &mut change.at_stake else { continue };
+            if options.skips_drop_counts && change.allow == Some(Allow::Drop) {
+                continue;
+            }
             let count = sqlx::query(AssertSqlSafe(stake.query.clone())).persistent(false);
             let row = count.fetch_one(&mut *connection).await;
             let row = row.map_err(|error| rejected(&statement.table, error))?;

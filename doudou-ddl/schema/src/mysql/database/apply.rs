@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use super::monitor::Monitor;
-use super::{Connection, Planned, lock, plan, rights, scratch, statement};
+use super::{Connection, Planned, leftovers, lock, plan, rights, scratch, statement};
 use crate::mysql::model::Schema;
 use crate::plan::{
     ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
@@ -50,6 +50,7 @@ pub async fn apply_without_lock(
 ) -> Result<Report, Error> {
     let Planned { plan, .. } = plan(connection, desired, options).await?;
     admit(&plan, apply)?;
+    leftovers::clear(connection, &plan).await?;
     rights::check(connection, &plan, apply).await?;
     scratch::validate(connection, &plan, desired).await?;
     let adds_keys = plan.changes().any(|change| {
@@ -81,6 +82,7 @@ async fn run(
     progress: &mut dyn Progress,
 ) -> Report {
     progress.planned(&plan);
+    connection.trials.findings.clear();
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
     let mut unconverted: BTreeMap<_, _> = desired
@@ -99,7 +101,9 @@ async fn run(
         progress.started(number, &statement);
         let start = Instant::now();
         let table = statement::is_lossy(&statement).then(|| unconverted.remove(&statement.table));
-        let interval = progress.poll_interval();
+        // A wrapper prints its own progress.
+        let is_wrapped = connection.steps.of(&statement).is_some_and(|step| step.cost.is_wrapped);
+        let interval = progress.poll_interval().filter(|_| !is_wrapped);
         let watch = monitor.watch(interval, |stage| progress.advanced(number, &statement, stage));
         let work = async {
             if !is_locked && connection.steps.is_locked(&statement) {

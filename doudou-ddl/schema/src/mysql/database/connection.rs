@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::link::{Answer, Each, Link};
+use super::online::Trials;
 use super::session::{self, Session};
 use super::steps::Steps;
 use super::{ConnectOptions, Error};
@@ -17,8 +18,9 @@ pub struct Connection {
     pub(super) session: Session,
     /// The steps of the latest plan that had statements.
     pub(crate) steps: Steps,
+    pub(super) trials: Trials,
     options: ConnectOptions,
-    warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 impl fmt::Debug for Connection {
@@ -41,7 +43,14 @@ impl Connection {
         let mut link = Link::open(options, &mut warnings).await?;
         let session =
             session::configure(&mut link, options.lock_wait_timeout, &mut warnings).await?;
-        Ok(Self { link, session, steps: Steps::default(), options: options.clone(), warnings })
+        Ok(Self {
+            link,
+            session,
+            steps: Steps::default(),
+            trials: Trials::default(),
+            options: options.clone(),
+            warnings,
+        })
     }
 
     /// Returns the server's properties.

@@ -40,6 +40,11 @@ pub(super) fn is_refusal(error: &sqlx::Error) -> bool {
     !is_lost(error) && !is_busy(error) && code(error).is_some_and(|code| code != KILLED)
 }
 
+/// Whether a change doesn't support the requested `ALGORITHM` or `LOCK`.
+pub(super) fn is_about_algorithm(error: &sqlx::Error) -> bool {
+    matches!(code(error), Some(1800 | 1845 | 1846)) || error.to_string().contains("ALGORITHM=")
+}
+
 /// Describes the failure of a statement of the plan.
 pub(super) fn of_statement(error: &sqlx::Error) -> String {
     let describe = describe(error);

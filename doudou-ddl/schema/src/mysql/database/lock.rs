@@ -57,9 +57,13 @@ pub(super) async fn unlock(connection: &mut Connection) {
 /// Returns the quoted lock name. The database name is hashed (FNV-1a) to fit MySQL's limit of 64
 /// characters. The hash must stay the same across versions.
 fn name(connection: &Connection) -> String {
+    name_for(connection, "doudou-ddl")
+}
+
+pub(super) fn name_for(connection: &Connection, purpose: &str) -> String {
     let database = connection.server().table_key(connection.database());
     let mut hasher = fnv::FnvHasher::default();
     hasher.write(database.as_bytes());
     let hash = hasher.finish();
-    sql::string(&format!("doudou-ddl:{hash:016x}"))
+    sql::string(&format!("{purpose}:{hash:016x}"))
 }

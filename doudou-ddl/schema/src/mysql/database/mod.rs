@@ -89,7 +89,7 @@
 //!
 //! Temporary tables can't have partitions, full-text indexes or most table options. `sync`
 //! validates these by creating and dropping the empty table `_doudou_ddl_scratch`, or warns if the
-//! account can't. `plan` and `check` never create it, so they miss some of these mistakes.
+//! account can't. `plan` and `check` miss some of these mistakes.
 //!
 //! A long statement shows its stage, percentage and estimated remaining time, read over a second
 //! connection. MySQL reports them only if the account can read `performance_schema` and
@@ -111,8 +111,10 @@ mod connection;
 mod error;
 mod expressions;
 mod foreign_keys;
+mod hazards;
 mod inspect;
 pub(super) mod key_checks;
+mod leftovers;
 mod link;
 mod literals;
 mod lock;
@@ -133,6 +135,7 @@ mod steps;
 mod trial;
 mod unicode;
 mod waits;
+mod wrapper;
 pub(super) mod zone;
 
 pub use apply::{apply, apply_without_lock};

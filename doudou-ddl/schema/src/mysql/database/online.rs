@@ -1,82 +1,268 @@
-//! Asks the server whether a statement lets writes continue, on an empty copy of its table.
+//! Asks the server how it runs the statements of a table, on an empty copy.
+//!
+//! Each statement is tried with ever more costly algorithms, and later runs with the first that the
+//! server accepts. The copy has no foreign keys and no past, so rules make up for those.
 
-use super::scratch::SCRATCH;
-use super::{Connection, Error, error};
-use crate::mysql::sql::identifier;
-use crate::mysql::sql::lex::{Token, tokens};
+use std::collections::HashMap;
+
+use super::scratch::{self, SCRATCH};
+use super::steps::Altered;
+use super::{Connection, Error, error, wrapper, zone};
+use crate::mysql::diff::Method;
+use crate::mysql::model::{DefaultValue, Server, same_name};
+use crate::mysql::sql::{identifier, string};
 use crate::plan::blocking::{COUNTING, row_beyond};
-use crate::plan::{Statement, Work};
+use crate::plan::wording::former_name;
+use crate::plan::{Cost, Object, Sign, Statement, Work, Wrapper, split_alter};
 
-/// The errors for an `ALGORITHM` or a `LOCK` that a change doesn't support.
-const UNSUPPORTED: [u16; 2] = [1845, 1846];
+const INSTANT: &str = "ALGORITHM=INSTANT";
+const NO_COPY: &str = "ALGORITHM=NOCOPY, LOCK=NONE";
+const IN_PLACE: &str = "ALGORITHM=INPLACE, LOCK=NONE";
+const SHARED: &str = "ALGORITHM=INPLACE, LOCK=SHARED";
+const COPY: &str = "ALGORITHM=COPY";
+
+/// The trials of a connection.
+#[derive(Debug, Default)]
+pub(super) struct Trials {
+    /// Whether each plan is tried. Otherwise only a table is whose cost was asked for.
+    is_on: bool,
+    pub(super) wrapper: Option<Wrapper>,
+    /// The result for the SQL of each statement, until a plan runs. `None` if its trial failed.
+    pub(super) findings: HashMap<String, Option<Finding>>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Finding {
+    method: Method,
+    algorithm: &'static str,
+    is_estimate: bool,
+}
 
 impl Connection {
+    /// See [`crate::Connection::measure_costs`].
+    #[doc(hidden)]
+    pub fn measure_costs(&mut self, wrapper: Option<Wrapper>) -> Result<(), Error> {
+        wrapper.iter().try_for_each(|wrapper| wrapper::check(self, wrapper))?;
+        self.trials = Trials { is_on: true, wrapper, ..Trials::default() };
+        Ok(())
+    }
+
+    /// See [`crate::Connection::cost`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cost(&self, statement: &Statement) -> Option<Cost> {
+        self.steps.of(statement).map(|step| step.cost)
+    }
+
     /// Returns the work for which a statement blocks writes, if its table has more than `rows` rows.
     pub(crate) async fn blocking_work(
         &mut self,
         statement: &Statement,
         rows: u64,
     ) -> Result<Work, Error> {
-        let Some(step) = self.steps.of(statement).cloned() else { return Ok(Work::Rewrite) };
-        let Some(table) = step.stored.as_deref().map(identifier) else { return Ok(Work::None) };
-        if self.query(row_beyond(&table, rows)).await.complete(COUNTING)?.iter().all(Vec::is_empty)
-        {
-            return Ok(Work::None);
+        if let Some(table) = self.steps.altered.get(&statement.table).cloned() {
+            if !self.has_more_rows(&table.stored.name, rows).await? {
+                return Ok(Work::None);
+            }
+            self.measure(&table).await;
         }
-        let answer = if step.can_be_tried { self.is_online(statement, &table).await } else { None };
-        Ok(match answer {
-            Some(false) => Work::Rewrite,
-            None if step.cost.blocks_writes() => step.cost.work,
-            Some(true) | None => Work::None,
+        Ok(match self.steps.of(statement) {
+            Some(step) if step.cost.blocks_writes() => step.cost.work,
+            Some(_) => Work::None,
+            None => Work::Rewrite,
         })
     }
 
-    /// Returns `None` if the trial fails for another reason, such as a missing right.
-    async fn is_online(&mut self, statement: &Statement, table: &str) -> Option<bool> {
-        let alter = format!("ALTER TABLE {SCRATCH} {}", clauses_without_keys(&statement.sql)?);
+    pub(super) async fn has_more_rows(&mut self, table: &str, rows: u64) -> Result<bool, Error> {
+        let sets = self.query(row_beyond(&identifier(table), rows)).await.complete(COUNTING)?;
+        Ok(!sets.iter().all(Vec::is_empty))
+    }
+
+    /// Replaces the predicted costs of the latest plan, as far as they are asked for.
+    pub(super) async fn measure_plan(&mut self) -> Result<(), Error> {
+        for table in self.steps.altered.clone().into_values() {
+            if self.trials.is_on || self.is_tried(&table) {
+                self.measure(&table).await;
+                wrapper::assign(self, &table).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn is_tried(&self, table: &Altered) -> bool {
+        table.statements.iter().all(|statement| self.trials.findings.contains_key(&statement.sql))
+    }
+
+    async fn measure(&mut self, table: &Altered) {
+        if !self.is_tried(table) {
+            let mut found = self.try_table(table).await.into_iter();
+            for statement in &table.statements {
+                self.trials.findings.insert(statement.sql.clone(), found.next().flatten());
+            }
+        }
+        for statement in table.statements.iter().filter(|statement| statement.alter) {
+            let Some(step) = self.steps.by_sql.get_mut(&statement.sql) else { continue };
+            step.algorithm = match self.trials.findings[&statement.sql] {
+                Some(Finding { method, algorithm, is_estimate }) => {
+                    step.set_method(statement, method, is_estimate && !step.must_copy);
+                    Some(if step.must_copy { COPY } else { algorithm })
+                }
+                None => predicted_algorithm(statement, step.method, &self.session.server),
+            };
+        }
+    }
+
+    /// Returns the findings for the statements, up to the first that fails.
+    async fn try_table(&mut self, table: &Altered) -> Vec<Option<Finding>> {
+        let mut found = Vec::new();
+        let is_innodb = [&table.old, &table.new]
+            .iter()
+            .all(|table| table.options.engine.as_deref() == Some("InnoDB"));
+        // An administrator's account could write to a replica too.
+        let writable = self
+            .rows("SELECT @@sql_log_bin FROM DUAL WHERE @@read_only IN ('0', 'OFF')".to_owned())
+            .await;
+        let Some(is_logged) = writable.first().filter(|_| is_innodb).map(|row| row.text(0)) else {
+            return found;
+        };
+        if !scratch::reserve(self).await {
+            return found;
+        }
+        // Replicas have no use for the trial. Without the right for this setting, they repeat it.
+        self.query("SET sql_log_bin = 0".to_owned()).await;
         let remove = format!("DROP TABLE IF EXISTS {SCRATCH}");
         // The batch stops at its first error, so nothing is created that can't be dropped.
-        if self
-            .query(format!("{remove}; CREATE TABLE {SCRATCH} LIKE {table}"))
-            .await
-            .error
-            .is_some()
-        {
-            return None;
+        let create =
+            format!("{remove}; CREATE TABLE {SCRATCH} LIKE {}", identifier(&table.stored.name));
+        if self.query(create).await.error.is_none() {
+            for statement in &table.statements {
+                if statement.sql.starts_with("UPDATE") {
+                    found.push(None);
+                } else if let Some(finding) = self.try_statement(table, statement).await {
+                    found.push(Some(finding));
+                } else {
+                    break;
+                }
+            }
+            self.query(remove).await;
         }
-        let mut failure = None;
-        if !statement.instant
-            || self.query(format!("{alter}ALGORITHM=INSTANT")).await.error.is_some()
-        {
-            failure = self.query(format!("{alter}ALGORITHM=INPLACE, LOCK=NONE")).await.error;
+        self.query(format!("SET sql_log_bin = {is_logged}")).await;
+        scratch::release(self).await;
+        found
+    }
+
+    async fn try_statement(&mut self, table: &Altered, statement: &Statement) -> Option<Finding> {
+        let is_mariadb = self.server().is_mariadb();
+        let (_, all) = split_alter(zone::without_setting(statement)).filter(|_| statement.alter)?;
+        let clauses =
+            Vec::from_iter(all.iter().filter_map(|clause| for_copy(clause, table, is_mariadb)));
+        let mut renamed = statement.changes.iter().filter_map(former_name);
+        let mut may_be_instant = clauses.len() == all.len()
+            && !renamed.any(|old| table.key_columns.iter().any(|name| same_name(name, old)));
+        let mut is_estimate = false;
+        if is_mariadb && adds_computed_default(table) {
+            // MariaDB adds such a column instantly only to an empty table.
+            let insert = format!(
+                "SET STATEMENT check_constraint_checks = 0 FOR INSERT IGNORE INTO {SCRATCH} () VALUES ()"
+            );
+            is_estimate = self.query(insert).await.error.is_some();
+        } else if self.server().mysql(8, 0, 29) && changes_layout(statement) {
+            let versions = self.innodb(&table.stored.name, "total_row_versions").await;
+            let most = if self.server().mysql(9, 1, 0) { 255 } else { 64 };
+            may_be_instant &= versions < Some(most);
+            is_estimate = versions.is_none();
         }
-        self.query(remove).await;
-        let Some(failure) = failure else { return Some(true) };
-        UNSUPPORTED.contains(&error::code(&failure)?).then_some(false)
+        let before = self.innodb(SCRATCH, "table_id").await;
+        let ladder = [may_be_instant.then_some(INSTANT), is_mariadb.then_some(NO_COPY)];
+        for algorithm in ladder.into_iter().flatten().chain([IN_PLACE, SHARED, COPY]) {
+            let alter = format!(
+                "ALTER TABLE {SCRATCH} {}",
+                [&clauses[..], &[algorithm.to_owned()]].concat().join(", ")
+            );
+            match self.query(alter).await.error {
+                Some(failure) if error::is_about_algorithm(&failure) => continue,
+                Some(_) => return None,
+                None => {}
+            }
+            let builds = clauses
+                .iter()
+                .any(|clause| clause.starts_with("ADD ") && !clause.starts_with("ADD COLUMN"));
+            let in_place = if builds { Method::Scan } else { Method::Definition };
+            // InnoDB gives a rebuilt table a new id.
+            let is_rebuilt =
+                before.zip(self.innodb(SCRATCH, "table_id").await).map(|(old, new)| old != new);
+            let (method, is_estimate) = match (algorithm, is_rebuilt) {
+                (INSTANT, _) => (Method::Definition, is_estimate),
+                (NO_COPY, _) | (IN_PLACE, Some(false)) => (in_place, is_estimate),
+                (IN_PLACE, None) if !is_mariadb && !changes_layout(statement) => {
+                    (self.steps.of(statement)?.method.min(Method::Rebuild), true)
+                }
+                (IN_PLACE, _) => (Method::Rebuild, is_estimate),
+                (SHARED, Some(false)) => (Method::BlockingScan, false),
+                (_, is_rebuilt) => (Method::Copy, algorithm == SHARED && is_rebuilt.is_none()),
+            };
+            return Some(Finding { method, algorithm, is_estimate });
+        }
+        None
+    }
+
+    /// Returns a number from InnoDB's entry of a table. That needs the privilege `PROCESS`.
+    async fn innodb(&mut self, table: &str, column: &str) -> Option<u64> {
+        let view = if self.server().mysql(8, 0, 0) { "innodb_tables" } else { "innodb_sys_tables" };
+        // InnoDB encodes other characters.
+        let pattern = |name: &str| {
+            name.replace(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_', "%")
+        };
+        let name = string(&format!("{}/{}", pattern(self.database()), pattern(table)));
+        let query = format!(
+            "SELECT MAX({column}) FROM information_schema.{view} \
+             WHERE name LIKE {name} OR name LIKE CONCAT({name}, '#p#%')"
+        );
+        self.rows(query).await.first()?.number(0)
     }
 }
 
-/// Returns the clauses of an `ALTER TABLE` that concern no foreign key, each followed by a comma.
-fn clauses_without_keys(sql: &str) -> Option<String> {
-    let sql = format!("{sql},");
-    let tokens = tokens(&sql).ok()?;
-    let mut rest = tokens.iter().skip_while(|spanned| !matches!(spanned.token, Token::Name(_)));
-    let mut start = rest.next()?.end;
-    let mut clauses = String::new();
-    let mut depth = 0;
-    let mut is_key = false;
-    for spanned in rest {
-        match spanned.token {
-            Token::Symbol("(") => depth += 1,
-            Token::Symbol(")") => depth -= 1,
-            Token::Word("FOREIGN") => is_key = true,
-            Token::Symbol(",") if depth == 0 => {
-                clauses.extend((!is_key).then(|| &sql[start..spanned.end]));
-                start = spanned.end;
-                is_key = false;
+/// Returns the algorithm that holds the server to a prediction, unless that is the worst case.
+fn predicted_algorithm(
+    statement: &Statement,
+    method: Method,
+    server: &Server,
+) -> Option<&'static str> {
+    Some(match method {
+        Method::BlockingScan | Method::Copy => return None,
+        Method::Definition | Method::Scan if server.is_mariadb() => NO_COPY,
+        Method::Definition if changes_layout(statement) => INSTANT,
+        _ => IN_PLACE,
+    })
+}
+
+/// Whether a statement adds or drops a column.
+fn changes_layout(statement: &Statement) -> bool {
+    statement.changes.iter().any(|change| {
+        change.sign != Sign::Change && matches!(Object::of(change), Object::Column(_))
+    })
+}
+
+fn adds_computed_default(Altered { old, new, .. }: &Altered) -> bool {
+    let mut added = new.columns.iter().filter(|column| old.column(&column.name).is_none());
+    added.any(|column| matches!(column.default, Some(DefaultValue::Expression(_))))
+}
+
+/// Returns a clause as the copy needs it, or `None` for one about a foreign key.
+fn for_copy(clause: &str, table: &Altered, is_mariadb: bool) -> Option<String> {
+    if clause.starts_with("DROP FOREIGN KEY")
+        || clause.starts_with("ADD CONSTRAINT") && clause.contains("` FOREIGN KEY (`")
+    {
+        return None;
+    }
+    // On MySQL, the checks of the copy are numbered, and the original's names are taken.
+    let names = table.stored.checks.iter().filter_map(|check| check.name.as_ref());
+    for (name, number) in names.filter(|_| !is_mariadb).zip(1..) {
+        for verb in ["DROP CHECK", "ALTER CHECK", "ADD CONSTRAINT"] {
+            if let Some(rest) = clause.strip_prefix(&format!("{verb} {}", identifier(name))) {
+                return Some(format!("{verb} {SCRATCH}_chk_{number}{rest}"));
             }
-            _ => {}
         }
     }
-    Some(clauses)
+    Some(clause.to_owned())
 }

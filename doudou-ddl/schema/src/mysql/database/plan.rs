@@ -10,7 +10,7 @@ use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::sql;
 use crate::plan::wording::{Cause, example};
-use crate::plan::{Allow, AtStake, Effect, Estimate, Kept, Options, Plan, Risk};
+use crate::plan::{Allow, AtStake, Change, Effect, Estimate, Kept, Options, Plan, Risk};
 
 /// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -76,7 +76,7 @@ pub async fn plan(
     if !refusals.is_empty() {
         return Err(Error::Definitions(refusals));
     }
-    count_rows(connection, &mut plan).await?;
+    count_rows(connection, &mut plan, options).await?;
     let existing = inspected.schema.matcher(&server);
     for table in &tables {
         if let Some(old) = existing(table) {
@@ -84,6 +84,7 @@ pub async fn plan(
         }
     }
     connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server);
+    connection.measure_plan().await?;
     Ok(Planned { plan, inexpressible: inspected.inexpressible })
 }
 
@@ -125,12 +126,22 @@ fn heeds_warnings(stake: &AtStake) -> bool {
 
 /// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
 /// and its cause is appended to the description of the rows.
-async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), Error> {
+async fn count_rows(
+    connection: &mut Connection,
+    plan: &mut Plan,
+    options: &Options,
+) -> Result<(), Error> {
     if plan.is_empty() {
         return Ok(());
     }
     let mut queries = Vec::new();
-    for stake in plan.changes().filter_map(|change| change.at_stake.as_ref()) {
+    let is_counted =
+        |change: &Change| !options.skips_drop_counts || change.allow != Some(Allow::Drop);
+    for stake in plan
+        .changes()
+        .filter(|change| is_counted(change))
+        .filter_map(|change| change.at_stake.as_ref())
+    {
         queries.push(stake.query.clone());
         queries.extend(heeds_warnings(stake).then(|| "SHOW WARNINGS".to_owned()));
     }
@@ -169,7 +180,7 @@ async fn count_rows(connection: &mut Connection, plan: &mut Plan) -> Result<(), 
     let mut counts = answers.iter();
     for statement in &mut plan.statements {
         statement.estimate = sizes.get(&statement.table).copied();
-        for change in &mut statement.changes {
+        for change in statement.changes.iter_mut().filter(|change| is_counted(change)) {
             let Some(stake) = &mut change.at_stake else { continue };
             let has_warnings = heeds_warnings(stake);
             match counts.next().map(Result::as_deref) {

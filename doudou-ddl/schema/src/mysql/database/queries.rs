@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use super::link::Row;
 use super::{Connection, Error, error, lock};
 use crate::dialect::Rows;
+use crate::mysql::sql::string;
 
 /// Triggers need more rights while the binary log is on.
 const NEEDS_SUPER: u16 = 1419;
@@ -14,19 +16,37 @@ impl Connection {
     /// Opens a second connection that holds the advisory lock.
     pub(crate) async fn lock_holder(&self, wait: Duration) -> Result<Self, Error> {
         let mut holder = Self::open(self.options()).await?;
+        // It is idle for as long as the sync takes, which may be days.
+        holder.query("SET wait_timeout = 2147483".to_owned()).await;
         lock::lock(&mut holder, wait).await.map(|()| holder)
+    }
+
+    /// Returns the rows of a query, or none if it fails.
+    pub(super) async fn rows(&mut self, query: String) -> Vec<Row> {
+        self.query(query).await.sets.pop().unwrap_or_default()
+    }
+
+    /// Returns columns of a table's row in `information_schema.tables`.
+    pub(super) async fn catalogue(&mut self, table: &str, columns: &str) -> Option<Row> {
+        let query = format!(
+            "SELECT {columns} FROM information_schema.tables \
+             WHERE table_schema = DATABASE() AND table_name = {}",
+            string(table)
+        );
+        self.rows(query).await.pop()
     }
 
     /// Returns the rows of the last statement, or `None` if another session held a lock.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         // A read that waits keeps no request waiting.
-        let mut answer = match sql.starts_with("SELECT") && !sql.contains(';') {
-            true => self.query(sql.to_owned()).await,
-            false => self.query_briefly(sql).await,
-        };
+        let mut answer =
+            match (sql.starts_with("SELECT") || sql == "SHOW WARNINGS") && !sql.contains(';') {
+                true => self.query(sql.to_owned()).await,
+                false => self.query_briefly(sql).await,
+            };
         let Some(failure) = answer.error else {
             let rows = answer.sets.pop().unwrap_or_default();
-            return Ok(Some(rows.iter().map(super::link::Row::texts).collect()));
+            return Ok(Some(rows.iter().map(Row::texts).collect()));
         };
         self.query("ROLLBACK; UNLOCK TABLES".to_owned()).await;
         let cure = match error::code(&failure) {

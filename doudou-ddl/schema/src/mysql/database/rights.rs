@@ -24,11 +24,13 @@ pub(super) async fn check(
     let last = plan.statements.iter().rposition(|statement| has_key(statement, Sign::Remove));
     let between = first.zip(last).and_then(|(first, last)| plan.statements.get(first + 1..=last));
     let may_copy = matches!(apply.algorithm, None | Some(Algorithm::Default | Algorithm::Copy));
-    if between.and_then(<[_]>::last).is_some_and(|last| last.alter)
+    if between
+        .and_then(<[_]>::last)
+        .is_some_and(|last| last.alter && connection.steps.is_locked(last))
         && (!may_copy || apply.lock == Some(Lock::None))
     {
         return Err(Error::Options(
-            "a dropped foreign key could not be added again: that copies its table and blocks \
+            "nothing was changed: the plan must drop a foreign key and add it again, which blocks \
              writes, so leave out the algorithm and the lock"
                 .to_owned(),
         ));
@@ -56,7 +58,7 @@ pub(super) async fn check(
 /// Returns a statement that needs the same rights, and that fails for a duplicate column.
 fn probe(statement: &Statement) -> Option<String> {
     const TWICE: &str = "doudou_ddl_probe int, doudou_ddl_probe int";
-    let sql = &statement.sql[zone::setting(statement).map_or(0, |set| set.len() + 1)..];
+    let sql = zone::without_setting(statement);
     if statement.alter {
         return Some(format!("{sql}, ADD ({TWICE})"));
     }

@@ -1,10 +1,10 @@
 //! Validates partitions, table options and special indexes, which temporary tables don't support,
-//! on an empty ordinary table. This writes to the database, so planning alone never does it.
+//! on an empty ordinary table.
 
 use std::collections::BTreeMap;
 
 use super::trial;
-use super::{Connection, Error, Refusal, error};
+use super::{Connection, Error, Refusal, error, lock};
 use crate::mysql::model::{IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql;
@@ -13,6 +13,17 @@ use crate::plan::{Change, Object, Plan};
 /// The name of the empty table. Inspection ignores it.
 pub(super) const SCRATCH: &str = "_doudou_ddl_scratch";
 const DOING: &str = "validating partitions and table options";
+
+/// Keeps other sessions away from [`SCRATCH`], because a plan takes no other lock. Returns `false`
+/// if one still uses it after 30 s. A server without such locks allows only one run anyway.
+pub(super) async fn reserve(connection: &mut Connection) -> bool {
+    let query = format!("SELECT GET_LOCK({}, 30)", lock::name_for(connection, SCRATCH));
+    connection.rows(query).await.iter().all(|row| row.number(0) != Some(0))
+}
+
+pub(super) async fn release(connection: &mut Connection) {
+    connection.query(format!("SELECT RELEASE_LOCK({})", lock::name_for(connection, SCRATCH))).await;
+}
 
 /// Fails if the server rejects a table that a later statement of the plan creates or changes.
 pub(super) async fn validate(
@@ -41,8 +52,10 @@ pub(super) async fn validate(
         copy.checks.clear();
         copy.indexes = trial::with_implicit_indexes(table, &server);
         let create = sql::create_table(&copy, false, &server);
+        reserve(connection).await;
         // The batch stops at its first error, so nothing is created that can't be dropped.
         let answer = connection.query(format!("{remove}; {create}; {remove}")).await;
+        release(connection).await;
         let Some(error) = answer.error else { continue };
         if error::is_lost(&error) {
             return Err(Error::server(DOING, &error));

@@ -2,10 +2,14 @@
 
 use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::steps::{added_keys, lock_tables};
-use super::{Connection, STRICT, error, zone};
+use super::{Connection, STRICT, error, wrapper, zone};
+use crate::mysql::diff::Method;
 use crate::mysql::model::Table;
 use crate::mysql::sql::identifier;
-use crate::plan::{Allow, ApplyOptions, Change, Object, Sign, Statement};
+use crate::plan::{Allow, ApplyOptions, Change, Object, Sign, Statement, TableLock};
+
+/// The most rows of a table that is copied in a moment.
+const FEW_ROWS: u64 = 10_000;
 
 /// Runs a statement. `table` is its declared table, as long as the counts of the plan apply to it.
 /// `is_locked` says that the session holds the lock of the plan's steps.
@@ -19,6 +23,9 @@ pub(super) async fn run(
     apply: &ApplyOptions,
     is_locked: bool,
 ) -> Result<(), String> {
+    if connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped) {
+        return wrapper::run(connection, statement).await;
+    }
     let mut resets = Vec::from_iter(zone::setting(statement).map(|_| zone::SET_UTC.to_owned()));
     // A step that relies on the lock proves nothing without it.
     let step = connection.steps.of(statement).filter(|step| step.is_locked == is_locked);
@@ -32,7 +39,7 @@ pub(super) async fn run(
         resets.extend((!is_locked).then(|| "UNLOCK TABLES".to_owned()));
         run_lossy(connection, statement, table, apply, is_locked).await
     } else {
-        run_with_options(connection, statement, apply).await
+        run_with_options(connection, statement, apply, is_locked).await
     };
     if !resets.is_empty() {
         result = result.and(execute(connection, resets.join("; ")).await);
@@ -78,7 +85,7 @@ async fn run_lossy(
     // Otherwise MySQL would zero the invalid dates of other columns.
     let loose = STRICT.replace("STRICT_ALL_TABLES", "ALLOW_INVALID_DATES");
     execute(connection, format!("SET sql_mode = '{loose}'")).await?;
-    run_with_options(connection, statement, apply).await
+    run_with_options(connection, statement, apply, is_locked).await
 }
 
 /// Runs a `LOCK TABLES`. Returns `false`, with a warning about `risk`, if the server refuses it.
@@ -138,9 +145,30 @@ async fn run_with_options(
     connection: &mut Connection,
     statement: &Statement,
     apply: &ApplyOptions,
+    is_locked: bool,
 ) -> Result<(), String> {
     let mut sql = statement.sql.clone();
-    if statement.alter && statement.instant && apply.algorithm.is_none() && apply.lock.is_none() {
+    let is_free = statement.alter && apply.algorithm.is_none() && apply.lock.is_none();
+    let step = connection.steps.of(statement).filter(|_| is_free);
+    // Without its lock, a step checks its foreign keys by a copy.
+    let step = step.filter(|step| step.is_locked == is_locked);
+    if let Some((cost, algorithm)) = step.and_then(|step| Some((step.cost, step.algorithm?))) {
+        let refusal = match alter(connection, statement, &format!("{sql}, {algorithm}")).await {
+            Some(error) if error::is_about_algorithm(&error) => error,
+            failure => return failure.map_or(Ok(()), |error| Err(error::of_statement(&error))),
+        };
+        let reason =
+            refusal.as_database_error().map_or("", |error| error.message().trim_end_matches('.'));
+        let problem = format!("the plan said \"{cost}\", but the server refuses that: {reason}");
+        if !cost.is_estimate || is_large(connection, statement).await {
+            return Err(format!(
+                "{problem}; allow more with `doudou-ddl sync --algorithm inplace --lock none`, or \
+                 with `--algorithm copy`, which blocks writes"
+            ));
+        }
+        connection
+            .warn(format!("`{}` is small, and may have been copied: {problem}", statement.table));
+    } else if is_free && statement.instant {
         match connection.query_yielding(&format!("{sql}, ALGORITHM=INSTANT")).await.error {
             Some(error) if error::is_refusal(&error) => {}
             Some(error) => return Err(error::of_statement(&error)),
@@ -153,8 +181,27 @@ async fn run_with_options(
     if let Some(lock) = apply.lock.filter(|_| statement.alter) {
         sql = format!("{sql}, LOCK={}", lock.as_sql());
     }
-    let failure = connection.query_yielding(&sql).await.error;
+    let failure = alter(connection, statement, &sql).await;
     failure.map_or(Ok(()), |error| Err(error::of_statement(&error)))
+}
+
+async fn is_large(connection: &mut Connection, statement: &Statement) -> bool {
+    connection.has_more_rows(&statement.table, FEW_ROWS).await.unwrap_or(true)
+}
+
+/// Runs a form of a statement. Work on a large table isn't given up for a short wait at its end.
+async fn alter(
+    connection: &mut Connection,
+    statement: &Statement,
+    sql: &str,
+) -> Option<sqlx::Error> {
+    let has_work = connection.steps.of(statement).is_some_and(|step| {
+        step.method != Method::Definition && step.cost.lock != Some(TableLock::AccessExclusive)
+    });
+    match has_work && is_large(connection, statement).await {
+        true => connection.query_patiently(&statement.table, sql).await.error,
+        false => connection.query_yielding(sql).await.error,
+    }
 }
 
 async fn execute(connection: &mut Connection, statement: String) -> Result<(), String> {

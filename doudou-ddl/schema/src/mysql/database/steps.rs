@@ -2,32 +2,50 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
+use std::sync::Arc;
 
 use super::key_checks::{self, KeyChecks};
 use super::statement::is_lossy;
 use crate::mysql::diff::Method;
-use crate::mysql::model::{ForeignKey, Schema, Server, Table, same_name};
+use crate::mysql::model::{ColumnType, ForeignKey, Schema, Server, Table, same_name};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql::identifier;
-use crate::plan::{Cost, Effect, Object, Plan, Sign, Statement, TableLock, Work};
+use crate::plan::{Change, Cost, Effect, Object, Plan, Sign, Statement, TableLock, Work};
 
 /// The way in which a statement runs.
 #[derive(Debug, Clone)]
 pub(crate) struct Step {
     pub(crate) cost: Cost,
-    /// The table's name before the plan. `None` if the statement touches no existing rows.
-    pub(super) stored: Option<String>,
-    /// Whether a trial on an empty copy without foreign keys shows if the statement blocks.
-    pub(super) can_be_tried: bool,
+    /// The method that the rules predict, or that a trial has shown.
+    pub(super) method: Method,
+    /// The `ALGORITHM` and `LOCK` that hold the server to the cost, once that is measured.
+    pub(crate) algorithm: Option<&'static str>,
+    /// Whether it copies the table whatever a trial shows, to check a foreign key or to cut values.
+    pub(super) must_copy: bool,
     pub(crate) key_checks: KeyChecks,
     /// Whether it runs under [`Steps::lock`].
     pub(crate) is_locked: bool,
 }
 
+/// An existing table that a plan alters.
+#[derive(Debug)]
+pub(super) struct Altered {
+    /// Its canonical form before the plan.
+    pub(super) old: Table,
+    pub(super) new: Table,
+    /// Its definition as the server shows it.
+    pub(super) stored: Table,
+    /// Its columns on either side of a foreign key.
+    pub(super) key_columns: Vec<String>,
+    pub(super) statements: Vec<Statement>,
+}
+
 /// The steps of a plan.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Steps {
-    by_sql: HashMap<String, Step>,
+    pub(super) by_sql: HashMap<String, Step>,
+    /// By their names in the statements.
+    pub(super) altered: BTreeMap<String, Arc<Altered>>,
     /// The `LOCK TABLES` that keeps other sessions out while a foreign key is missing.
     pub(crate) lock: String,
 }
@@ -46,14 +64,16 @@ impl Steps {
         let gap = gap(plan, &tables);
         let mut locked = BTreeSet::new();
         let mut by_sql = HashMap::new();
+        let mut alters = BTreeMap::<_, Vec<_>>::new();
         // After a copy, the values on the two sides of a dropped key may no longer match.
         let mut has_copied = false;
         for (number, statement) in plan.statements.iter().enumerate() {
             let table = tables.get(&statement.table);
             let mut step = Step {
                 cost: Cost::plain(None, Work::None, None),
-                stored: None,
-                can_be_tried: false,
+                method: Method::Definition,
+                algorithm: None,
+                must_copy: false,
                 key_checks: KeyChecks::On,
                 is_locked: gap.contains(&number),
             };
@@ -64,12 +84,27 @@ impl Steps {
             }
             if let Some((Some(old), new)) = table.filter(|_| Effect::of(statement) == Effect::Alter)
             {
-                let method = step.alter(statement, [old, new], server, has_copied);
-                has_copied |= step.is_locked && method == Method::Copy;
+                step.alter(statement, [old, new], server, has_copied);
+                has_copied |= step.is_locked
+                    && step.method == Method::Copy
+                    && !statement.changes.iter().all(|change| widens_integer(change, [old, new]));
+                alters.entry(&statement.table).or_default().push(statement.clone());
             }
             by_sql.insert(statement.sql.clone(), step);
         }
-        Self { by_sql, lock: lock_tables(locked) }
+        let mut key_columns = BTreeMap::<_, Vec<String>>::new();
+        for table in &actual.tables {
+            for key in &table.foreign_keys {
+                key_columns.entry(&table.name).or_default().extend_from_slice(&key.columns);
+                key_columns.entry(&key.table).or_default().extend_from_slice(&key.references);
+            }
+        }
+        let altered = tables.into_iter().filter_map(|(name, (old, new))| {
+            let (statements, stored) = (alters.remove(&name)?, existing(&new)?.clone());
+            let key_columns = key_columns.remove(&stored.name).unwrap_or_default();
+            Some((name, Arc::new(Altered { old: old?, new, stored, key_columns, statements })))
+        });
+        Self { by_sql, altered: altered.collect(), lock: lock_tables(locked) }
     }
 
     pub(crate) fn of(&self, statement: &Statement) -> Option<&Step> {
@@ -82,16 +117,15 @@ impl Steps {
 }
 
 impl Step {
-    /// Completes the step of an existing table, and returns its method.
+    /// Completes the step of an existing table.
     fn alter(
         &mut self,
         statement: &Statement,
         [old, new]: [&Table; 2],
         server: &Server,
         has_copied: bool,
-    ) -> Method {
-        let is_exclusive = self.is_locked || is_lossy(statement);
-        let mut method = match is_lossy(statement) {
+    ) {
+        let method = match is_lossy(statement) {
             true => Method::Copy,
             false => Method::of(&statement.changes, [old, new], server),
         };
@@ -99,31 +133,49 @@ impl Step {
         if !adds_keys || method != Method::Copy && !(self.is_locked && has_copied) {
             self.key_checks = KeyChecks::choose(statement, [old, new], self.is_locked);
         }
-        let checks_keys = adds_keys && matches!(self.key_checks, KeyChecks::On);
-        if checks_keys {
+        self.must_copy =
+            is_lossy(statement) || adds_keys && matches!(self.key_checks, KeyChecks::On);
+        self.set_method(statement, method, true);
+    }
+
+    /// Sets the cost. `method` is that of the statement without its foreign keys.
+    pub(super) fn set_method(
+        &mut self,
+        statement: &Statement,
+        mut method: Method,
+        is_estimate: bool,
+    ) {
+        if self.must_copy {
             method = Method::Copy;
-        } else if matches!(self.key_checks, KeyChecks::Afterwards(_)) {
+        }
+        self.method = method;
+        if matches!(self.key_checks, KeyChecks::Afterwards(_)) {
             method = method.max(Method::Scan);
         }
         let work = match method {
             Method::Definition => Work::None,
-            Method::Scan => Work::Scan,
+            Method::Scan | Method::BlockingScan => Work::Scan,
             Method::Rebuild | Method::Copy => Work::Rewrite,
         };
         let lock = match method {
-            _ if is_exclusive => Some(TableLock::AccessExclusive),
+            _ if self.is_locked || is_lossy(statement) => Some(TableLock::AccessExclusive),
             Method::Definition => None,
             Method::Scan | Method::Rebuild => Some(TableLock::ShareUpdateExclusive),
-            Method::Copy => Some(TableLock::Share),
+            Method::BlockingScan | Method::Copy => Some(TableLock::Share),
         };
-        self.cost = Cost::plain(lock, work, None);
-        self.stored = Some(old.name.clone());
-        self.can_be_tried = statement.alter
-            && !is_exclusive
-            && !checks_keys
-            && [old, new].iter().all(|table| table.options.engine.as_deref() == Some("InnoDB"));
-        method
+        self.cost = Cost { is_estimate, ..Cost::plain(lock, work, None) };
     }
+}
+
+/// Whether a change leaves every number in a column as it is.
+fn widens_integer(change: &Change, tables: [&Table; 2]) -> bool {
+    let Object::Column(name) = Object::of(change) else { return false };
+    let [Some(old), Some(new)] = tables.map(|table| table.column(name)) else { return false };
+    change.at_stake.is_none()
+        && old.auto_increment == new.auto_increment
+        && [old, new].iter().all(|column| {
+            matches!(column.ty, ColumnType::Integer { .. }) && column.generated.is_none()
+        })
 }
 
 /// Returns the statement that keeps other sessions away from the quoted tables.

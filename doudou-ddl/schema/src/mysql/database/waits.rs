@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::link::Answer;
 use super::{Connection, error, session};
+use crate::mysql::sql::{identifier, string};
 
 /// The shortest wait that MySQL can be set to.
 const ATTEMPT: Duration = Duration::from_secs(1);
@@ -15,8 +16,12 @@ const PAUSE: Duration = Duration::from_millis(500);
 impl Connection {
     /// Runs statements that each wait at most one [`ATTEMPT`] for a lock.
     pub(super) async fn query_briefly(&mut self, sql: &str) -> Answer {
+        self.query_waiting(sql, ATTEMPT).await
+    }
+
+    async fn query_waiting(&mut self, sql: &str, wait: Duration) -> Answer {
         let usual = session::lock_wait_seconds(self.options().lock_wait_timeout, self.server());
-        let short = usual.min(ATTEMPT.as_secs());
+        let short = usual.min(wait.max(ATTEMPT).as_secs());
         // MariaDB waits for the children of a table within InnoDB. A proxy may reject the settings.
         let set = format!("SET lock_wait_timeout = {short}, innodb_lock_wait_timeout = {short}");
         self.query(set).await;
@@ -24,6 +29,28 @@ impl Connection {
         let reset = format!("SET lock_wait_timeout = {usual}, innodb_lock_wait_timeout = DEFAULT");
         self.query(reset).await;
         answer
+    }
+
+    /// Runs a long statement, which may wait the whole `lock_wait_timeout` for the lock at its end.
+    ///
+    /// That setting holds for its first lock too. So brief attempts first find a moment at which no
+    /// long transaction uses the table.
+    pub(super) async fn query_patiently(&mut self, table: &str, sql: &str) -> Answer {
+        let name = identifier(table);
+        let mut probe =
+            self.query_yielding(&format!("LOCK TABLES {name} WRITE; UNLOCK TABLES")).await;
+        if probe.error.as_ref().is_some_and(error::is_refusal)
+            && let Some(row) = self.catalogue(table, "table_comment").await
+        {
+            // This takes the same lock without the privilege `LOCK TABLES`.
+            let same =
+                format!("ALTER TABLE {name} COMMENT={}, ALGORITHM=INPLACE", string(&row.text(0)));
+            probe = self.query_yielding(&same).await;
+        }
+        if probe.error.as_ref().is_some_and(|failure| !error::is_refusal(failure)) {
+            return probe;
+        }
+        self.query_waiting(sql, self.options().lock_wait_timeout).await
     }
 
     /// Repeats a statement until it gets its locks, or the connection's `lock_wait_timeout` is over.

@@ -22,6 +22,11 @@ pub(crate) fn setting(statement: &Statement) -> Option<&str> {
     statement.sql.split(";\n").next().filter(|first| first.starts_with(SET))
 }
 
+/// Returns a statement without its [`setting`].
+pub(super) fn without_setting(statement: &Statement) -> &str {
+    statement.sql[setting(statement).map_or(0, |set| set.len() + 1)..].trim_start()
+}
+
 /// The effect of copying a table in one time zone.
 struct Outcome {
     /// The stored columns that would get other values.

@@ -179,6 +179,7 @@ impl Changes<'_> {
             Effect::Unchanged => return self.note(reason, Risk::Safe),
             Effect::Fits => return self.note(reason, Risk::Rebuild),
             Effect::Inexact => Risk::MayFail,
+            Effect::Narrows if conversion::rejects_losses(actual, desired) => Risk::MayFail,
             Effect::Narrows | Effect::Replaces => Risk::LosesData,
         };
         let pair = self.pair;

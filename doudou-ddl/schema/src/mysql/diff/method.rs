@@ -1,9 +1,9 @@
 //! Predicts how the server makes a change, by InnoDB's rules for online DDL.
 //!
-//! A plan must only read. Asking the server needs the right to create a table, so only the start of
-//! a service does that, in `database::online`.
+//! `database::online` asks the server instead, if the account may create a table.
 
-use crate::mysql::model::{Column, DefaultValue, Index, IndexKind, Server, Table};
+use crate::mysql::model::{Column, Index, IndexKind, Server, Table};
+use crate::mysql::sql::default_sql;
 use crate::plan::{Change, Object, Risk, Sign};
 
 /// The way in which a table is changed, in ascending order of cost.
@@ -15,6 +15,9 @@ pub(crate) enum Method {
     Scan,
     /// The table is rebuilt while writes continue.
     Rebuild,
+    /// The rows are read while writes wait. Only a trial finds this.
+    #[cfg(feature = "mysql")]
+    BlockingScan,
     /// The table is copied while writes wait.
     Copy,
 }
@@ -30,11 +33,18 @@ impl Method {
         let [old, new] = tables;
         let mut method = Self::Definition;
         let mut changes_layout = false;
+        // MySQL adds or drops a column instantly only beside other instant changes.
+        let mut is_mixed = false;
         for change in changes {
+            is_mixed |= match Object::of(change) {
+                Object::Column(name) => (old.column(name).zip(new.column(name)))
+                    .is_some_and(|(before, after)| before.ty != after.ty),
+                _ => true,
+            };
             method = method.max(match Object::of(change) {
                 Object::Column(name) => {
                     changes_layout |= change.sign != Sign::Change;
-                    Self::of_column(change, name, tables)
+                    Self::of_column(change, name, tables, server)
                 }
                 Object::ForeignKey(_) => Self::Definition,
                 _ if change.risk == Risk::Safe => Self::Definition,
@@ -45,7 +55,8 @@ impl Method {
         }
         let rebuilds_online = !old.indexes.iter().any(is_special);
         let is_instant = rebuilds_online
-            && (server.mariadb(10, 4, 0) || server.mysql(8, 0, 29) && method == Self::Definition)
+            && (server.mariadb(10, 4, 0)
+                || server.mysql(8, 0, 29) && method == Self::Definition && !is_mixed)
             && old.options.row_format.as_deref() != Some("COMPRESSED");
         if changes_layout && !is_instant {
             method = method.max(Self::Rebuild);
@@ -56,11 +67,11 @@ impl Method {
         if copies { Self::Copy } else { method }
     }
 
-    fn of_column(change: &Change, name: &str, [old, new]: [&Table; 2]) -> Self {
+    fn of_column(change: &Change, name: &str, [old, new]: [&Table; 2], server: &Server) -> Self {
         let Some(after) = new.column(name) else { return Self::Definition };
         let former = after.renamed_from.as_ref().and_then(|name| old.column(name));
         let Some(before) = old.column(name).or(former).filter(|_| change.sign != Sign::Add) else {
-            return if is_computed(after) { Self::Copy } else { Self::Definition };
+            return if is_computed(after, server) { Self::Copy } else { Self::Definition };
         };
         let keeps_values = before.ty == after.ty
             && before.collation == after.collation
@@ -81,8 +92,11 @@ fn is_special(index: &Index) -> bool {
 }
 
 /// Whether each row needs a stored value of its own.
-fn is_computed(column: &Column) -> bool {
+fn is_computed(column: &Column, server: &Server) -> bool {
     column.auto_increment
         || column.generated.as_ref().is_some_and(|generated| generated.stored)
-        || matches!(column.default, Some(DefaultValue::Expression(_)))
+        || column
+            .default
+            .iter()
+            .any(|value| default_sql(value, &column.ty, server).starts_with('('))
 }

@@ -10,6 +10,7 @@ mod conversion;
 mod counts;
 mod drops;
 mod keys;
+mod labels;
 mod method;
 mod options;
 mod order;

@@ -7,7 +7,7 @@ use sea_query::ColumnDef;
 use super::columns::{self, own_check, sequence};
 use super::counts::Rows;
 use super::method::Method;
-use super::{Options, computed, keys, options, partitions};
+use super::{Options, computed, keys, labels, options, partitions};
 use crate::declared;
 use crate::matching::Rename;
 use crate::mysql::model::{
@@ -165,8 +165,8 @@ impl Pair<'_> {
 #[derive(Debug, Default)]
 pub(super) struct Delta {
     pub(super) clauses: Vec<Clause>,
-    /// A statement that runs before the main `ALTER TABLE`.
-    pub(super) before: Option<Statement>,
+    /// Statements that run before the main `ALTER TABLE`.
+    pub(super) before: Vec<Statement>,
     /// Statements that run after the main `ALTER TABLE`.
     pub(super) after: Vec<Statement>,
     /// Lower-case names of the columns whose foreign keys must be dropped during the change.
@@ -220,11 +220,14 @@ pub(super) fn delta(pair: &Pair<'_>) -> Delta {
     delta.clauses.extend(options::clauses(pair, &mut delta.kept));
     touch_required(pair, &mut delta);
     split_fulltext(pair, &mut delta);
+    delta.before = labels::statements(pair);
     match partitions::change(pair) {
         // Partitions would block the keys that the main statement adds.
-        Ok(statement) if !pair.desired.is_partitioned() => delta.before = statement,
+        Ok(statement) if !pair.desired.is_partitioned() => delta.before.extend(statement),
         Ok(statement) => {
-            delta.before = statement.as_ref().and_then(|_| partitions::remove_if_blocking(pair));
+            delta
+                .before
+                .extend(statement.as_ref().and_then(|_| partitions::remove_if_blocking(pair)));
             delta.after.extend(statement);
         }
         Err(kept) => delta.kept.push(kept),

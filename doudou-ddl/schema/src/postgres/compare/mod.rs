@@ -85,7 +85,7 @@ pub(super) async fn compare(
     let olds: Vec<_> = matched.sources.iter().map(|at| existing[(*at)?].take()).collect();
     let dropped: Vec<_> = dropped.into_iter().filter_map(|at| existing[at].take()).collect();
     catalog.tables = existing.into_iter().flatten().collect();
-    conflicts.extend(ignored_children(&catalog.tables, &dropped, options, &home));
+    conflicts.extend(kept_children(&catalog.tables, &dropped, options, &home));
 
     let own: HashSet<_> = olds.iter().flatten().chain(&dropped).map(|table| table.oid).collect();
     let others = catalog.relations.iter().filter(|(_, owner)| !own.contains(owner));
@@ -131,8 +131,8 @@ pub(super) async fn compare(
     Ok(compared)
 }
 
-/// Refuses to drop a table that would take an ignored partition with it.
-fn ignored_children(
+/// Refuses to drop a table that would take a kept partition or child table with it.
+fn kept_children(
     kept: &[Table],
     dropped: &[Table],
     options: &Options,
@@ -147,11 +147,16 @@ fn ignored_children(
             std::iter::successors(table.parents.first(), |name| parents.get(name)?.first());
         let Some(ancestor) = ancestors.find(|name| dropped.contains(name)) else { continue };
         let child = table.name.label(home);
-        if scope.fate(&child) == matching::Fate::Ignored {
-            let message =
-                format!("`{child}` belongs to it and is in `ignore-tables`; detach that first");
-            conflicts.push(Conflict { table: ancestor.label(home), message });
-        }
+        let message = match scope.fate(&child) {
+            matching::Fate::Ignored => {
+                format!("`{child}` belongs to it and is in `ignore-tables`; detach that first")
+            }
+            _ => format!(
+                "`{child}` belongs to it and would be dropped too; detach that first, or drop it \
+                 with `--drop-table` or `--prune`"
+            ),
+        };
+        conflicts.push(Conflict { table: ancestor.label(home), message });
     }
     conflicts
 }

@@ -3,7 +3,9 @@
 use super::Diff;
 use super::dependents::Needed;
 use super::step::{Slot, Step, change};
+use crate::declared::Type;
 use crate::plan::Sign;
+use crate::plan::wording::relabelled;
 use crate::postgres::model::Name;
 use crate::postgres::names::{LEFTOVER, identifier, string};
 
@@ -20,7 +22,8 @@ pub(super) fn label_list(labels: &[String]) -> String {
 impl<'a> Diff<'a> {
     pub(super) fn enums(&mut self) {
         for (name, labels) in &self.compared.enums {
-            match self.compared.catalog.enums.get(name) {
+            let stored = self.compared.catalog.enums.get(name);
+            match &stored.map(|stored| self.rename_labels(name, stored)) {
                 Some(old) if old == labels => continue,
                 Some(old) if includes(labels, old) => self.add_labels(name, labels, old),
                 // The previous version of a service must start beside the next one.
@@ -35,6 +38,26 @@ impl<'a> Diff<'a> {
             }
             self.unsettled_enums.insert(name);
         }
+    }
+
+    /// Renames the labels whose variants have `rename_from`, and returns all labels after that.
+    fn rename_labels(&mut self, name: &'a Name, stored: &[String]) -> Vec<String> {
+        let mut labels = stored.to_vec();
+        let field = self.options.fields.values().find(|field| {
+let ty = if let Type::List(element) = &field.ty { element } else { &field.ty };
+!field.renamed_labels.is_empty() && matches!(ty, Type::Enum { name: own, .. } if Name::of(own, &self.compared.home) == *name)
+});
+        for (old, new) in field.iter().flat_map(|field| field.pending_labels(stored)) {
+            if labels.contains(new) {
+                continue;
+            }
+            labels.iter_mut().filter(|label| *label == old).for_each(|label| label.clone_from(new));
+            let sql = format!("ALTER TYPE {name} RENAME VALUE {} TO {}", string(old), string(new));
+            let renamed = change(Sign::Change, self.object(name), relabelled(old, new));
+            self.add_on_type(name, Step::new(Slot::Labels, sql, [renamed]));
+            self.unsettled_enums.insert(name);
+        }
+        labels
     }
 
     fn add_on_type(&mut self, name: &Name, mut step: Step) {

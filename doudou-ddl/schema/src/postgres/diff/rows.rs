@@ -62,6 +62,14 @@ impl Diff<'_> {
         AtStake { query, what, rows }
     }
 
+    /// Like [`stake`](Self::stake), for the rows that a drop takes.
+    pub(super) fn dropped_rows(&mut self, table: &Name, query: String, what: &str) -> AtStake {
+        match self.options.skips_drop_counts {
+            true => AtStake { query, what: what.to_owned(), rows: None },
+            false => self.stake(table, query, what),
+        }
+    }
+
     /// Adds the rows that violate a new rule to its change. The server checks the rule too, so rows
     /// that can't be counted don't block it.
     pub(super) fn violated(

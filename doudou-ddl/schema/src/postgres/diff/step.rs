@@ -74,6 +74,8 @@ impl Step {
             lock: Some(TableLock::AccessExclusive),
             work: Work::None,
             transaction: None,
+            is_estimate: false,
+            is_wrapped: false,
             is_detailed: true,
         };
         Self { slot, rank: 0, statement, cost, tables: Vec::new(), cleanup: None }

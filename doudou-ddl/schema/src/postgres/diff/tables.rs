@@ -63,7 +63,8 @@ impl Diff<'_> {
             }
             let mut removed = change(Sign::Remove, Object::Table, "");
             let blocked = self.blocked(&removed, Needed::Table(table));
-            removed.at_stake = Some(self.stake(&table.name, count_where(table, "true"), "rows"));
+            removed.at_stake =
+                Some(self.dropped_rows(&table.name, count_where(table, "true"), "rows"));
             (removed.risk, removed.allow) = (Risk::LosesData, Some(Allow::Drop));
             let changes = Vec::from_iter([removed].into_iter().chain(blocked));
             let mut step =

@@ -55,7 +55,7 @@ impl<'a> Pair<'a> {
                 (Some(new), Some(link)) => self.continue_rename(column, new, link),
                 (Some(old), None) => {
                     self.refuse_late_rename(column);
-                    let column = self.change(column, old);
+                    let column = self.change_unless_settled(column, old);
                     self.table.columns.push(column);
                 }
             }
@@ -156,10 +156,11 @@ impl<'a> Pair<'a> {
         let writers = self.without_value(own);
         let is_filled = self.situation.filled.contains(&(self.table.name.clone(), name.clone()));
         // After this fill, a later version has made the column optional on purpose.
-        let is_reopened = self.is_superseded
-            && self
-                .applied()
-                .any(|(_, used)| used.column(name).is_some_and(|used| !used.is_nullable));
+        let is_reopened = writers.is_empty() && self.is_settled(name)
+            || self.is_superseded
+                && self
+                    .applied()
+                    .any(|(_, used)| used.column(name).is_some_and(|used| !used.is_nullable));
         let has_fill =
             !is_reopened && own.fill.as_ref().is_some_and(|sql| !self.reads_dropped_column(sql));
         if has_fill && (!is_filled || !writers.is_empty()) {

@@ -13,6 +13,7 @@ mod others;
 mod renames;
 mod repairs;
 mod rules;
+mod settled;
 mod state;
 mod succession;
 mod superseded;
@@ -30,6 +31,7 @@ use crate::declared::{ForeignKey, Table, TableName};
 
 pub(crate) use former::choose_former_names;
 pub(super) use former::{has_history, recall_renames, undo_renames, without_history};
+pub(super) use settled::unsettled;
 pub(super) use tables::bridge;
 
 /// The kind of program that runs a sync.
@@ -50,6 +52,8 @@ pub enum Role {
 pub(super) struct Situation<'a> {
     pub(super) facts: &'a Facts,
     pub(super) role: Role,
+    /// The version's own record, if it has started on this database before.
+    pub(super) restarted: Option<&'a Version>,
     /// Whether the existing tables without a struct are to be dropped.
     pub(super) prunes: bool,
     /// Whether an old name may go once nothing needs it.

@@ -12,7 +12,7 @@ use crate::release::attachment::{Attachment, Tie};
 use crate::release::difference::Verdict;
 use crate::release::meaning::effect;
 use crate::release::rule::{Rule, may_be, mentions};
-use crate::release::version::{UNRECORDED, Version};
+use crate::release::version::Version;
 
 impl<'a> Pair<'a> {
     pub(super) fn attachments(&self) -> &'a [Attachment] {
@@ -109,12 +109,8 @@ impl<'a> Pair<'a> {
 
     /// Returns the indexes and constraints on a column that no version has declared.
     fn foreign_rules(&self, column: &str) -> Vec<String> {
-        let versions = self.situation.facts.records.versions.iter();
-        let programs =
-            versions.filter(|version| version.name != UNRECORDED && !version.is_reader());
-        let recorded = programs
-            .filter_map(|version| version.table(self.own))
-            .flat_map(|used| used.rules.clone());
+        let recorded =
+            self.situation.facts.records.declarations(self.own).flat_map(|used| used.rules.clone());
         let declared = BTreeSet::from_iter(
             recorded.chain(Rule::all(self.own).flat_map(|rule| self.texts(rule))),
         );

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Role;
 use super::state::Pair;
+use super::{Role, settled};
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
 use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::link::Link;
@@ -145,6 +145,14 @@ impl<'a> Pair<'a> {
 
     fn add_rule(&mut self, rule: Rule<'a>, texts: &[String; 2]) {
         let change = format!("add the {}", texts[0]);
+        // A search fails without its full-text index.
+        if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Plain)
+            && self.is_settled(&texts[0])
+        {
+            rule.remove_from(&mut self.table);
+            self.note(change, settled::left());
+            return;
+        }
         let violating = self.having(|used| {
             let acts_alike = |text| {
                 !matches!(rule, Rule::Foreign(_))

@@ -153,6 +153,19 @@ impl Pair<'_> {
     }
 
     fn change_table_options(&mut self) {
+        if self.keeps_settled_options() {
+            return;
+        }
+        if self.situation.role != Role::Command
+            && let Some(names) =
+                self.situation.facts.records.handmade_partitions(self.own, self.actual)
+        {
+            self.table.partition_by.clone_from(&self.actual.partition_by);
+            self.note(
+                format!("drop the partitions {names}"),
+                Verdict::Left("needs `doudou ddl sync --allow-drop`".into()),
+            );
+        }
         let text = meaning::of_table(self.own);
         let differs = text != meaning::of_table(self.actual);
         if let Some(waits) =

@@ -10,7 +10,7 @@ use crate::release::usage::Inserts;
 impl Pair<'_> {
     /// Gives `column` the type that `actual` can have now.
     pub(super) fn change_type(&mut self, column: &mut Column, actual: &Column) {
-        let was = self.capacity(actual);
+        let was = self.rename_labels(column, actual);
         let is = self.capacity(column);
         if was == is {
             return;
@@ -79,6 +79,26 @@ impl Pair<'_> {
             }
             _ => retype(column, actual),
         }
+    }
+
+    /// Notes the renamed variants of an enum, and returns the values of `actual` after that.
+    fn rename_labels(&mut self, column: &Column, actual: &Column) -> Capacity {
+        let was = self.capacity(actual);
+        let Capacity::Labels(stored) = &was else { return was };
+        for (old, new) in column.pending_labels(stored) {
+            let steps = format!(
+                "can't read the new label; to rename only the variant, keep the label with \
+                 `#[sqlx(rename = \"{old}\")]`"
+            );
+            let verdict = Verdict::unless_used(&self.users_and_outsiders(&actual.name), &steps);
+            let cost = (!self.kind().has_named_enums()).then_some(cost::COPIES);
+            self.need(
+                format!("rename the variant `{old}` of `{}` to `{new}`", column.name),
+                verdict,
+            )
+            .cost = cost;
+        }
+        Capacity::Labels(column.relabel(stored))
     }
 
     /// Whether the values that both types hold would be sorted or computed in another way.

@@ -5,6 +5,7 @@
 //! was unnamed, so a name counts as generated if it has the generated form.
 
 mod collations;
+mod copied;
 mod defaults;
 mod names;
 
@@ -56,7 +57,9 @@ pub fn complete<'a>(declared: &'a Schema, actual: &Schema, server: &Server) -> C
     };
     let mut entries: Vec<_> = declared.tables.iter().map(entry).collect();
     let warnings = collations::choose(&mut entries, actual, server);
+    entries.iter_mut().for_each(copied::adopt_names);
     names::of_foreign_keys(&mut entries, actual);
+    entries.iter_mut().for_each(|entry| copied::adopt_indexes(entry, server));
     names::of_checks(&mut entries, server);
     Completed { tables: entries.into_iter().map(|entry| entry.table).collect(), warnings }
 }

@@ -7,7 +7,7 @@ use super::Entry;
 use crate::declared::names::{LONGEST, fits, hash, with_suffix};
 use crate::mysql::model::{ForeignKey, Schema, Server, Table, same_name};
 
-fn is_unnamed(key: &ForeignKey, owner: &str) -> bool {
+pub(super) fn is_unnamed(key: &ForeignKey, owner: &str) -> bool {
     key.name == key.default_name() || key.name == key.qualified_name(owner)
 }
 

@@ -31,7 +31,9 @@ pub(super) fn type_has_room(from: &Column, to: &Column, server: &Server) -> bool
     let old = &from.ty;
     match (old, &to.ty) {
         (old, new) if old == new => true,
-        (T::Enum(old), T::Enum(new)) | (T::Set(old), T::Set(new)) => new.starts_with(old),
+        // The server converts an enum by its labels.
+        (T::Enum(old), T::Enum(new)) => old.iter().all(|label| new.contains(label)),
+        (T::Set(old), T::Set(new)) => new.starts_with(old),
         (T::Geometry(_), T::Geometry(_)) | (T::Date, T::DateTime(_)) => true,
         (_, T::Json) => family(old) == Family::Text,
         (T::Text(old), T::Text(new)) => old <= new,
@@ -51,6 +53,21 @@ pub(super) fn type_has_room(from: &Column, to: &Column, server: &Server) -> bool
         | (T::DateTime(old), T::DateTime(new))
         | (T::Timestamp(old), T::Timestamp(new) | T::DateTime(new @ 6)) => old <= new,
         (old, new) => number_has_room(old, new),
+    }
+}
+
+/// Whether strict mode fails for every value that has no room. Other conversions round or respell it.
+pub(crate) fn rejects_losses(from: &Column, to: &Column) -> bool {
+    use ColumnType as T;
+    match (&from.ty, &to.ty) {
+        (T::Decimal { scale: old, .. }, T::Decimal { scale: new, .. }) => old <= new,
+        (T::Text(old), T::Text(new)) => old <= new,
+        (T::Integer { .. }, T::Integer { .. } | T::Decimal { .. })
+        | (T::Char(_), T::Char(_))
+        | (T::Char(_) | T::Varchar(_) | T::Text(_), T::Varchar(_))
+        | (T::Varbinary(_) | T::Blob(_), T::Varbinary(_))
+        | (T::Enum(_), T::Enum(_)) => true,
+        _ => false,
     }
 }
 

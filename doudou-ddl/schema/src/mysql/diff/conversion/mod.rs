@@ -7,8 +7,8 @@
 //! A trial on a copy would need space, locks and rights. `tests/data/tests/data/conversions`
 //! compares the SQL with the servers for every pair of types.
 //!
-//! A narrower type needs `--allow-data-loss` even if no row changes, because writers aren't kept
-//! out between that count and the change.
+//! Writers aren't kept out between the count and the change. So a narrower type needs
+//! `--allow-data-loss` even if no row changes, unless strict mode rejects each value that it lacks.
 
 mod fields;
 mod fits;
@@ -17,6 +17,7 @@ mod text;
 mod time;
 
 pub(super) use fields::reads_zero;
+pub(super) use fits::rejects_losses;
 
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, Server};
@@ -171,7 +172,7 @@ impl Conversion {
 
 /// Returns the conversion of a column of `pair`.
 pub(super) fn convert(pair: &Pair<'_>, from: &Column, to: &Column) -> Conversion {
-    let name = &identifier(pair.old_name(&from.name));
+    let name = &super::labels::renamed_value(pair, from, to);
     let source = Source { name, column: from, family: family(&from.ty), server: pair.server };
     if effect(from, to, pair.server) == Effect::Replaces {
         let emptied = Conversion::new("NULL").changes_if("TRUE").named("rows that hold a value");

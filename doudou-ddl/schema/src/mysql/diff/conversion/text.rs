@@ -154,16 +154,7 @@ fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversio
             .invalid_if(format!("{value} = '' AND NOT ({})", is_not_like(name, " *[-+]?[0-9]+ *")))
     };
     let changed = differ(&conversion.value, name);
-    match (&source.column.ty, &to.ty) {
-        (ColumnType::Enum(old), ColumnType::Enum(_))
-            if !members.starts_with(old) && old.iter().all(|member| members.contains(member)) =>
-        {
-            conversion
-                .changes_if(format!("FIELD({text}, {all}) <> {name} + 0"))
-                .named("rows that keep their value but get another member number")
-        }
-        _ => conversion.changes_if(changed),
-    }
+    conversion.changes_if(changed)
 }
 
 fn to_json(source: &Source<'_>) -> Conversion {

@@ -188,7 +188,15 @@ impl Diff<'_> {
         let column = identifier(&old.stored);
         if let Some(labels) = new.ty.enumeration.as_ref().and_then(|it| self.compared.enums.get(it))
         {
-            let labels = label_list(labels);
+            let field = self.options.field(&self.pair(at).0.name.name, &new.name);
+            let stored =
+                old.ty.enumeration.as_ref().and_then(|name| self.compared.catalog.enums.get(name));
+            // The rows are counted before their labels are renamed.
+            let renames = field.iter().flat_map(|field| &field.renamed_labels);
+            let former = renames
+                .filter(|(_, new)| stored.is_some_and(|stored| !stored.contains(new)))
+                .map(|(old, _)| old);
+            let labels = label_list(&Vec::from_iter(labels.iter().chain(former).cloned()));
             let query = count_where(
                 table,
                 &format!("NOT {} <@ ARRAY[{labels}]::text[]", conversion.labels(&column)),

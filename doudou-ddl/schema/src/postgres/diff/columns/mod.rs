@@ -139,7 +139,8 @@ impl Diff<'_> {
             if wanted.is_none() || column.generated.is_none() {
                 let query =
                     format!("SELECT count({}) FROM {}", identifier(&column.stored), table.stored);
-                removed.at_stake = Some(self.stake(&table.name, query, "rows that hold a value"));
+                removed.at_stake =
+                    Some(self.dropped_rows(&table.name, query, "rows that hold a value"));
                 removed.risk = Risk::LosesData;
                 removed.allow = Some(if wanted.is_some() { Allow::DataLoss } else { Allow::Drop });
             } else if let Some(counted) =

@@ -1,0 +1,82 @@
+//! Keeps a restart from undoing a change that was made with SQL or another tool.
+//!
+//! Such a change leaves no record. But once a part of a table has had a version's form, no postponed
+//! change of that version is left there: any later difference is somebody else's work.
+
+use std::collections::BTreeSet;
+
+use super::state::Pair;
+use super::without_history;
+use crate::declared::{Column, Table};
+use crate::release::difference::Verdict;
+use crate::release::facts::Facts;
+use crate::release::meaning;
+use crate::release::rule::Rule;
+
+/// Returns the parts of a struct that its table lacks, or has in another form.
+pub(in crate::release) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeSet<String>> {
+    let actual = facts.table_of(own)?;
+    let links = facts.links_of(own, actual);
+    let columns = without_history(own).columns.into_iter().filter(|column| {
+        actual.column(&column.name) != Some(column)
+            || links.iter().any(|link| link.writes(&column.name))
+    });
+    let existing = BTreeSet::from_iter(Rule::all(actual).map(Rule::text));
+    let rules = Rule::all(own).map(Rule::text).filter(|text| !existing.contains(text));
+    let options = (!has_same_options(own, actual)).then(|| meaning::TABLE.to_owned());
+    Some(columns.map(|column| column.name).chain(rules).chain(options).collect())
+}
+
+fn has_same_options(one: &Table, other: &Table) -> bool {
+    meaning::of_table(one) == meaning::of_table(other)
+        && (&one.comment, &one.row_format, &one.options)
+            == (&other.comment, &other.row_format, &other.options)
+}
+
+/// Returns the verdict for a change that would undo one from outside.
+pub(super) fn left() -> Verdict {
+    Verdict::Left(
+        "it was changed after this version had started; `doudou ddl sync` would undo that"
+            .to_owned(),
+    )
+}
+
+impl<'a> Pair<'a> {
+    /// Whether this is a restart, and a part has had this version's form.
+    pub(super) fn is_settled(&self, part: &str) -> bool {
+        let used = self.situation.restarted.and_then(|version| version.table(self.own));
+        !self.is_superseded
+            && used
+                .and_then(|used| used.unsettled.as_ref())
+                .is_some_and(|parts| !parts.contains(part))
+    }
+
+    /// Like [`change`](Self::change), but a settled column stays as it is if the version can use it.
+    pub(super) fn change_unless_settled(&mut self, own: &'a Column, actual: &'a Column) -> Column {
+        let known = self.bridge.differences.len();
+        let column = self.change(own, actual);
+        let Column { renamed_from, earlier_names, fill, down, .. } = column.clone();
+        let present = Column { renamed_from, earlier_names, fill, down, ..actual.clone() };
+        let is_linked =
+            self.all_links().any(|link| link.writes(&own.name) || link.reads(&own.name));
+        let is_needed = self.bridge.differences[known..].iter().any(|change| change.is_needed);
+        if column == present || is_linked || is_needed || !self.is_settled(&own.name) {
+            return column;
+        }
+        self.bridge.differences.truncate(known);
+        self.note(format!("restore the column `{}`", own.name), left());
+        present
+    }
+
+    /// Keeps the table's options if they are settled. Returns whether it did.
+    pub(super) fn keeps_settled_options(&mut self) -> bool {
+        let keeps = self.is_settled(meaning::TABLE) && !has_same_options(self.own, self.actual);
+        if keeps {
+            meaning::copy_table_options(&mut self.table, self.actual);
+            let Table { comment, row_format, options, .. } = self.actual.clone();
+            self.table = Table { comment, row_format, options, ..self.table.clone() };
+            self.note("restore the table's options".to_owned(), left());
+        }
+        keeps
+    }
+}

@@ -1,0 +1,192 @@
+//! Reviews the drops of the command: an index, a constraint or a partition that no struct is known to
+//! have made needs `--allow-drop`, and a column may only have been renamed.
+
+use std::collections::BTreeMap;
+
+use super::bridge::without_history;
+use super::facts::NO_TABLES;
+use super::meaning::of_rule;
+use super::rule::{Rule, may_be};
+use super::store::Records;
+use super::unmanaged::Subject;
+use super::{Pass, history};
+use crate::declared::Table;
+use crate::declared::names::same_name;
+use crate::plan::wording::rule_name;
+use crate::plan::{Allow, Change, Error, Object, Risk, Sign};
+use crate::{Connection, Kind};
+
+pub(super) async fn review(
+    connection: &mut Connection,
+    pass: &mut Pass,
+    subjects: &[Subject],
+) -> Result<(), Error> {
+    let Pass { survey, plan, allow } = pass;
+    let kind = connection.kind();
+    let mut dropping = Vec::new();
+    for subject in subjects {
+        let changes = Vec::from_iter(
+            subject.statements.iter().flat_map(|at| plan.statements[*at].changes.clone()),
+        );
+        let drops = changes
+            .iter()
+            .any(|change| change.sign == Sign::Remove || Object::of(change) == Object::Partitions);
+        dropping.extend(
+            subject.planned.as_ref().filter(|_| drops).map(|planned| (subject, planned, changes)),
+        );
+    }
+    let mut described = Vec::new();
+    if survey.facts.is_shallow && !dropping.is_empty() {
+        let named = Vec::from_iter(dropping.iter().map(|(subject, planned, _)| Table {
+            name: subject.stored.name.clone(),
+            ..without_history(planned)
+        }));
+        let warnings = connection.take_warnings();
+        described = connection.describe_like(&named, NO_TABLES).await?.tables;
+        connection.set_warnings(warnings);
+    }
+    let existing = BTreeMap::from_iter(
+        described.iter().chain(&survey.facts.actual).map(|table| (table.full_name(), table)),
+    );
+    let (records, unknown) = (&survey.facts.records, Table::default());
+    for (subject, planned, all) in dropping {
+        let actual = existing.get(&subject.stored).copied().unwrap_or(&unknown);
+        let is_stale = |rule: Rule<'_>| {
+            survey
+                .bridge
+                .stale
+                .iter()
+                .any(|(table, column)| same_name(table, &planned.name) && rule.uses(column))
+        };
+        for &at in &subject.statements {
+            for change in &mut plan.statements[at].changes {
+                let mut handmade = None;
+                match (Object::of(change), change.sign, rule_name(change)) {
+                    (Object::Column(old), Sign::Remove, _) => {
+                        let Some(new) = lookalike(kind, [actual, planned], old, &all) else {
+                            continue;
+                        };
+                        let advice = format!(
+                            "if it is now `{new}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
+                        );
+                        if change.is_refused(allow) {
+                            change.reason += &format!(" ({advice})");
+                        } else if survey.facts.is_shallow {
+                            survey.notes.push(format!(
+                                "{}: drop the column `{old}`; {advice}",
+                                planned.name
+                            ));
+                        }
+                    }
+                    (Object::Partitions, Sign::Change, _) => {
+                        handmade = records
+                            .handmade_partitions(planned, actual)
+                            .map(|names| format!("the partitions {names}"));
+                    }
+                    (_, Sign::Remove, Some(name)) if !kind.checks_unmanaged() => {
+                        let rule = Rule::all(actual)
+                            .find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
+                        let returns = all
+                            .iter()
+                            .any(|other| other.sign == Sign::Add && other.object == change.object);
+                        let is_ours = returns
+                            || is_generated(name, rule, &subject.stored.name)
+                            || rule.is_some_and(|rule| {
+                                is_stale(rule) || is_known(rule, planned, records)
+                            })
+                            || history::has_created(connection, &subject.stored.name, name).await?;
+                        handmade = (!is_ours).then(|| "it".to_owned());
+                    }
+                    _ => {}
+                }
+                // A change that rows or other objects forbid stays forbidden.
+                if let Some(what) = handmade.filter(|_| !change.is_refused(&[])) {
+                    (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
+                    if change.is_refused(allow) {
+                        change.reason += &format!(
+                            "; no struct is known to have made {what}: to keep that, declare it, or run `sync --reverse`"
+                        );
+                    }
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns a column that the changes add, and that has the type of the dropped column `old`.
+fn lookalike<'a>(
+    kind: Kind,
+    [actual, planned]: [&Table; 2],
+    old: &str,
+    changes: &'a [Change],
+) -> Option<&'a str> {
+    let holds = kind.capacity(actual, actual.column(old)?);
+    changes.iter().filter(|change| change.sign == Sign::Add).find_map(|change| {
+        let Object::Column(name) = Object::of(change) else { return None };
+        let new = planned.column(name).filter(|new| new.generated.is_none())?;
+        (kind.capacity(planned, new) == holds).then_some(name)
+    })
+}
+
+/// Whether a name is one that a struct's unnamed rule gets. A description leaves such a name out, or
+/// has it in `rule`.
+fn is_generated(name: &str, rule: Option<Rule<'_>>, table: &str) -> bool {
+    // pt-online-schema-change puts underscores before the names of constraints.
+    let name = name.trim_start_matches('_');
+    let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    // A long name has only the start of the table's.
+    let is_conventional = name.starts_with(&format!("{table:.20}"))
+        && ["_idx", "_key", "_fkey", "_check", "_range"].iter().any(|end| stem.ends_with(end));
+    name.starts_with("doudou_")
+        || match rule {
+            Some(Rule::Index(index)) => {
+                index.default_names().iter().any(|own| same_name(own, name))
+                    || is_key_name(name, &Vec::from_iter(index.columns()), table, "")
+            }
+            Some(Rule::Foreign(key)) => {
+                let columns = Vec::from_iter(key.columns.iter().map(String::as_str));
+                is_key_name(name, &columns, table, &format!("_{}", key.references.join("_")))
+            }
+            Some(Rule::Exclusion(_)) => false,
+            Some(Rule::Check(_)) | None => {
+                is_conventional
+                    || stem == "CONSTRAINT_"
+                    || stem.ends_with("_chk_")
+                    || rule.is_none() && name.starts_with("fk_")
+            }
+        }
+}
+
+/// Whether a name is the generated one of a foreign key on these columns, and so of its index.
+fn is_key_name(name: &str, columns: &[&str], table: &str, end: &str) -> bool {
+    let Some(rest) = name.strip_prefix("fk_") else { return false };
+    let columns = columns.join("_");
+    let has_hash = rest
+        .rsplit('_')
+        .next()
+        .is_some_and(|last| last.len() == 8 && u32::from_str_radix(last, 16).is_ok());
+    has_hash
+        || [format!("{columns}_"), format!("{table}_{columns}_")].iter().any(|start| {
+            rest.strip_prefix(start)
+                .is_some_and(|parent| parent.contains('_') && parent.ends_with(end))
+        })
+}
+
+/// Whether a recorded version has declared a rule, or the struct has the same under another name.
+fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
+    let renamed = |name: &str| {
+        let field =
+            planned.columns.iter().find(|field| field.renamed_from.as_deref() == Some(name));
+        field.map_or(name, |field| &field.name).to_owned()
+    };
+    // A server puts its own quotes and parentheses into expressions.
+    let bare = |text: &str| text.to_lowercase().replace(['`', '"', '(', ')', ' '], "");
+    let text = rule.text();
+    let future = bare(&rule.text_with(&renamed, &str::to_owned));
+    Rule::all(planned).any(|own| bare(&own.text()) == future && of_rule(own) == of_rule(rule))
+        || records.declarations(planned).flat_map(|used| &used.rules).any(|known| {
+            // A plain index stands in for a unique one that must wait.
+            may_be(&text, known) || bare(known) == bare(&text) || *known == format!("unique {text}")
+        })
+}

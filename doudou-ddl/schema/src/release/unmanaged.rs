@@ -1,0 +1,267 @@
+//! Refuses a pass that would break or fire an unmanaged trigger, view or routine.
+//!
+//! Every pass of every sync comes through here. Where versions are recorded, `bridge` has already
+//! postponed the changes that can wait.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::attachment::{self, Attachment, Tie, fires};
+use super::difference::Verdict;
+use super::link::Action;
+use super::{Pass, Release, Survey};
+use crate::declared::names::same_name;
+use crate::declared::{Table, TableName};
+use crate::plan::wording::{former_name, is_move, mentions, relabelled};
+use crate::plan::{AtStake, Change, Effect, Error, Object, Risk, Sign, Statement};
+use crate::{Connection, Kind, is_required};
+
+/// The statements of a plan for one existing table.
+pub(super) struct Subject {
+    /// Its name before the plan.
+    pub(super) stored: TableName,
+    /// Its form after the plan, unless it is dropped.
+    pub(super) planned: Option<Table>,
+    /// The positions of the statements.
+    pub(super) statements: Vec<usize>,
+}
+
+impl Subject {
+    pub(super) fn all(Pass { plan, survey, .. }: &Pass) -> Vec<Self> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (at, statement) in plan.statements.iter().enumerate() {
+            groups.entry(&*statement.table).or_default().push(at);
+        }
+        // A plan may spell a name in lower case, and leaves out the connection's own namespace.
+        let mut planned = BTreeMap::new();
+        let spellings: [fn(&Table) -> String; 3] =
+            [|it| it.name.to_lowercase(), |it| it.name.clone(), |it| it.full_name().to_string()];
+        for spell in spellings {
+            planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
+        }
+        let subject = |(label, statements): (&str, Vec<usize>)| {
+            let has =
+                |effect| statements.iter().any(|at| Effect::of(&plan.statements[*at]) == effect);
+            if has(Effect::Drop) {
+                let (namespace, name) = label
+                    .split_once('.')
+                    .map_or((None, label), |(namespace, name)| (Some(namespace.to_owned()), name));
+                return Some(Self {
+                    stored: TableName { namespace, name: name.to_owned() },
+                    planned: None,
+                    statements,
+                });
+            }
+            let table = *planned.get(label).filter(|_| !has(Effect::Create))?;
+            let former = super::usage::former_name(table).filter(|_| has(Effect::Rename));
+            Some(Self {
+                stored: former.unwrap_or_else(|| table.full_name()),
+                planned: Some(table.clone()),
+                statements,
+            })
+        };
+        groups.into_iter().filter_map(subject).collect()
+    }
+
+    /// Returns the test for the objects that a change breaks, or `None` if it can break none.
+    fn breakage<'a>(&'a self, change: &'a Change, kind: Kind) -> Option<Breaks<'a>> {
+        let table = &*self.stored.name;
+        let columns = || self.planned.iter().flat_map(|table| &table.columns);
+        let mut labels = columns().flat_map(|column| &column.renamed_labels);
+        if let Some((old, _)) = labels.find(|(old, new)| change.reason == relabelled(old, new)) {
+            return Some(Box::new(move |object| object.tie != Tie::Row && object.quotes(old)));
+        }
+        let by_position = move |object: &Attachment| object.inserts(table).contains(&None);
+        Some(match (Object::of(change), change.sign, former_name(change)) {
+            _ if kind.checks_unmanaged() => return None,
+            (Object::Table, Sign::Remove, _) => {
+                Box::new(|object| object.tie == Tie::Code && !object.is_grant())
+            }
+            (Object::Table, _, Some(_)) => {
+                Box::new(move |object| object.is_code() && object.uses(table))
+            }
+            (Object::Column(new), _, Some(old)) if kind.case().key(new) != kind.case().key(old) => {
+                Box::new(move |object| object.uses(old) && !object.follows_renames(kind))
+            }
+            (Object::Column(name), Sign::Remove, _) => Box::new(move |object| {
+                object.is_code() && object.uses(name)
+                    || by_position(object)
+                    || object.copies_rows(table)
+            }),
+            (Object::Column(name), Sign::Add, _) => Box::new(move |object| {
+                let needs_value =
+                    columns().any(|column| column.name == name && is_required(column));
+                let fails = |list: &Option<Vec<&str>>| match list {
+                    Some(list) => needs_value && !list.iter().any(|other| same_name(other, name)),
+                    None => needs_value || kind.inserts_whole_rows(),
+                };
+                object.copies_rows(table) || object.inserts(table).iter().any(fails)
+            }),
+            (Object::Column(_), ..) if is_move(change) => {
+                Box::new(move |object| by_position(object) || object.copies_rows(table))
+            }
+            (Object::Index(name), Sign::Remove, _) | (Object::Index(_), _, Some(name)) => {
+                Box::new(move |object| object.hints(name))
+            }
+            _ => return None,
+        })
+    }
+}
+
+type Breaks<'a> = Box<dyn Fn(&Attachment) -> bool + 'a>;
+
+impl Release {
+    /// Adds a refusal to each statement that would break or fire an object.
+    pub(super) async fn refuse_breakage(
+        &self,
+        connection: &mut Connection,
+        pass: &mut Pass,
+        subjects: &[Subject],
+    ) -> Result<(), Error> {
+        let kind = connection.kind();
+        let mut found = Vec::new();
+        let mut loses_names = false;
+        for subject in subjects {
+            let changes =
+                subject.statements.iter().flat_map(|at| &pass.plan.statements[*at].changes);
+            let risky =
+                Vec::from_iter(changes.filter(|change| subject.breakage(change, kind).is_some()));
+            loses_names |= risky.iter().any(|change| change.sign != Sign::Add);
+            found.push(match risky.is_empty() {
+                true => Vec::new(),
+                false => self.attachments(connection, &pass.survey, subject).await?,
+            });
+        }
+        // The triggers of a dropped table go with it.
+        let dropped = subjects.iter().zip(&found).filter(|(subject, _)| subject.planned.is_none());
+        let own = dropped.flat_map(|(_, objects)| objects).filter(|object| object.tie != Tie::Code);
+        let gone = BTreeSet::from_iter(own.map(|object| &object.title));
+        for (subject, objects) in subjects.iter().zip(&found) {
+            for &at in &subject.statements {
+                let Statement { sql, changes, .. } = &mut pass.plan.statements[at];
+                for change in changes.clone() {
+                    let mut titles = BTreeSet::new();
+                    if let Object::Column(name) = Object::of(&change)
+                        && sql.starts_with("UPDATE")
+                    {
+                        titles.extend(
+                            self.fired(connection, &subject.stored, name).await?.into_keys(),
+                        );
+                    }
+                    if let Some(breaks) = subject.breakage(&change, kind) {
+                        let broken = objects
+                            .iter()
+                            .filter(|object| breaks(object) && !gone.contains(&object.title));
+                        titles.extend(broken.map(|object| object.title.clone()));
+                    }
+                    if let count @ 1.. = titles.len() as u64 {
+                        let what = mentions(&Vec::from_iter(titles));
+                        let at_stake = Some(AtStake {
+                            query: format!("SELECT {count}"),
+                            what,
+                            rows: Some(count),
+                        });
+                        changes.push(Change {
+                            risk: Risk::MayFail,
+                            allow: None,
+                            at_stake,
+                            ..change
+                        });
+                    }
+                }
+            }
+        }
+        if (loses_names || !pass.survey.has_only_statements()) && !self.ignores_mentions {
+            pass.survey.notes.extend(blindness(connection).await);
+        }
+        Ok(())
+    }
+
+    async fn attachments(
+        &self,
+        connection: &mut Connection,
+        Survey { facts, .. }: &Survey,
+        subject: &Subject,
+    ) -> Result<Vec<Attachment>, Error> {
+        if let Some(known) = facts.attachments.get(&subject.stored) {
+            return Ok(known.clone());
+        }
+        let mut aliases = facts.records.links.iter().filter(|link| link.is_alias());
+        let alias =
+            aliases.find(|link| link.table == subject.stored.to_string()).map(|link| &link.target);
+        let next_name = alias.or(subject.planned.as_ref().map(|table| &table.name));
+        let mut found = attachment::read(
+            connection,
+            &subject.stored,
+            next_name.unwrap_or(&subject.stored.name),
+        )
+        .await?;
+        found.retain(|object| !(self.ignores_mentions && object.is_code()));
+        Ok(found)
+    }
+
+    /// Returns the titles and definitions of the triggers that an update of a column runs.
+    async fn fired(
+        &self,
+        connection: &mut Connection,
+        table: &TableName,
+        column: &str,
+    ) -> Result<BTreeMap<String, String>, Error> {
+        let query = connection.dialect().triggers(table);
+        let rows = connection.query(&format!("reading the triggers of `{table}`"), &query).await?;
+        let fired = rows.into_iter().filter_map(|row| {
+            let [name, definition] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
+            (!self.ignores_mentions && fires(&definition, column))
+                .then(|| (format!("the trigger `{name}`"), definition))
+        });
+        Ok(fired.collect())
+    }
+
+    /// Refuses each backfill that would run a trigger which doesn't know about backfills.
+    pub(super) async fn refuse_firing(
+        &self,
+        connection: &mut Connection,
+        survey: &mut Survey,
+    ) -> Result<(), Error> {
+        let dialect = connection.dialect();
+        for task in survey.bridge.tasks.clone() {
+            let planned = survey
+                .bridge
+                .table(&task.table)
+                .filter(|_| matches!(task.action, Action::Copy | Action::Fill(_)));
+            let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
+                continue;
+            };
+            let (table, column) = (actual.full_name(), &task.link.target);
+            let mut triggers = self.fired(connection, &table, column).await?;
+            triggers.retain(|_, code| {
+                !code.to_lowercase().replace('.', "_").contains("doudou_backfill")
+            });
+            let has_values = task.link.is_fill() && actual.column(column).is_some();
+            let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
+            let any_row =
+                format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));
+            if !triggers.is_empty()
+                && !connection.query("counting rows", &any_row).await?.is_empty()
+            {
+                let verdict = Verdict::refused(format!(
+                    "{} would run for every row; {}, or let it run with \
+                     `doudou ddl sync --ignore-mentions`",
+                    Vec::from_iter(triggers.into_keys()).join(" and "),
+                    dialect.skip_backfill()
+                ));
+                survey.bridge.note(actual, format!("backfill `{column}`"), verdict);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns a warning if the catalogue hides triggers or views from the account.
+async fn blindness(connection: &mut Connection) -> Option<String> {
+    let rows = connection.query("reading the grants", connection.dialect().grants()?).await.ok()?;
+    let grants = String::from_iter(rows.into_iter().flatten().flatten());
+    let missing = Vec::from_iter(
+        ["TRIGGER", "SHOW VIEW"].into_iter().filter(|right| !grants.contains(right)),
+    );
+    (!missing.is_empty() && !grants.contains("ALL PRIVILEGES")).then(|| format!("this sync may break or fire triggers and views that the account can't see; grant it {}", missing.join(" and ")))
+}

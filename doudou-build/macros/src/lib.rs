@@ -473,8 +473,9 @@ pub fn table(_: TokenStream) -> TokenStream {
 
 /// Allows `#[sqlx(…)]` on an enum or newtype that a column holds, without a dependency on sqlx.
 ///
+/// It also allows `#[dd(rename_from = "…")]` on a variant.
 /// It generates nothing: `doudou_ddl::compile` implements the trait.
-#[proc_macro_derive(Value, attributes(sqlx))]
+#[proc_macro_derive(Value, attributes(dd, sqlx))]
 pub fn value(_: TokenStream) -> TokenStream {
     TokenStream::new()
 }

@@ -10,6 +10,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use doudou_ddl::Allow;
 use doudou_ddl::database::{Algorithm, Error, Lock, Tls};
+use doudou_schema::plan::Wrapper;
 
 macro_rules! exit_codes {
     () => {
@@ -34,6 +35,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_SCHEMA     the database
   DB_CHARSET    the connection charset (default: utf8mb4)
   DB_PREFIX     the prefix of the tables, for `--pre` without a value
+  DB_BACKFILL_REPLICAS  the URLs of the replicas for which a backfill pauses
   NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
     };
 }
@@ -210,7 +212,7 @@ pub(crate) struct Sync {
     /// Don't ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// Allow dropping tables and columns, including their data.
+    /// Allow dropping tables and columns, including their data, and handmade indexes and constraints.
     #[arg(long)]
     pub(crate) allow_drop: bool,
     /// Allow truncating, rounding or replacing the values that the plan counts, including NULLs
@@ -219,16 +221,20 @@ pub(crate) struct Sync {
     pub(crate) allow_data_loss: bool,
     #[command(flatten)]
     pub(crate) compare: Compare,
-    /// ALGORITHM of every ALTER TABLE (default: try `instant`, then let the server choose).
+    #[command(flatten)]
+    pub(crate) online: Online,
+    /// ALGORITHM of every ALTER TABLE (default: the one that the plan's cost is for).
     #[arg(
         long,
+        conflicts_with = "alter_wrapper",
         value_name = "ALGORITHM",
         value_parser = words::<Algorithm>(&["default", "instant", "nocopy", "inplace", "copy"]),
     )]
     pub(crate) algorithm: Option<Algorithm>,
-    /// LOCK level of every ALTER TABLE (default: the server chooses).
+    /// LOCK level of every ALTER TABLE (default: the one that the plan's cost is for).
     #[arg(
         long,
+        conflicts_with = "alter_wrapper",
         value_name = "LEVEL",
         value_parser = words::<Lock>(&["default", "none", "shared", "exclusive"]),
     )]
@@ -252,7 +258,7 @@ pub(crate) struct Sync {
         conflicts_with_all = [
             "yes", "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
             "wait", "lock_wait_timeout", "ignore_versions", "drop_table", "time_zone",
-            "ignore_mentions", "records",
+            "ignore_mentions", "records", "alter_wrapper",
         ],
     )]
     pub(crate) reverse: bool,
@@ -281,7 +287,43 @@ pub(crate) struct Plan {
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
+    pub(crate) online: Online,
+    #[command(flatten)]
     pub(crate) compare: Compare,
+}
+
+/// Options for large tables.
+#[derive(Debug, Args)]
+pub(crate) struct Online {
+    /// MySQL, MariaDB: run each ALTER TABLE that scans or copies its table through this command.
+    ///
+    /// For pt-online-schema-change or gh-ost. Quotes group words, but no shell runs. {SCHEMA},
+    /// {TABLE}, {CLAUSES}, {HOST}, {PORT}, {SOCKET} and {USER} are replaced. The command gets the
+    /// password in the variable MYSQL_PWD.
+    #[arg(long, value_name = "COMMAND")]
+    alter_wrapper: Option<String>,
+    /// Use --alter-wrapper only for tables of at least this size, such as 1GB (default: 0).
+    #[arg(long, value_name = "SIZE", requires = "alter_wrapper", value_parser = size)]
+    alter_wrapper_min_size: Option<u64>,
+}
+
+impl Online {
+    /// Returns the wrapper. Unlike clap's errors, these don't repeat the command, which may have a secret.
+    pub(crate) fn wrapper(&self) -> Result<Option<Wrapper>, Error> {
+        let Some(command) = &self.alter_wrapper else { return Ok(None) };
+        let invalid = |cause| Error::Options(format!("`--alter-wrapper`: {cause}"));
+        let words = shlex::split(&command.replace("\r\n", "\n").replace("\\\n", ""))
+            .ok_or_else(|| invalid("a quote isn't closed".to_owned()))?;
+        let mut wrapper = Wrapper::new(words).map_err(|error| invalid(error.to_string()))?;
+        wrapper.min_size = self.alter_wrapper_min_size.unwrap_or(0);
+        Ok(Some(wrapper))
+    }
+}
+
+fn size(text: &str) -> Result<u64, &'static str> {
+    let size =
+        doudou_text::parse_size(text).or_else(|| doudou_text::parse_size(&format!("{text}iB")));
+    size.ok_or("expected a whole number with a unit, such as 500MB or 2GiB")
 }
 
 /// Options for comparing structs and tables.
@@ -306,7 +348,8 @@ pub(crate) struct Compare {
     /// Don't wait for the versions that are recorded in the database. They may fail afterwards.
     #[arg(long)]
     pub(crate) ignore_versions: bool,
-    /// Disregard the code of all triggers, views and routines. They may fail afterwards.
+    /// Disregard the code of all triggers, views and routines. They may fail afterwards, and a backfill
+    /// fires the triggers.
     #[arg(long)]
     pub(crate) ignore_mentions: bool,
 }

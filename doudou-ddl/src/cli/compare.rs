@@ -12,7 +12,7 @@ use doudou_schema::jobs::{self, Feature, Missing};
 use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
 
-use super::arguments::{self, Compare, PlanFormat};
+use super::arguments::{self, Compare, Online, PlanFormat};
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
 use super::{document, domain, output, pending, script, selection, text};
@@ -85,11 +85,13 @@ pub(crate) enum Purpose<'a> {
     Sync(Waits, &'a [Allow]),
 }
 
-/// Compares the database with the structs, and passes the result to `then`.
+/// Compares the database with the structs, and passes the result to `then`. With `online`, the
+/// server is asked for the costs.
 pub(crate) async fn compare(
     session: &Session<'_>,
     compare: &Compare,
     purpose: Purpose<'_>,
+    online: Option<&Online>,
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
     let (waits, allowed) = match purpose {
@@ -115,12 +117,18 @@ pub(crate) async fn compare(
     options.ignore_order = compare.ignore_order;
     options.reads_zero.clone_from(&declared.reads_zero);
     options.prune = compare.prune;
+    options.skips_drop_counts = matches!(purpose, Purpose::Check);
     let version =
         Version::new("", "doudou-ddl sync", target.kind(), &declared.declared, Duration::ZERO);
     let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
     release.ignores_versions = compare.ignore_versions;
     release.ignores_mentions = compare.ignore_mentions;
+    release.replicas = session.variables.replicas()?;
+    let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
+        if let Some(wrapper) = wrapper {
+            connection.measure_costs(wrapper)?;
+        }
         let planned = release.plan(connection, allowed).await;
         let warnings = connection.take_warnings();
         output::warn(warnings.clone());
@@ -199,7 +207,12 @@ pub(crate) async fn show(
     let write = async |compared: Compared<'_>| write_plan(session, arguments, &compared);
     let purpose =
         if arguments.format == PlanFormat::Sql { Purpose::Script } else { Purpose::Review };
-    compare(session, &arguments.compare, purpose, write).await
+    if arguments.format == PlanFormat::Sql && arguments.online.wrapper()?.is_some() {
+        return Err(Failure::new(
+            "a script can't run `--alter-wrapper`: leave it out, or use `sync`",
+        ));
+    }
+    compare(session, &arguments.compare, purpose, Some(&arguments.online), write).await
 }
 
 /// Writes the plan to `--out`, or else to standard output.
@@ -246,7 +259,7 @@ fn write_plan(
 
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
     let report = async |compared: Compared<'_>| report_drift(session, &compared);
-    compare(session, side, Purpose::Check, report).await
+    compare(session, side, Purpose::Check, None, report).await
 }
 
 fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {

@@ -69,10 +69,7 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
         section("with these statements", forecast.iter().map(|sql| format!("{sql};"))),
         section("caution", survey.cautions()),
         remaining(survey),
-        section(
-            "would break a version",
-            lines(survey, |it| matches!(it.verdict, Verdict::Refused(_))),
-        ),
+        section("refused", lines(survey, |it| matches!(it.verdict, Verdict::Refused(_)))),
     ]
     .concat()
 }

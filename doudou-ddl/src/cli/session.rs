@@ -15,7 +15,7 @@ use super::settings::{self, Variables};
 pub(crate) struct Session<'a> {
     pub(crate) common: &'a Common,
     pub(crate) prefix: String,
-    variables: Variables,
+    pub(crate) variables: Variables,
     target: OnceCell<Target>,
 }
 

@@ -6,6 +6,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use doudou_schema::plan::Error;
+use doudou_schema::release::Replicas;
 use doudou_schema::target::{Target, TlsFlags, Variable};
 use doudou_text::dotenv::{self, Files};
 
@@ -52,6 +53,11 @@ impl Variables {
     /// Returns the value of `DB_PREFIX`.
     pub(crate) fn prefix(&self) -> Option<String> {
         Some(self.get("DB_PREFIX").ok()??.value)
+    }
+
+    /// Returns the replicas in `DB_BACKFILL_REPLICAS`.
+    pub(crate) fn replicas(&self) -> Result<Replicas, Error> {
+        self.get("DB_BACKFILL_REPLICAS")?.map(|urls| urls.value).unwrap_or_default().parse()
     }
 
     fn in_environment(&self, name: &str) -> bool {

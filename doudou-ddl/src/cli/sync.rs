@@ -34,9 +34,17 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         };
         apply(compared, &options, !arguments.no_advisory_lock, session.common.quiet).await
     };
-    let outcome =
-        compare(session, &arguments.compare, Purpose::Sync(waits, &arguments.allowed()), work)
-            .await?;
+    // A trial says nothing about an algorithm that the user chooses.
+    let online =
+        (arguments.algorithm.is_none() && arguments.lock.is_none()).then_some(&arguments.online);
+    let outcome = compare(
+        session,
+        &arguments.compare,
+        Purpose::Sync(waits, &arguments.allowed()),
+        online,
+        work,
+    )
+    .await?;
     if arguments.records && !arguments.dry_run && outcome == Outcome::Done {
         return records::create(session).await;
     }

@@ -113,7 +113,7 @@ by_fields!(Table {
 by_fields!(TableName { namespace name });
 by_fields!(Column {
     name renamed_from earlier_names ty sql_type nullable default fill down on_update auto sequence generated comment
-    is_comment_stated charset collation unsigned zerofill invisible srid extra is_tenant
+    is_comment_stated charset collation unsigned zerofill invisible srid extra is_tenant renamed_labels
 } Column::default());
 by_fields!(Index {
     name is_named kind parts method include condition options nulls_not_distinct is_constraint

@@ -22,6 +22,8 @@ pub(super) struct Definition {
     pub(super) kind: Kind,
     /// The paths of the derives that may be `Table`, also under another name.
     pub(super) table_derives: Vec<Vec<String>>,
+    /// The problems of an enum, until a column uses it.
+    pub(super) problems: Vec<Problem>,
     /// The contents of a struct, until its names are resolved.
     pub(super) body: Option<Box<Body>>,
 }
@@ -33,6 +35,7 @@ pub(super) enum Kind {
     Enum {
         values: EnumType,
         lacks_zero: bool,
+        renamed_labels: Vec<(String, String)>,
     },
     Alias(TypeSyntax),
     GenericAlias,
@@ -60,6 +63,7 @@ pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
         kind,
         table_derives: Vec::new(),
         body: None,
+        problems: Vec::new(),
     };
     Some(match item {
         Item::Struct(item) => {
@@ -72,7 +76,10 @@ pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
         }
         Item::Enum(item) => {
             let values = types::read_enum(item);
-            plain(&item.ident, Kind::Enum { values, lacks_zero: types::lacks_zero(item) })
+            let mut problems = Vec::new();
+            let renamed_labels = types::renamed_labels(module, item, &mut problems);
+            let kind = Kind::Enum { values, lacks_zero: types::lacks_zero(item), renamed_labels };
+            Definition { problems, ..plain(&item.ident, kind) }
         }
         Item::Type(item) if item.generics.params.is_empty() => {
             plain(&item.ident, Kind::Alias(TypeSyntax::read(module, &item.ty)))

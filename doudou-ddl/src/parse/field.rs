@@ -164,6 +164,7 @@ impl Field {
     /// Completes the column with the field's resolved type.
     pub(super) fn finish(&mut self, rust: RustType, problems: &mut Vec<Problem>) {
         self.reads_zero = rust.reads_zero;
+        self.column.renamed_labels = rust.renamed_labels;
         match rust.values {
             _ if self.column.ty == Type::Json => {}
             Ok(ty) => self.column.ty = ty,

@@ -77,6 +77,8 @@ mod resolve;
 mod settings;
 mod spans;
 mod sqlx;
+#[cfg(feature = "commands")]
+mod stored;
 mod syntax;
 mod table;
 mod tenants;
@@ -94,6 +96,9 @@ pub use mysql::parse;
 pub use names::{column_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
+#[cfg(feature = "commands")]
+#[doc(hidden)]
+pub use stored::StoredTypes;
 pub(crate) use types::enum_type_name;
 
 use crate::model::Schema;
@@ -145,6 +150,20 @@ fn check(
     problems: &mut Vec<problem::Problem>,
 ) -> Vec<declared::Table> {
     tenants::check(drafts, kind, problems);
+    for draft in &mut *drafts {
+        for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {
+            if !column.renamed_labels.is_empty() && !kind.stores_labels(column) {
+                let message = format!(
+                    "`{}` is no enum in the database, so a variant's `rename_from` doesn't change its rows",
+                    column.name
+                );
+                problems.push(
+                    problem::Problem::warning(spans.whole, message)
+                        .help("update them in a step of the release"),
+                );
+            }
+        }
+    }
     let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
     problems.extend(spans::locate(kind.check(&tables), drafts));
     tables

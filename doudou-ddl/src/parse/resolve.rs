@@ -54,9 +54,16 @@ impl Reader {
                 return types::optional(self.rust_type(inner, suggest, depth), *place);
             }
             TypeSyntax::List(element, path) => {
-                match self.rust_type(element, false, depth + 1).values {
+                let RustType { values, renamed_labels, .. } =
+                    self.rust_type(element, false, depth + 1);
+                match values {
                     Ok(Type::List(_)) | Err(_) => path,
-                    Ok(element) => return types::plain(Type::List(Box::new(element))),
+                    Ok(element) => {
+                        return RustType {
+                            renamed_labels,
+                            ..types::plain(Type::List(Box::new(element)))
+                        };
+                    }
                 }
             }
             TypeSyntax::Path(path) => path,
@@ -77,8 +84,14 @@ impl Reader {
             Kind::Alias(inner) | Kind::Struct(Some(inner)) => {
                 self.rust_type(&inner, suggest, depth + 1)
             }
-            Kind::Enum { values: Ok(values), lacks_zero } => {
-                RustType { reads_zero: lacks_zero.then_some(false), ..types::plain(values) }
+            Kind::Enum { values: Ok(values), lacks_zero, renamed_labels } => {
+                let problems = std::mem::take(&mut definition.problems);
+                self.problems.extend(problems);
+                RustType {
+                    renamed_labels,
+                    reads_zero: lacks_zero.then_some(false),
+                    ..types::plain(values)
+                }
             }
             Kind::Enum { values: Err((message, help)), .. } => refused(*place, message, help),
             Kind::GenericAlias => types::unsupported(*place),
@@ -100,6 +113,11 @@ impl Reader {
                 suggest.then(|| self.similar(&path.segments)).flatten(),
                 "declare it with `#[dd(type = \"…\")]`, or keep it as JSON with `#[sqlx(json)]`",
             );
-        RustType { nullable: false, values: Err(Box::new(problem)), reads_zero: None }
+        RustType {
+            nullable: false,
+            values: Err(Box::new(problem)),
+            reads_zero: None,
+            renamed_labels: Vec::new(),
+        }
     }
 }

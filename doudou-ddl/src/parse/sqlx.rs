@@ -61,10 +61,18 @@ pub(super) fn child(attributes: &[Attribute]) -> Child {
 
 /// Returns the name, string value and value span of each item in `#[sqlx(…)]`.
 fn declared(attributes: &[Attribute]) -> Vec<(String, Option<String>, Span)> {
+    arguments(attributes, "sqlx")
+}
+
+/// Like [`declared`], for any attribute.
+pub(super) fn arguments(
+    attributes: &[Attribute],
+    attribute: &str,
+) -> Vec<(String, Option<String>, Span)> {
     let mut declared = Vec::new();
     for meta in metas(attributes) {
         let Meta::List(list) = &*meta else { continue };
-        if !list.path.is_ident("sqlx") {
+        if !list.path.is_ident(attribute) {
             continue;
         }
         for piece in split(list.tokens.clone()) {

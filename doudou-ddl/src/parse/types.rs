@@ -1,5 +1,7 @@
 //! Finds out which values a Rust type holds.
 
+use std::collections::BTreeSet;
+
 use doudou_build::syntax::{ModuleId, hold, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
@@ -8,7 +10,7 @@ use syn::{GenericArgument, ItemEnum, ItemStruct, Meta, PathArguments, Type};
 use super::names::snake_case;
 use super::problem::{Problem, SourceSpan};
 use super::sqlx;
-use super::syntax::{metas, split};
+use super::syntax::{items, metas, split};
 use doudou_schema::declared::{self, TableName};
 
 /// The values of a Rust type.
@@ -20,6 +22,8 @@ pub(super) struct RustType {
     pub(super) values: Result<declared::Type, Box<Problem>>,
     /// Whether it reads its column's zero, if `values` doesn't show that.
     pub(super) reads_zero: Option<bool>,
+    /// See [`declared::Column::renamed_labels`].
+    pub(super) renamed_labels: Vec<(String, String)>,
 }
 
 /// Supported type names, used for suggestions.
@@ -150,7 +154,7 @@ pub(super) fn place_of(module: ModuleId, ty: &Type) -> SourceSpan {
 }
 
 pub(super) fn plain(values: declared::Type) -> RustType {
-    RustType { nullable: false, values: Ok(values), reads_zero: None }
+    RustType { nullable: false, values: Ok(values), reads_zero: None, renamed_labels: Vec::new() }
 }
 
 pub(super) fn refused(
@@ -159,7 +163,12 @@ pub(super) fn refused(
     help: impl Into<String>,
 ) -> RustType {
     let problem = Problem::error(place, message).help(help);
-    RustType { nullable: false, values: Err(Box::new(problem)), reads_zero: None }
+    RustType {
+        nullable: false,
+        values: Err(Box::new(problem)),
+        reads_zero: None,
+        renamed_labels: Vec::new(),
+    }
 }
 
 /// Returns the first generic type argument of a path: `T` in `Vec<T>`.
@@ -190,7 +199,7 @@ fn primitive(name: &str) -> Option<declared::Type> {
 }
 
 /// Maps an integer type or an enum's `repr`.
-fn integer(name: &str) -> Option<declared::Type> {
+pub(super) fn integer(name: &str) -> Option<declared::Type> {
     let (sign @ ("i" | "u"), bits @ ("8" | "16" | "32" | "64")) = name.split_at_checked(1)? else {
         return None;
     };
@@ -280,6 +289,55 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
     }
 }
 
+/// Returns the old and the new label for each name in a variant's `rename_from`.
+pub(super) fn renamed_labels(
+    module: ModuleId,
+    item: &ItemEnum,
+    problems: &mut Vec<Problem>,
+) -> Vec<(String, String)> {
+    let mut renames: Vec<(String, String)> = Vec::new();
+    let Ok(declared::Type::Enum { labels, .. }) = read_enum(item) else { return renames };
+    let rule = sqlx::container(&item.attrs).rename_all;
+    for (variant, new) in item.variants.iter().filter(|variant| hold(&variant.attrs)).zip(&labels) {
+        let metas = metas(&variant.attrs);
+        let lists = metas
+            .iter()
+            .filter_map(|meta| meta.require_list().ok())
+            .filter(|list| list.path.is_ident("dd"));
+        for item in
+            Vec::from_iter(lists.flat_map(|list| items(module, list.tokens.clone(), problems)))
+        {
+            if item.name != "rename_from" {
+                problems.push(
+                    Problem::warning(
+                        item.place,
+                        format!("`{}` has no effect on a variant", item.name),
+                    )
+                    .help("a variant takes only `rename_from`"),
+                );
+                continue;
+            }
+            let (first, rest) = item.first_and_rest(problems);
+            // A name is the old label or the old variant.
+            let names = first
+                .into_iter()
+                .chain(rest)
+                .flat_map(|name| [rule.map(|rule| rule.apply(&name)), Some(name)]);
+            for old in BTreeSet::from_iter(names.flatten().filter(|old| old != new)) {
+                if labels.contains(&old) || renames.iter().any(|(other, _)| *other == old) {
+                    item.refuse(
+                        &format!("names `{old}`, which another variant takes"),
+                        "finish the rename and remove the attribute before you reuse the name",
+                        problems,
+                    );
+                }
+                renames.push((old, new.clone()));
+            }
+        }
+    }
+    renames
+}
+
 /// Whether an enum is stored as a number, and its discriminants show that none is 0.
 pub(super) fn lacks_zero(item: &ItemEnum) -> bool {
     let mut variants = item.variants.iter().filter(|variant| hold(&variant.attrs)).enumerate();
@@ -315,7 +373,7 @@ fn type_name(written: &str) -> TableName {
 }
 
 /// Returns the type named in `#[repr(…)]`.
-fn representation(item: &ItemEnum) -> Option<String> {
+pub(super) fn representation(item: &ItemEnum) -> Option<String> {
     metas(&item.attrs).iter().find_map(|meta| match &**meta {
         Meta::List(list) if list.path.is_ident("repr") => first_name(list.tokens.clone()),
         _ => None,

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::tooling::OtherPackage;
-use doudou_ddl::parse::{ParseError, database, declare};
+use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
 use doudou_schema::release::{Verdict, compare};
@@ -18,8 +18,20 @@ use crate::output;
 /// Only `Db::release` postpones and refuses changes, so a package without it only gets a warning.
 pub(super) fn report(old: &Path, new: &Path) -> usize {
     let kind = database(&new.join("src"));
+    let mut unreadable = Vec::new();
     let differences = match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
-        Ok((mut old, mut new)) => {
+        Ok(((mut old, old_types), (mut new, new_types))) => {
+            for (is, was) in
+                new_types.iter().flat_map(|is| old_types.iter().map(move |was| (is, was)))
+            {
+                for table in &new {
+                    unreadable.extend(
+                        is.unreadable(table, was)
+                            .into_iter()
+                            .map(|problem| (table.full_name(), problem)),
+                    );
+                }
+            }
             // A table that becomes a view, or the reverse, is neither dropped nor created.
             let views = Vec::from_iter(
                 old.iter().chain(&new).filter(|table| table.is_view).map(Table::full_name),
@@ -46,7 +58,13 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
         *number += 1;
         output::line(format_args!("{word:9}  {}: {}{details}", it.table, it.change));
     }
-    if !differences.is_empty() {
+    for (table, problem) in &unreadable {
+        breaking += 1;
+        output::line(format_args!(
+            "breaking   {table}: stored values may be unreadable: {problem}"
+        ));
+    }
+    if safe + postponed + breaking > 0 {
         output::bold(format_args!(
             "tables: {safe} safe, {postponed} postponed, {breaking} breaking"
         ));
@@ -61,12 +79,16 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
     breaking
 }
 
-/// Returns the tables of all domains that a package's build script compiles.
-fn read(package: &Path, kind: Kind) -> Result<Vec<Table>> {
-    let mut tables = Vec::new();
+/// Returns the tables and the stored types of all domains that a package's build script compiles.
+fn read(package: &Path, kind: Kind) -> Result<(Vec<Table>, Vec<StoredTypes>)> {
+    let (mut tables, mut types) = (Vec::new(), Vec::new());
     for domain in domains(package) {
-        let parsed = match declare(&package.join("src").join(&domain), "", kind) {
-            Err(ParseError::NotFound { .. }) => declare(&package.join(&domain), "", kind),
+        let mut path = package.join("src").join(&domain);
+        let parsed = match declare(&path, "", kind) {
+            Err(ParseError::NotFound { .. }) => {
+                path = package.join(&domain);
+                declare(&path, "", kind)
+            }
             found => found,
         };
         let mut parsed = parsed.map_err(|error| failure!("{error}"))?;
@@ -75,8 +97,9 @@ fn read(package: &Path, kind: Kind) -> Result<Vec<Table>> {
         }
         tables.append(&mut parsed.declared);
         tables.append(&mut parsed.views);
+        types.push(StoredTypes::read(&path).map_err(|error| failure!("{error}"))?);
     }
-    Ok(tables)
+    Ok((tables, types))
 }
 
 /// Returns the arguments of `doudou_ddl::compile` in a package's build script.

@@ -50,8 +50,9 @@ const OWN: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
 /// The variables of the data layer.
-const DATABASE: [&str; 20] = [
+const DATABASE: [&str; 21] = [
     "DATABASE_URL",
+    "DB_BACKFILL_REPLICAS",
     "DB_BLOCKING_ROWS",
     "DB_CHARSET",
     "DB_FINISH_RENAMES",

@@ -39,3 +39,44 @@ fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
     folder.replace("src/main.rs", ".release(", ".sync(");
     folder.expect(0, "doudou diff", &["1 breaking", "warning: `db.sync` doesn't wait"]);
 }
+
+#[test]
+fn diff_reports_types_that_may_not_read_the_stored_values() {
+    let folder = Folder::project("jsonshop");
+    let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");
+    let rest =
+        "#[serde(skip)] #[sqlx(json)] pub place: Option<Place>, #[serde(skip)] pub state: i32,
+        #[serde(skip)] pub rank: Rank }
+        #[repr(i32)] pub enum Rank { Low = 1, High }
+        pub enum Kind { Shop, Depot }
+        pub struct Place { pub city: String, pub kind: Kind, pub floor: u8, pub near: Vec<Place>,";
+    folder.replace(book, price, &[price, rest].concat());
+    folder.run(
+        0,
+        "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm a",
+    );
+    let lenient =
+        r#"pub a: Option<u8>, #[serde(default)] pub b: u8, #[serde(alias = "city")] pub town"#;
+    folder.replace(book, "pub city", lenient);
+    folder.replace(book, "floor: u8", "floor: Option<i16>");
+    assert!(!folder.run(0, "doudou diff").contains("tables"));
+
+    for (old, new) in [
+        ("pub near", "pub zip: String, pub near"),
+        (", Depot", ""),
+        (", High", ""),
+        ("state: i32", "state: Rank"),
+        ("Option<i16>", "String"),
+    ] {
+        folder.replace(book, old, new);
+    }
+    let lines = [
+        "`place.zip` is new",
+        "`place.kind` has no variant `Depot`",
+        "`place.floor` has another type",
+        "`rank` has no variant for 2",
+        "`state` reads only the numbers",
+        "5 breaking",
+    ];
+    folder.expect(1, "doudou diff", &lines);
+}

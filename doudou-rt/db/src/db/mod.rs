@@ -15,6 +15,7 @@ mod own_tables;
 mod page;
 mod queue;
 mod read;
+mod readable;
 mod relations;
 mod release;
 mod returning;

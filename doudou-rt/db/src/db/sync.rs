@@ -5,15 +5,16 @@
 
 use std::time::Duration;
 
-use doudou_schema::Connection;
 use doudou_schema::plan::{self, ApplyOptions};
 use doudou_schema::release::history::Entry;
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Locking, Mode, Pass, Release, Role, Survey, Turn, Verdict, Version,
+    DEVELOPMENT, Difference, Locking, Mode, Release, Role, Survey, Turn, Verdict, Version,
 };
+use doudou_schema::{Connection, Fill};
 
 use super::handle::Db;
 use super::own_tables;
+use super::readable::Doubt;
 use super::steps::Step;
 use super::sync_messages::{self as messages, Log};
 use crate::backend;
@@ -106,6 +107,7 @@ impl Db {
             SyncMode::Check => Mode::Check,
             SyncMode::Off => Mode::Off,
         };
+        release.replicas = settings.backfill_replicas.clone();
         release.finishes_renames |= settings.finish_renames;
         release.blocking_rows = (role == Role::Recorded).then_some(settings.blocking_rows);
         Sync {
@@ -203,12 +205,13 @@ impl Db {
         mut steps: Vec<Step>,
     ) -> Result<(Connection, Survey)> {
         let settings = &self.0.shared.options;
+        let mut late_doubts = None;
         loop {
             let pass = sync.release.prepare(&mut connection, turn, &[], &mut Log).await;
             for warning in connection.take_warnings() {
                 doudou_text::log!(WARN, "{warning}");
             }
-            let pass = pass.map_err(failed)?;
+            let mut pass = pass.map_err(failed)?;
             messages::review(&pass, &sync.release, sync.production.as_deref(), settings)?;
             steps.retain(|step| !pass.survey.has_finished(&step.key));
             if let Some(step) =
@@ -217,8 +220,20 @@ impl Db {
                 return Err(messages::refuse_step(&step.name, sync.production.as_deref()));
             }
             let applies = sync.release.mode == Mode::Apply;
-            if applies {
-                connection = self.check_fills(sync, &pass, connection).await?;
+            let mut doubts = Vec::new();
+            if late_doubts.is_none() {
+                let [early, late] = self.doubts(sync.tables, &pass.survey, !steps.is_empty());
+                (doubts, late_doubts) = (early, Some(late));
+            }
+            let mut fills = doudou_schema::fills(&pass.plan, sync.release.tables());
+            fills.retain(|fill| applies && self.is_unreadable(sync.tables, fill));
+            if !fills.is_empty() || !doubts.is_empty() {
+                connection = self.check_values(sync, connection, &fills, &doubts).await?;
+                // Only the connection that made a plan knows its costs.
+                if applies && !pass.plan.is_empty() {
+                    pass = sync.release.plan(&mut connection, &[]).await.map_err(failed)?;
+                    connection.take_warnings();
+                }
             }
             let run = sync
                 .release
@@ -232,6 +247,9 @@ impl Db {
                 messages::refuse(&rest, settings)?;
             }
             if steps.is_empty() {
+                if let Some(doubts) = late_doubts.filter(|doubts| !doubts.is_empty()) {
+                    connection = self.check_values(sync, connection, &[], &doubts).await?;
+                }
                 return Ok((connection, rest.survey));
             }
             write_own_defaults(sync.tables, &rest.survey);
@@ -271,20 +289,19 @@ impl Db {
         Ok((connection, survey))
     }
 
-    /// Fails if rows would get a value for a new column that its field cannot read.
-    async fn check_fills(
+    /// Fails if rows have a value that its field cannot read, or would get one in a new column.
+    async fn check_values(
         &self,
         sync: &Sync,
-        pass: &Pass,
         connection: Connection,
+        fills: &[Fill<'_>],
+        doubts: &[Doubt],
     ) -> Result<Connection> {
-        let mut fills = doudou_schema::fills(&pass.plan, sync.release.tables());
-        fills.retain(|fill| self.is_unreadable(sync.tables, fill));
-        if fills.is_empty() {
-            return Ok(connection);
-        }
         connection.close().await.map_err(failed)?;
-        self.require_no_rows(sync.tables, &fills).await?;
+        self.require_no_rows(sync.tables, fills).await?;
+        // Without a record, a first start can't be told from a restart, which must succeed.
+        let refuses = sync.release.is_recorded();
+        Box::pin(self.check_rows(doubts, refuses)).await?;
         self.admin().await
     }
 }

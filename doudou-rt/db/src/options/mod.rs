@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+use doudou_schema::release::Replicas;
 pub(crate) use doudou_schema::target::Target;
 use doudou_schema::target::Variable;
 use doudou_text::dotenv::is_development;
@@ -92,6 +93,8 @@ pub struct Options {
     /// `DB_BLOCKING_ROWS`: the most rows that a table may have if [`Db::release`](crate::Db::release)
     /// blocks its writers to copy or scan it. Default: 100,000.
     pub blocking_rows: u64,
+    /// `DB_BACKFILL_REPLICAS`: the replicas for which a backfill pauses. Default: none.
+    pub(crate) backfill_replicas: Replicas,
     /// `DB_TENANT_ROLE`: a role of PostgreSQL that row-level security limits to one tenant, and under
     /// which a tenant's handwritten SQL runs. Default: none.
     pub tenant_role: Option<String>,
@@ -129,6 +132,7 @@ impl Options {
             rollback_window: Duration::from_hours(24),
             finish_renames: false,
             blocking_rows: 100_000,
+            backfill_replicas: Replicas::default(),
             tenant_role: None,
             is_development: development,
             warn_unindexed: development,
@@ -201,6 +205,7 @@ impl Options {
             })?,
             finish_renames: switch(get, "DB_FINISH_RENAMES")?,
             blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows),
+            backfill_replicas: get("DB_BACKFILL_REPLICAS").unwrap_or_default().parse().map_err(invalid)?,
             tenant_role: get("DB_TENANT_ROLE"),
             ..base
         }

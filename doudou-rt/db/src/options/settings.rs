@@ -137,6 +137,13 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             "most rows of a table whose writers a start may block",
         ),
         setting(
+            "DB_BACKFILL_REPLICAS",
+            options.backfill_replicas.to_string(),
+            "",
+            "database URLs, separated by spaces or commas",
+            "replicas for which a backfill pauses; shown without the passwords",
+        ),
+        setting(
             "DB_TENANT_ROLE",
             options.tenant_role.clone().unwrap_or_default(),
             "",

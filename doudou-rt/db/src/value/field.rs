@@ -45,6 +45,8 @@ pub struct FieldType {
     pub(crate) kind: FieldKind,
     /// Whether the field refuses some values of its kind: `#[sqlx(try_from = "…")]`.
     pub(crate) is_converted: bool,
+    /// Whether the field reads `NULL`.
+    pub(crate) is_optional: bool,
     /// Fails if the field cannot read a stored value.
     pub(crate) check: fn(Cell<'_>) -> Result<(), BoxError>,
     /// Reads a stored value, and returns it as the field would bind it.
@@ -55,7 +57,7 @@ impl FieldType {
     pub const fn of<V: Field>() -> Self {
         let check = |cell: Cell<'_>| V::Plain::from_cell(cell).map(drop);
         let rebind = |cell: Cell<'_>| V::Plain::from_cell(cell).map(Value::into_bound);
-        Self { kind: V::Plain::KIND, is_converted: false, check, rebind }
+        Self { kind: V::Plain::KIND, is_converted: false, is_optional: V::NULLABLE, check, rebind }
     }
 
     /// Describes a field that is converted from `V`. The argument only names the field's type.

@@ -60,6 +60,19 @@ impl Fetched {
         cells.next().and_then(field.rebind).map_err(|reason| cells.error(reason))
     }
 
+    /// Fails if a field of this type cannot read a value.
+    pub(crate) fn check(
+        &self,
+        row: usize,
+        position: usize,
+        field: &FieldType,
+    ) -> Result<(), BoxError> {
+        if field.is_optional && self.0.is_null(row, position) {
+            return Ok(());
+        }
+        self.0.cell(row, position).and_then(field.check)
+    }
+
     pub(crate) fn first<R: Read>(&self) -> Result<Option<R>> {
         (!self.is_empty()).then(|| self.read(0, 0)).transpose()
     }

@@ -90,3 +90,18 @@ pub struct Account {
     pub closed_at: Option<chrono::NaiveDateTime>,
     pub note: Option<String>,
 }
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[repr(i16)]
+pub enum Grade {
+    Low = 1,
+}
+
+#[derive(Debug, Clone, PartialEq, Table)]
+#[dd(name = "item")]
+pub struct Picky {
+    #[dd(pk)]
+    pub id: i32,
+    pub grade: Grade,
+    pub sizes: doudou_db::Json<Vec<i32>>,
+}

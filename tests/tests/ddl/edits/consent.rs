@@ -103,3 +103,42 @@ async fn postgres_counts_the_generated_values_that_a_new_type_changes() {
         project.run("sync --allow-data-loss").ended(0);
     }
 }
+
+#[tokio::test]
+async fn a_narrower_type_needs_no_flag_if_the_server_rejects_every_loss() {
+    for mut project in Project::on("ma").await {
+        for (old, new, late) in [
+            ("bigint", "int unsigned", "-1"),
+            ("varchar(9)", "varchar(3)", "'late'"),
+            ("text", "varchar(3)", "'late'"),
+            ("blob", "varbinary(3)", "'late'"),
+            ("decimal(9,2)", "decimal(4,2)", "100"),
+            ("enum('1','b')", "enum('1')", "'b'"),
+        ] {
+            let create = format!("DROP TABLE IF EXISTS north_item; CREATE TABLE north_item (id int PRIMARY KEY, a {old} NOT NULL);
+                 INSERT INTO north_item VALUES (1, '1'); BEGIN; INSERT INTO north_item VALUES (2, {late})");
+            project.sql(&create).await.unwrap();
+            declare(&project, &format!("#[dd(type = {new:?})] a: String"));
+            let sync = project.start_blocked("sync --lock-wait-timeout 300").await;
+            project.sql("COMMIT").await.unwrap();
+            crate::cli::Run::from(sync.wait_with_output().unwrap()).ended(2).prints("don't fit");
+            project.sql("DELETE FROM north_item WHERE id = 2").await.unwrap();
+            project.run("sync").ended(0);
+        }
+        project.sql("ALTER TABLE north_item MODIFY a decimal(9,2) NOT NULL").await.unwrap();
+        declare(&project, "a: i32");
+        project.run("sync").ended(1).prints("--allow-data-loss");
+    }
+}
+
+#[tokio::test]
+async fn a_dropped_and_an_added_column_of_one_type_suggest_a_rename() {
+    for mut project in Project::on("maps").await {
+        declare(&project, "a: i32");
+        project.run("sync").ended(0);
+        for (field, is_alike) in [("b: i32", true), ("b: String", false)] {
+            declare(&project, field);
+            assert_eq!(project.run("sync").ended(1).err.contains(r#"rename_from = "a""#), is_alike);
+        }
+    }
+}

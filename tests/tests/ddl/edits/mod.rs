@@ -4,12 +4,17 @@
 
 mod blocking;
 mod consent;
+mod costs;
 mod examples;
 mod on_sqlite;
 mod package;
 mod project;
+mod replicated;
 mod selection;
 mod trial;
+mod unmanaged;
+mod variants;
+mod wrapper;
 
 use package::Package;
 use project::Project;

@@ -40,26 +40,34 @@ impl Project {
     /// Returns an empty project on each server whose letter is among `letters`.
     pub(super) async fn on(letters: &str) -> Vec<Self> {
         let mut all = Vec::new();
-        let folder = || tempfile::tempdir().unwrap();
         for server in server::servers() {
-            let database = server.database("edits").await;
-            let client = Client::MySql(database.connect().await);
-            let letter = if server.mariadb { 'a' } else { 'm' };
-            let mut project = Self::new(letter, database.url.clone(), client, folder(), database);
-            project.sql("SET sql_mode = 'ANSI_QUOTES'").await.unwrap();
-            all.push(project);
+            all.push(Self::on_mysql(server).await);
         }
         for server in postgres_server::servers().iter().filter(|_| letters.contains('p')) {
-            let database = server.database("edits").await;
-            let client = Client::Postgres(database.connect().await);
-            all.push(Self::new('p', database.url.clone(), client, folder(), database));
+            all.push(Self::on_postgres(server).await);
         }
-        let folder = folder();
+        let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite://{}/a.db?mode=rwc", folder.path().display());
         let client = Client::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap());
         all.push(Self::new('s', url, client, folder, ()));
         all.retain(|project| letters.contains(project.letter));
         all
+    }
+
+    pub(super) async fn on_mysql(server: &'static server::TestServer) -> Self {
+        let database = server.database("edits").await;
+        let client = Client::MySql(database.connect().await);
+        let letter = if server.mariadb { 'a' } else { 'm' };
+        let mut project =
+            Self::new(letter, database.url.clone(), client, tempfile::tempdir().unwrap(), database);
+        project.sql("SET sql_mode = 'ANSI_QUOTES'").await.unwrap();
+        project
+    }
+
+    pub(super) async fn on_postgres(server: &'static postgres_server::TestServer) -> Self {
+        let database = server.database("edits").await;
+        let client = Client::Postgres(database.connect().await);
+        Self::new('p', database.url.clone(), client, tempfile::tempdir().unwrap(), database)
     }
 
     fn new(
@@ -104,7 +112,7 @@ impl Project {
     }
 
     /// Returns the program, with [`PREFIX`] unless the arguments have another.
-    fn command(&self, arguments: &str) -> Command {
+    pub(super) fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(executable());
         command.args((!arguments.contains("--pre=")).then(|| format!("--pre={PREFIX}")));
         command.args(arguments.split(' ')).current_dir(self.root());
@@ -112,10 +120,13 @@ impl Project {
         command
     }
 
+    pub(super) fn start(&self, arguments: &str) -> Child {
+        self.command(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    }
+
     /// Starts a sync. Returns when it has printed its plan and, on a server, waits for a table.
     pub(super) async fn start_blocked(&mut self, arguments: &str) -> Child {
-        let mut sync =
-            self.command(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut sync = self.start(arguments);
         sync.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
         let waiting = match self.letter {
             's' => "SELECT 'planned'",
@@ -163,6 +174,11 @@ impl Project {
             Client::Postgres(client) => rows!(client, &str),
             Client::Sqlite(client) => rows!(client, &[u8]),
         }
+    }
+
+    /// Returns the first value of a query.
+    pub(super) async fn value(&mut self, sql: &str) -> String {
+        self.query(sql).await.expect(sql).remove(0).remove(0).unwrap()
     }
 
     pub(super) async fn values(&mut self) -> Values {

@@ -2,7 +2,9 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use super::costs::{announces_copy, storage};
 use super::project::{Project, Values};
+use super::unmanaged::{drop_trigger, trigger};
 
 pub(super) const CATALOG: &str = include_str!("catalog.txt");
 
@@ -67,7 +69,8 @@ const DERIVES: [&str; 3] = [
 ];
 
 const ROWS: &str = "INSERT INTO north_shelf VALUES (1, 10), (2, 20);
-    INSERT INTO north_item VALUES (1, 'Emma', 1, 'Calm'), (2, '12', 2, 'Glad')";
+    INSERT INTO north_item VALUES (1, 'Emma', 1, 'Calm'), (2, '12', 2, 'Glad');
+    CREATE TABLE fired (n int)";
 
 const HEAD: &str = "pub struct Item {";
 
@@ -229,9 +232,14 @@ impl Trial {
 
     /// Syncs the tables, which must then have the `expected` values. Returns `false` on a refusal.
     async fn forward(&mut self, expected: Values) -> Outcome<bool> {
-        if self.project.run("sync --allow-drop").code != Some(0) {
-            return Ok(false);
-        }
+        let before = storage(&mut self.project).await;
+        let Some(plan) = self.sync_beside_unmanaged(&expected).await? else { return Ok(false) };
+        let is_copied = storage(&mut self.project).await != before;
+        // SQLite may give a table its former page again when it copies it twice.
+        ensure(
+            announces_copy(&plan) == is_copied || self.project.letter == 's' && !is_copied,
+            "the plan's cost is true",
+        )?;
         let values = self.project.values().await;
         for (column, rows) in &expected {
             let now = values.get(column);
@@ -240,6 +248,58 @@ impl Trial {
         self.succeed("check")?;
         self.synced[1] += 1;
         self.is_settled().map(|()| true)
+    }
+
+    /// Syncs with a trigger, a view and a unique index on the table, and removes each that a refusal
+    /// names. Returns the plan that has run.
+    async fn sync_beside_unmanaged(&mut self, expected: &Values) -> Outcome<Option<String>> {
+        let (letter, values) = (self.project.letter, self.project.values().await);
+        let lost =
+            values.keys().find(|key| !expected.contains_key(key) && !key.1.starts_with("up"));
+        let column = lost.filter(|_| self.below(2) == 0).map_or("id", |(_, column)| column);
+        let log = format!(
+            "INSERT INTO fired SELECT 1 FROM north_shelf WHERE NEW.{column} IS NULL OR 1 = 1"
+        );
+        let attach = format!(
+            "CREATE UNIQUE INDEX handmade ON north_item (version, id);
+             CREATE VIEW shown AS SELECT {column} FROM north_item; {}",
+            trigger(letter, "UPDATE ON north_item", &log)
+        );
+        self.project.sql(&attach).await.expect(&attach);
+        if letter != 's' {
+            ensure(self.project.run("sync").code != Some(0), "a handmade index needs a flag")?;
+        }
+        let drop_index = format!(
+            "DROP INDEX handmade{}",
+            if "ma".contains(letter) { " ON north_item" } else { "" }
+        );
+        let mut run = self.project.run("sync --allow-drop");
+        let has_index = self.project.sql(&drop_index).await.is_ok();
+        ensure(
+            has_index || letter != 's' && run.out.contains("`handmade`"),
+            "a dropped index is named",
+        )?;
+        ensure(
+            self.project.query("SELECT * FROM fired").await.unwrap().is_empty(),
+            "no trigger fires",
+        )?;
+        let uses = "BEGIN; SELECT * FROM shown; UPDATE north_item SET version = version; SELECT * FROM fired";
+        let rows = self.project.query(uses).await;
+        ensure(rows.is_ok_and(|rows| rows.len() == 6), "the trigger and the view still work")?;
+        self.project
+            .sql(&format!("ROLLBACK; DROP VIEW shown; {}", drop_trigger(letter)))
+            .await
+            .unwrap();
+        if run.code != Some(0) && ["watch", "shown"].iter().any(|name| run.err.contains(name)) {
+            ensure(self.project.values().await == values, "a refusal changes nothing")?;
+            run = self.project.run("sync --allow-drop");
+        }
+        // Beside `fill`, a change that an object holds up is postponed.
+        if run.out.contains("is used by") {
+            let rest = self.project.run("sync --allow-drop");
+            run = crate::cli::Run { out: run.out + &rest.out, ..rest };
+        }
+        Ok((run.code == Some(0)).then_some(run.out))
     }
 
     async fn reverse(&mut self, is_renaming: bool) -> Outcome {

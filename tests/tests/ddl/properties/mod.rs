@@ -9,6 +9,7 @@
 
 mod bench;
 mod case;
+mod costs;
 mod shrink;
 mod trial;
 mod values;

@@ -135,7 +135,10 @@ async fn sync(
     allow: &[Allow],
 ) -> Result<Report, Error> {
     let apply_options = ApplyOptions { allow: allow.to_vec(), ..ApplyOptions::default() };
-    apply(connection, schema, &options(), &apply_options, &mut ()).await
+    connection.measure_costs(None)?;
+    let mut copies = super::costs::Copies::new(connection);
+    let report = apply(connection, schema, &options(), &apply_options, &mut copies).await?;
+    Ok(Report { failed: report.failed.or(copies.false_cost(connection)), ..report })
 }
 
 fn options() -> Options {

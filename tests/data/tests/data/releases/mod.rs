@@ -4,6 +4,7 @@ mod cases;
 mod catalogue;
 mod command;
 mod effects;
+mod outside;
 mod overlaps;
 mod process;
 mod proof;

@@ -1,7 +1,7 @@
 CREATE TABLE `depot` (
   `region` char(2) NOT NULL,
   `no` int NOT NULL,
-  PRIMARY KEY (`region`,`no`)
+  PRIMARY KEY (`region`, `no`)
 );
 CREATE TABLE `truck` (
   `id` int NOT NULL,

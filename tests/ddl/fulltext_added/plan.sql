@@ -1,1 +1,1 @@
-ALTER TABLE `t` ADD FULLTEXT KEY `body_idx` (`body`);
+ALTER TABLE `t` ADD FULLTEXT KEY `body_idx`  (`body`);

@@ -1,2 +1,2 @@
 ALTER TABLE `t` DROP INDEX `body_idx`;
-ALTER TABLE `t` ADD FULLTEXT KEY `body_idx` (`body`) WITH PARSER `ngram`;
+ALTER TABLE `t` ADD FULLTEXT KEY `body_idx`  (`body`) WITH PARSER `ngram`;

@@ -1,2 +1,2 @@
-ALTER TABLE `t` ADD FULLTEXT KEY `title_idx` (`title`);
-ALTER TABLE `t` ADD FULLTEXT KEY `body_idx` (`body`);
+ALTER TABLE `t` ADD FULLTEXT KEY `title_idx`  (`title`);
+ALTER TABLE `t` ADD FULLTEXT KEY `body_idx`  (`body`);

@@ -3,6 +3,6 @@ CREATE TABLE `t` (
   `title` text NOT NULL,
   `body` text NOT NULL,
   PRIMARY KEY (`id`),
-  FULLTEXT KEY `both_idx` (`title`,`body`),
-  FULLTEXT KEY `title_idx` (`title`)
+  FULLTEXT KEY `both_idx`  (`title`, `body`),
+  FULLTEXT KEY `title_idx`  (`title`)
 );

@@ -1,1 +1,1 @@
-ALTER TABLE `t` DROP INDEX `ab`, ADD KEY `ab` (`b`,`a`);
+ALTER TABLE `t` DROP INDEX `ab`, ADD KEY `ab` (`b`, `a`);

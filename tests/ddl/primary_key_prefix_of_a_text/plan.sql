@@ -1,1 +1,1 @@
-ALTER TABLE `t` ADD PRIMARY KEY (`url`(50));
+ALTER TABLE `t` ADD PRIMARY KEY (`url` (50));

@@ -8,10 +8,10 @@ CREATE TABLE `item` (
   `body` text,
   `changed` datetime NOT NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP,
   `legacy` int(6) unsigned zerofill NOT NULL DEFAULT 0 INVISIBLE,
-  PRIMARY KEY (`shop`,`no`),
-  KEY `price_idx` (`price` DESC,`name`(10)) COMMENT 'by price',
+  PRIMARY KEY (`shop`, `no`),
+  KEY `price_idx` (`price` DESC, `name` (10)) COMMENT 'by price',
   UNIQUE KEY `slug_idx` (`slug`),
-  FULLTEXT KEY `body_idx` (`body`),
+  FULLTEXT KEY `body_idx`  (`body`),
   KEY `changed_idx` (`changed`),
   CONSTRAINT `cheap` CHECK (price < 1000),
   CHECK (price >= 0)

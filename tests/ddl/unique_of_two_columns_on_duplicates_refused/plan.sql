@@ -1,1 +1,1 @@
-ALTER TABLE `t` ADD UNIQUE KEY `ab` (`a`,`b`);
+ALTER TABLE `t` ADD UNIQUE KEY `ab` (`a`, `b`);

@@ -1,4 +1,4 @@
-//! A shorter varchar that every row fits is asked for too.
+//! A shorter varchar that every row fits needs no flag.
 
 use doudou_ddl::Table;
 

@@ -285,7 +285,7 @@ pub(crate) async fn waits(database: &Database) {
 async fn reaches_state(database: &Database, state: &str) {
     let sql = format!(
         "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE DB = '{}' AND STATE LIKE \
-         '{state}'",
+         '{state}' AND INFO NOT LIKE '%ddl_scratch%'",
         database.name
     );
     for _ in 0..2400 {

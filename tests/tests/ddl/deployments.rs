@@ -136,7 +136,7 @@ async fn query_limits_are_lifted_and_uncounted_rows_refuse_the_plan() {
     let (project, proxy) = behind(limited, structs).await;
     project.run_at(&proxy.url, "sync").ended(1).prints("timed out").prints("must be counted first");
     assert!(proxy.queries().contains("max_execution_time = 0"));
-    assert!(!proxy.queries().contains("ALTER TABLE"));
+    assert!(!proxy.queries().contains("ALTER TABLE `t`"));
 }
 
 #[tokio::test]

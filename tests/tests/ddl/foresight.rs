@@ -284,8 +284,8 @@ async fn changes_that_the_rows_allow_need_no_flag() {
                 r#"struct C { id: i32, #[dd(pk, auto, references("=p".id))] n: i32 }"#,
             ),
             (
-                "ALTER TABLE c ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES p (id)",
-                r#"struct B { #[dd(references("=p".id, name = "f"))] id: i32 }
+                "ALTER TABLE c ADD CONSTRAINT fk_id_p_id FOREIGN KEY (id) REFERENCES p (id)",
+                r#"struct B { #[dd(references("=p".id, name = "fk_id_p_id"))] id: i32 }
                    struct C { id: i32 }"#,
             ),
             (

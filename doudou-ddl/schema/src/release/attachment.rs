@@ -138,7 +138,8 @@ impl Attachment {
             let start = all[*at].as_ptr().addr() - self.text.as_ptr().addr();
             let is_qualified = self.text[..start].trim_end_matches(['`', '"']).ends_with('.');
             same_name(all[*at], table)
-                && matches!(all[..*at - usize::from(is_qualified)], [.., verb, into] if same_name(into, "into") && is_any(verb, &["insert", "ignore", "replace"]))
+                && matches!(all[..*at - usize::from(is_qualified)], [.., verb, into]
+                    if same_name(into, "into") && is_any(verb, &["insert", "ignore", "replace"]))
         };
         let columns = |at: usize| {
             let list = all[at + 1..]

@@ -263,5 +263,11 @@ async fn blindness(connection: &mut Connection) -> Option<String> {
     let missing = Vec::from_iter(
         ["TRIGGER", "SHOW VIEW"].into_iter().filter(|right| !grants.contains(right)),
     );
-    (!missing.is_empty() && !grants.contains("ALL PRIVILEGES")).then(|| format!("this sync may break or fire triggers and views that the account can't see; grant it {}", missing.join(" and ")))
+    (!missing.is_empty() && !grants.contains("ALL PRIVILEGES")).then(|| {
+        format!(
+            "this sync may break or fire triggers and views that the account can't see; \
+             grant it {}",
+            missing.join(" and ")
+        )
+    })
 }

@@ -176,8 +176,9 @@ impl<'a> Columns<'a> {
         }
         let field = options.field(&table.name, &column.name);
         let mut source = name.clone();
-        if let (Some(field), Some(ColumnType::Enum(labels))) = (field, &stored.recorded) {
-            for (old, new) in field.pending_labels(labels) {
+        if let (Some(field), Some(ColumnType::Enum(_))) = (field, &stored.recorded) {
+            let renames = field.renamed_labels.iter();
+            for (old, new) in renames.filter(|(old, _)| stored.own.contains(&&*string(old))) {
                 source = format!("iif({name} = {}, {}, {source})", string(old), string(new));
                 self.changes.push(change(
                     Sign::Change,

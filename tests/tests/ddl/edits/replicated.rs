@@ -21,9 +21,10 @@ use super::wrapper::{tool, with_wrapper, wrapped};
 use crate::{postgres_server, server};
 
 async fn until(db: &Db, count: &str) {
+    let minutes = super::variable("DOUDOU_ROWS").map_or(3, |_| 60);
     let began = Instant::now();
     while !db.query::<i64>(count, ()).await.is_ok_and(|rows| rows[0] > 0) {
-        assert!(began.elapsed() < Duration::from_hours(1), "{count}");
+        assert!(began.elapsed() < Duration::from_mins(minutes), "{count}");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }
@@ -152,7 +153,13 @@ async fn widen(project: &mut Project, replica: &str) {
     let mut done = 1;
     while done < rows {
         let more = done.min(rows - done).min(100_000);
-        project.sql(&format!("INSERT INTO north_item (id, n) SELECT id + {done}, 0 FROM north_item WHERE id <= {more}")).await.unwrap();
+        project
+            .sql(&format!(
+                "INSERT INTO north_item (id, n) \
+                 SELECT id + {done}, 0 FROM north_item WHERE id <= {more}"
+            ))
+            .await
+            .unwrap();
         done += more;
     }
     let db = Db::connect(&project.url).await.unwrap();
@@ -161,7 +168,7 @@ async fn widen(project: &mut Project, replica: &str) {
     declare(project, "n: i64");
 
     let port = replica.rsplit([':', '/']).nth(1).unwrap();
-    let tool = format!("{tool} --check-slave-lag h=127.0.0.1,P={port}");
+    let tool = format!("{tool} --check-slave-lag h=127.0.0.1,P={port},u={{USER}}");
     let replica = Db::connect(replica).await.unwrap();
     until(&replica, &format!("SELECT count(*) FROM north_item WHERE id > {rows}")).await;
 

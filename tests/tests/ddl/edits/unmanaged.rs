@@ -134,7 +134,13 @@ async fn a_handmade_partition_does_not_go_unasked() {
     for mut project in Project::on("map").await {
         if project.letter == 'p' {
             declare(&project, "");
-            project.sql("CREATE TABLE north_old (id int) PARTITION BY LIST (id); CREATE TABLE archive PARTITION OF north_old DEFAULT").await.unwrap();
+            project
+                .sql(
+                    "CREATE TABLE north_old (id int) PARTITION BY LIST (id); \
+                     CREATE TABLE archive PARTITION OF north_old DEFAULT",
+                )
+                .await
+                .unwrap();
             expect_refusal(&mut project, "sync --allow-drop --drop-table old", "archive").await;
             continue;
         }

@@ -42,7 +42,8 @@ pub(super) fn is_refusal(error: &sqlx::Error) -> bool {
 
 /// Whether a change doesn't support the requested `ALGORITHM` or `LOCK`.
 pub(super) fn is_about_algorithm(error: &sqlx::Error) -> bool {
-    matches!(code(error), Some(1800 | 1845 | 1846)) || error.to_string().contains("ALGORITHM=")
+    matches!(code(error), Some(1800 | 1845 | 1846 | 4092))
+        || error.to_string().contains("ALGORITHM=")
 }
 
 /// Describes the failure of a statement of the plan.

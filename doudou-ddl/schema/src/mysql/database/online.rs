@@ -134,7 +134,8 @@ impl Connection {
         // The batch stops at its first error, so nothing is created that can't be dropped.
         let create =
             format!("{remove}; CREATE TABLE {SCRATCH} LIKE {}", identifier(&table.stored.name));
-        if self.query(create).await.error.is_none() {
+        // An estimate is better than a plan that waits for a locked table.
+        if self.query_briefly(&create).await.error.is_none() {
             for statement in &table.statements {
                 if statement.sql.starts_with("UPDATE") {
                     found.push(None);

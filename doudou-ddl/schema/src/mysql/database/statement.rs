@@ -6,6 +6,7 @@ use super::{Connection, STRICT, error, wrapper, zone};
 use crate::mysql::diff::Method;
 use crate::mysql::model::Table;
 use crate::mysql::sql::identifier;
+use crate::plan::blocking::row_beyond;
 use crate::plan::{Allow, ApplyOptions, Change, Object, Sign, Statement, TableLock};
 
 /// The most rows of a table that is copied in a moment.
@@ -186,7 +187,9 @@ async fn run_with_options(
 }
 
 async fn is_large(connection: &mut Connection, statement: &Statement) -> bool {
-    connection.has_more_rows(&statement.table, FEW_ROWS).await.unwrap_or(true)
+    let answer =
+        connection.query_briefly(&row_beyond(&identifier(&statement.table), FEW_ROWS)).await;
+    answer.error.is_some() || !answer.sets.iter().all(Vec::is_empty)
 }
 
 /// Runs a form of a statement. Work on a large table isn't given up for a short wait at its end.

@@ -44,9 +44,10 @@ impl<'a> Diff<'a> {
     fn rename_labels(&mut self, name: &'a Name, stored: &[String]) -> Vec<String> {
         let mut labels = stored.to_vec();
         let field = self.options.fields.values().find(|field| {
-let ty = if let Type::List(element) = &field.ty { element } else { &field.ty };
-!field.renamed_labels.is_empty() && matches!(ty, Type::Enum { name: own, .. } if Name::of(own, &self.compared.home) == *name)
-});
+            let ty = if let Type::List(element) = &field.ty { element } else { &field.ty };
+            let Type::Enum { name: own, .. } = ty else { return false };
+            !field.renamed_labels.is_empty() && Name::of(own, &self.compared.home) == *name
+        });
         for (old, new) in field.iter().flat_map(|field| field.pending_labels(stored)) {
             if labels.contains(new) {
                 continue;

@@ -54,24 +54,30 @@ async fn only_a_first_start_is_refused_for_unreadable_values() {
 #[tokio::test]
 async fn a_rename_is_refused_if_its_backfill_would_fire_a_trigger() {
     on_all(async |shop| {
-shop.start("1.0", &item("price: i32, edits: i32")).await.unwrap();
-shop.run("INSERT INTO item VALUES (1, 990, 0)").await;
-let action = match shop.kind {
-Kind::MySql => "SET NEW.edits = 1",
-Kind::Postgres => {
-shop.run("CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.edits = 1; RETURN NEW; END'").await;
-"EXECUTE FUNCTION touch()"
-}
-_ => "BEGIN UPDATE item SET edits = 1; END",
-};
-shop.run(&format!("CREATE TRIGGER touch BEFORE UPDATE ON item FOR EACH ROW {action}")).await;
-let renamed = item(r#"#[dd(rename_from = "price")] cents: i32, edits: i32"#);
-refused(shop.start("2.0", &renamed).await, "touch");
-assert!(!shop.has("cents").await);
-shop.drop_trigger("touch").await;
-shop.start("2.0", &renamed).await.unwrap();
-shop.expect("cents + edits", &[990]).await;
-}).await;
+        shop.start("1.0", &item("price: i32, edits: i32")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (1, 990, 0)").await;
+        let action = match shop.kind {
+            Kind::MySql => "SET NEW.edits = 1",
+            Kind::Postgres => {
+                shop.run(
+                    "CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql \
+                     AS 'BEGIN NEW.edits = 1; RETURN NEW; END'",
+                )
+                .await;
+                "EXECUTE FUNCTION touch()"
+            }
+            _ => "BEGIN UPDATE item SET edits = 1; END",
+        };
+        shop.run(&format!("CREATE TRIGGER touch BEFORE UPDATE ON item FOR EACH ROW {action}"))
+            .await;
+        let renamed = item(r#"#[dd(rename_from = "price")] cents: i32, edits: i32"#);
+        refused(shop.start("2.0", &renamed).await, "touch");
+        assert!(!shop.has("cents").await);
+        shop.drop_trigger("touch").await;
+        shop.start("2.0", &renamed).await.unwrap();
+        shop.expect("cents + edits", &[990]).await;
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! A member that no row uses goes: that is asked for too.
+//! A member that no row uses goes, without a flag.
 
 use doudou_ddl::Table;
 

@@ -106,6 +106,9 @@ fn remedy(change: &Change) -> String {
     match change.allow {
         Some(Allow::Drop) => "without --allow-drop".to_owned(),
         Some(Allow::DataLoss) => "without --allow-data-loss".to_owned(),
+        None if change.advice().contains("--ignore-mentions") => {
+            format!("as it is: {}", change.advice())
+        }
         None => format!("regardless of flags: {}", change.advice()),
     }
 }

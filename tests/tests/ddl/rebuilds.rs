@@ -115,7 +115,7 @@ async fn a_foreign_key_outlives_a_sync_that_cannot_finish() {
         assert_eq!(project.database.dump().await, before);
 
         for option in ["--algorithm inplace", "--lock none"] {
-            project.run(&format!("sync {option}")).ended(2).prints("could not be added again");
+            project.run(&format!("sync {option}")).ended(2).prints("leave out the algorithm");
         }
         assert_eq!(project.database.dump().await, before);
     }

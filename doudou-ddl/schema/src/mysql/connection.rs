@@ -170,6 +170,9 @@ impl Connection {
                 });
                 pinned.sql.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
                 let shown = show(&pinned);
+                script.extend(
+                    statement.sql.starts_with("UPDATE").then_some("\nSET @doudou_backfill = 1;"),
+                );
                 script += &match steps.of(statement).map(|step| &step.key_checks) {
                     Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
                     Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),

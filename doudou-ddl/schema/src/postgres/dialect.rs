@@ -190,12 +190,13 @@ impl Dialect for Postgres {
     /// In `tgtype`, 3 stands for `BEFORE … FOR EACH ROW`, and 20 for `INSERT OR UPDATE`.
     fn attachments(&self, table: &TableName, next_name: &str) -> String {
         format!(
-            r"SELECT 'trigger', tgname::text,
+            r"SELECT DISTINCT 'trigger', tgname::text,
                 CASE WHEN tgtype & 3 <> 3 OR tgtype & 20 = 0 THEN 'after'
                   WHEN tgname > 'doudou_link_' THEN 'later' ELSE 'earlier' END,
                 prosrc || ' ' || replace(encode(tgargs, 'escape'), '\000', ' ')
               FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
-              WHERE tgrelid = {table} AND NOT tgisinternal AND left(tgname, 12) <> 'doudou_link_'
+              WHERE tgrelid IN (SELECT {table} UNION SELECT relid FROM pg_partition_tree({table}))
+                AND NOT tgisinternal AND left(tgname, 12) <> 'doudou_link_'
             UNION ALL SELECT 'trigger', tgname, 'event', attname
               FROM pg_trigger JOIN pg_attribute ON attrelid = tgrelid AND attnum = ANY (tgattr)
               WHERE tgrelid = {table}

@@ -100,8 +100,13 @@ fn without_other_columns(kind: &str, code: &str, table: &str) -> String {
 }
 
 /// Whether the trigger with this definition runs when a statement sets a column.
-pub(super) fn fires(definition: &str, column: &str) -> bool {
-    let head = words(definition).take_while(|word| !same_name(word, "on"));
+pub(super) fn fires(name: &str, definition: &str, column: &str) -> bool {
+    // A quoted name may have the words that are looked for.
+    let rest = definition.split_once(name).filter(|(start, _)| {
+        words(start).last().is_some_and(|word| same_name(word, "trigger")) && !names(start, "on")
+    });
+    let head =
+        words(rest.map_or(definition, |(_, rest)| rest)).take_while(|word| !same_name(word, "on"));
     match &Vec::from_iter(head.skip_while(|word| !same_name(word, "update")))[..] {
         [] => false,
         [_, of, columns @ ..] if same_name(of, "of") => {
@@ -118,7 +123,9 @@ impl Attachment {
 
     /// Whether its code has a text as a literal.
     pub(super) fn quotes(&self, text: &str) -> bool {
-        self.is_code() && self.text.contains(&format!("'{text}'"))
+        let (code, text) = (self.text.to_lowercase(), text.to_lowercase());
+        self.is_code()
+            && (code.contains(&format!("'{text}'")) || code.contains(&format!("\"{text}\"")))
     }
 
     /// Whether its code names an index in a hint.
@@ -137,15 +144,21 @@ impl Attachment {
         let is_target = |at: &usize| {
             let start = all[*at].as_ptr().addr() - self.text.as_ptr().addr();
             let is_qualified = self.text[..start].trim_end_matches(['`', '"']).ends_with('.');
+            let mut before = all[..*at - usize::from(is_qualified)].iter().rev();
+            let verb =
+                before.find(|word| !is_any(word, &["into", "low_priority", "high_priority"]));
+            // `replace(item.name, …)` is a function.
             same_name(all[*at], table)
-                && matches!(all[..*at - usize::from(is_qualified)], [.., verb, into]
-                    if same_name(into, "into") && is_any(verb, &["insert", "ignore", "replace"]))
+                && !self.text[..start].trim_end_matches(['`', '"', ' ']).ends_with('(')
+                && verb.is_some_and(|verb| is_any(verb, &["insert", "ignore", "replace"]))
         };
         let columns = |at: usize| {
-            let list = all[at + 1..]
-                .iter()
-                .copied()
-                .take_while(|word| !is_any(word, &["values", "select"]));
+            let end = all[at].as_ptr().addr() - self.text.as_ptr().addr() + all[at].len();
+            let has_list =
+                self.text[end..].trim_start_matches(['`', '"']).trim_start().starts_with('(');
+            let list = all[at + 1..].iter().copied().take_while(|word| {
+                !is_any(word, &["values", "select"]) && (has_list || !same_name(word, "value"))
+            });
             Some(Vec::from_iter(list)).filter(|list| !list.is_empty())
         };
         (1..all.len()).filter(is_target).map(columns).collect()
@@ -153,14 +166,20 @@ impl Attachment {
 
     /// Whether it inserts whole rows of a table into another one.
     pub(super) fn copies_rows(&self, table: &str) -> bool {
-        let code = self.compact().replace(['`', '"'], "");
-        let source = format!("select*from{}", table.to_lowercase());
+        let code = self.text.to_lowercase().replace(['`', '"'], "");
         let copies = |statement: &str| {
-            statement.split_once(&source).is_some_and(|(head, rest)| {
-                head.contains("into") && !head.ends_with("exists(") && !rest.starts_with('_')
-            })
+            // Only the outermost list of values counts.
+            let (head, rest) = statement.split_once("into")?.1.split_once("select")?;
+            let (list, source) = rest.split_once("from")?;
+            let source =
+                source.trim_start().split(|letter| !is_letter(letter) && letter != '.').next()?;
+            Some(
+                !head.contains("exists")
+                    && list.split(',').any(|item| item.trim().ends_with('*'))
+                    && same_name(source.rsplit('.').next()?, table),
+            )
         };
-        self.counts_columns() || code.split(';').any(copies)
+        self.counts_columns() || code.split(';').any(|statement| copies(statement) == Some(true))
     }
 
     /// Whether only its text shows which columns it uses.

@@ -3,15 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use super::bridge::without_history;
-use super::facts::NO_TABLES;
 use super::meaning::of_rule;
 use super::rule::{Rule, may_be};
 use super::store::Records;
-use super::unmanaged::Subject;
+use super::unmanaged::{Subject, describe};
 use super::{Pass, history};
 use crate::declared::Table;
-use crate::declared::names::same_name;
+use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
 use crate::plan::wording::rule_name;
 use crate::plan::{Allow, Change, Error, Object, Risk, Sign};
 use crate::{Connection, Kind};
@@ -37,13 +35,9 @@ pub(super) async fn review(
     }
     let mut described = Vec::new();
     if survey.facts.is_shallow && !dropping.is_empty() {
-        let named = Vec::from_iter(dropping.iter().map(|(subject, planned, _)| Table {
-            name: subject.stored.name.clone(),
-            ..without_history(planned)
-        }));
-        let warnings = connection.take_warnings();
-        described = connection.describe_like(&named, NO_TABLES).await?.tables;
-        connection.set_warnings(warnings);
+        let tables =
+            Vec::from_iter(dropping.iter().map(|(subject, planned, _)| (*subject, *planned)));
+        described = describe(connection, &tables).await?;
     }
     let existing = BTreeMap::from_iter(
         described.iter().chain(&survey.facts.actual).map(|table| (table.full_name(), table)),
@@ -83,14 +77,34 @@ pub(super) async fn review(
                             .handmade_partitions(planned, actual)
                             .map(|names| format!("the partitions {names}"));
                     }
+                    (_, Sign::Remove, None)
+                        if change.object == "primary key"
+                            && planned.primary_key.is_none()
+                            && !kind.checks_unmanaged() =>
+                    {
+                        handmade = Some("it".to_owned());
+                    }
                     (_, Sign::Remove, Some(name)) if !kind.checks_unmanaged() => {
                         let rule = Rule::all(actual)
                             .find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
                         let returns = all
                             .iter()
                             .any(|other| other.sign == Sign::Add && other.object == change.object);
+                        // The server names an administrator's rule like ours. Only records tell them apart.
+                        let is_doubtful = records.declarations(planned).next().is_some()
+                            && Rule::all(actual).any(|other| {
+                                let is_alike = match other {
+                                    Rule::Check(_) => change.object.starts_with("check"),
+                                    Rule::Index(_) => name.ends_with("_key"),
+                                    _ => false,
+                                };
+                                is_alike
+                                    && other.name().is_none_or(|own| same_name(own, name))
+                                    && !is_stale(other)
+                                    && !is_known(other, planned, records)
+                            });
                         let is_ours = returns
-                            || is_generated(name, rule, &subject.stored.name)
+                            || !is_doubtful && is_generated(name, rule, actual)
                             || rule.is_some_and(|rule| {
                                 is_stale(rule) || is_known(rule, planned, records)
                             })
@@ -104,7 +118,7 @@ pub(super) async fn review(
                     (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
                     if change.is_refused(allow) {
                         change.reason += &format!(
-                            "; no struct is known to have made {what}: to keep that, declare it, or run `sync --reverse`"
+                            "; no struct is known to have made {what}: to keep that, declare it as `inspect --format rust` shows"
                         );
                     }
                 }
@@ -131,30 +145,37 @@ fn lookalike<'a>(
 
 /// Whether a name is one that a struct's unnamed rule gets. A description leaves such a name out, or
 /// has it in `rule`.
-fn is_generated(name: &str, rule: Option<Rule<'_>>, table: &str) -> bool {
+fn is_generated(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
+    let table = &*actual.name;
+
     // pt-online-schema-change puts underscores before the names of constraints.
     let name = name.trim_start_matches('_');
     let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
     // A long name has only the start of the table's.
     let is_conventional = name.starts_with(&format!("{table:.20}"))
         && ["_idx", "_key", "_fkey", "_check", "_range"].iter().any(|end| stem.ends_with(end));
+    let is_of_key = actual.foreign_keys.iter().any(|key| {
+        let columns = Vec::from_iter(key.columns.iter().map(String::as_str));
+        let long =
+            qualified(&foreign_key_name(&key.columns, &key.parent.name, &key.references), table);
+        let parts = key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
+        is_key_name(name, &columns, table, &format!("_{}", key.references.join("_")))
+            || name == hashed(&long, parts, &format!("{table} {}", key.parent.name))
+    });
+    let is_of_check = stem == "CONSTRAINT_"
+        || stem.ends_with("_chk_")
+        || stem == format!("{table}_check")
+        || actual.columns.iter().any(|column| stem == format!("{table}_{}_check", column.name));
     name.starts_with("doudou_")
+        || is_of_key
         || match rule {
             Some(Rule::Index(index)) => {
                 index.default_names().iter().any(|own| same_name(own, name))
                     || is_key_name(name, &Vec::from_iter(index.columns()), table, "")
             }
-            Some(Rule::Foreign(key)) => {
-                let columns = Vec::from_iter(key.columns.iter().map(String::as_str));
-                is_key_name(name, &columns, table, &format!("_{}", key.references.join("_")))
-            }
-            Some(Rule::Exclusion(_)) => false,
-            Some(Rule::Check(_)) | None => {
-                is_conventional
-                    || stem == "CONSTRAINT_"
-                    || stem.ends_with("_chk_")
-                    || rule.is_none() && name.starts_with("fk_")
-            }
+            Some(Rule::Foreign(_) | Rule::Exclusion(_)) => false,
+            Some(Rule::Check(_)) => is_of_check || is_conventional && stem.ends_with("_range"),
+            None => is_of_check || is_conventional,
         }
 }
 
@@ -162,15 +183,9 @@ fn is_generated(name: &str, rule: Option<Rule<'_>>, table: &str) -> bool {
 fn is_key_name(name: &str, columns: &[&str], table: &str, end: &str) -> bool {
     let Some(rest) = name.strip_prefix("fk_") else { return false };
     let columns = columns.join("_");
-    let has_hash = rest
-        .rsplit('_')
-        .next()
-        .is_some_and(|last| last.len() == 8 && u32::from_str_radix(last, 16).is_ok());
-    has_hash
-        || [format!("{columns}_"), format!("{table}_{columns}_")].iter().any(|start| {
-            rest.strip_prefix(start)
-                .is_some_and(|parent| parent.contains('_') && parent.ends_with(end))
-        })
+    [format!("{columns}_"), format!("{table}_{columns}_")].iter().any(|start| {
+        rest.strip_prefix(start).is_some_and(|parent| parent.contains('_') && parent.ends_with(end))
+    })
 }
 
 /// Whether a recorded version has declared a rule, or the struct has the same under another name.

@@ -6,12 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::attachment::{self, Attachment, Tie, fires};
+use super::bridge::without_history;
 use super::difference::Verdict;
+use super::facts::NO_TABLES;
 use super::link::Action;
 use super::{Pass, Release, Survey};
+use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
-use crate::plan::wording::{former_name, is_move, mentions, relabelled};
+use crate::plan::wording::{former_name, is_move, mentions};
 use crate::plan::{AtStake, Change, Effect, Error, Object, Risk, Sign, Statement};
 use crate::{Connection, Kind, is_required};
 
@@ -66,10 +69,6 @@ impl Subject {
     fn breakage<'a>(&'a self, change: &'a Change, kind: Kind) -> Option<Breaks<'a>> {
         let table = &*self.stored.name;
         let columns = || self.planned.iter().flat_map(|table| &table.columns);
-        let mut labels = columns().flat_map(|column| &column.renamed_labels);
-        if let Some((old, _)) = labels.find(|(old, new)| change.reason == relabelled(old, new)) {
-            return Some(Box::new(move |object| object.tie != Tie::Row && object.quotes(old)));
-        }
         let by_position = move |object: &Attachment| object.inserts(table).contains(&None);
         Some(match (Object::of(change), change.sign, former_name(change)) {
             _ if kind.checks_unmanaged() => return None,
@@ -98,6 +97,18 @@ impl Subject {
             }),
             (Object::Column(_), ..) if is_move(change) => {
                 Box::new(move |object| by_position(object) || object.copies_rows(table))
+            }
+            (Object::Column(name), ..)
+                if change.reason.contains("NOT NULL")
+                    && columns().any(|column| column.name == name && is_required(column)) =>
+            {
+                Box::new(move |object| {
+                    let former = columns()
+                        .find(|column| column.name == name)
+                        .and_then(|column| column.renamed_from.as_deref());
+                    let is_set = |other: &&str| same_name(other, name) || Some(*other) == former;
+                    object.inserts(table).iter().flatten().any(|list| !list.iter().any(is_set))
+                })
             }
             (Object::Index(name), Sign::Remove, _) | (Object::Index(_), _, Some(name)) => {
                 Box::new(move |object| object.hints(name))
@@ -139,13 +150,12 @@ impl Release {
             for &at in &subject.statements {
                 let Statement { sql, changes, .. } = &mut pass.plan.statements[at];
                 for change in changes.clone() {
-                    let mut titles = BTreeSet::new();
+                    let mut titles =
+                        Box::pin(self.quoting(connection, &pass.survey, subject, &change)).await?;
                     if let Object::Column(name) = Object::of(&change)
                         && sql.starts_with("UPDATE")
                     {
-                        titles.extend(
-                            self.fired(connection, &subject.stored, name).await?.into_keys(),
-                        );
+                        titles.extend(self.fired(connection, &subject.stored, name).await?);
                     }
                     if let Some(breaks) = subject.breakage(&change, kind) {
                         let broken = objects
@@ -199,19 +209,84 @@ impl Release {
         Ok(found)
     }
 
-    /// Returns the titles and definitions of the triggers that an update of a column runs.
+    /// Returns the titles of the objects that name a variant which a change renames or removes.
+    async fn quoting(
+        &self,
+        connection: &mut Connection,
+        survey: &Survey,
+        subject: &Subject,
+        change: &Change,
+    ) -> Result<BTreeSet<String>, Error> {
+        let (kind, mut titles) = (connection.kind(), BTreeSet::new());
+        let Some(planned) =
+            subject.planned.as_ref().filter(|_| change.sign != Sign::Add && !self.ignores_mentions)
+        else {
+            return Ok(titles);
+        };
+        for column in &planned.columns {
+            let Capacity::Labels(kept) = kind.capacity(planned, column) else { continue };
+            match Object::of(change) {
+                Object::Column(name) if name == column.name => {}
+                Object::Other(_) if kind.has_named_enums() => {}
+                _ => continue,
+            }
+            let described = describe(connection, &[(subject, planned)]).await?;
+            let Some(actual) =
+                described.iter().find(|table| same_name(&table.name, &subject.stored.name))
+            else {
+                continue;
+            };
+            let stored = actual
+                .column(&column.name)
+                .or_else(|| actual.column(column.renamed_from.as_ref()?));
+            let Some(Capacity::Labels(mut lost)) =
+                stored.map(|stored| kind.capacity(actual, stored))
+            else {
+                continue;
+            };
+            lost.retain(|label| !kept.contains(label));
+            // The rows get their new labels while the old checks hold.
+            for (old, _) in
+                column.pending_labels(&lost).into_iter().filter(|_| !kind.checks_unmanaged())
+            {
+                let checks = actual
+                    .checks
+                    .iter()
+                    .filter(|check| check.expression.contains(&format!("'{old}'")));
+                titles.extend(checks.map(|check| {
+                    format!("the check `{}`", check.name.as_ref().unwrap_or(&check.expression))
+                }));
+            }
+            let sharing = survey.bridge.tables.iter().filter(|table| {
+                kind.has_named_enums() && table.columns.iter().any(|other| other.ty == column.ty)
+            });
+            let tables =
+                BTreeSet::from_iter(sharing.map(Table::full_name).chain([subject.stored.clone()]));
+            for table in &tables {
+                let mut objects = attachment::read(connection, table, &table.name).await?;
+                objects.retain(|object| {
+                    object.tie != Tie::Row && lost.iter().any(|label| object.quotes(label))
+                });
+                titles.extend(objects.into_iter().map(|object| object.title));
+            }
+        }
+        Ok(titles)
+    }
+
+    /// Returns the titles of the triggers that an update of a column runs, unless they know about backfills.
     async fn fired(
         &self,
         connection: &mut Connection,
         table: &TableName,
         column: &str,
-    ) -> Result<BTreeMap<String, String>, Error> {
+    ) -> Result<BTreeSet<String>, Error> {
         let query = connection.dialect().triggers(table);
         let rows = connection.query(&format!("reading the triggers of `{table}`"), &query).await?;
         let fired = rows.into_iter().filter_map(|row| {
             let [name, definition] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
-            (!self.ignores_mentions && fires(&definition, column))
-                .then(|| (format!("the trigger `{name}`"), definition))
+            let is_aware = definition.to_lowercase().replace('.', "_").contains("doudou_backfill");
+            (!self.ignores_mentions && !is_aware && fires(&name, &definition, column))
+                .then(|| format!("the trigger `{name}`"))
         });
         Ok(fired.collect())
     }
@@ -232,22 +307,28 @@ impl Release {
                 continue;
             };
             let (table, column) = (actual.full_name(), &task.link.target);
-            let mut triggers = self.fired(connection, &table, column).await?;
-            triggers.retain(|_, code| {
-                !code.to_lowercase().replace('.', "_").contains("doudou_backfill")
-            });
+            let triggers = self.fired(connection, &table, column).await?;
+            let problem = if !triggers.is_empty() {
+                format!(
+                    "{} would run for every row; {}",
+                    Vec::from_iter(triggers).join(" and "),
+                    dialect.skip_backfill()
+                )
+            } else if task.link.is_fill()
+                && !self.ignores_mentions
+                && lacks(connection, "TRIGGER", &table.name).await
+            {
+                "it may fire triggers that the account can't see; grant it TRIGGER".to_owned()
+            } else {
+                continue;
+            };
             let has_values = task.link.is_fill() && actual.column(column).is_some();
             let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
             let any_row =
                 format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));
-            if !triggers.is_empty()
-                && !connection.query("counting rows", &any_row).await?.is_empty()
-            {
+            if !connection.query("counting rows", &any_row).await?.is_empty() {
                 let verdict = Verdict::refused(format!(
-                    "{} would run for every row; {}, or let it run with \
-                     `doudou ddl sync --ignore-mentions`",
-                    Vec::from_iter(triggers.into_keys()).join(" and "),
-                    dialect.skip_backfill()
+                    "{problem}, or let it run with `doudou ddl sync --ignore-mentions`"
                 ));
                 survey.bridge.note(actual, format!("backfill `{column}`"), verdict);
             }
@@ -258,16 +339,52 @@ impl Release {
 
 /// Returns a warning if the catalogue hides triggers or views from the account.
 async fn blindness(connection: &mut Connection) -> Option<String> {
-    let rows = connection.query("reading the grants", connection.dialect().grants()?).await.ok()?;
-    let grants = String::from_iter(rows.into_iter().flatten().flatten());
-    let missing = Vec::from_iter(
-        ["TRIGGER", "SHOW VIEW"].into_iter().filter(|right| !grants.contains(right)),
-    );
-    (!missing.is_empty() && !grants.contains("ALL PRIVILEGES")).then(|| {
+    let mut missing = Vec::new();
+    for right in ["TRIGGER", "SHOW VIEW"] {
+        missing.extend(lacks(connection, right, "*").await.then_some(right));
+    }
+    (!missing.is_empty()).then(|| {
         format!(
             "this sync may break or fire triggers and views that the account can't see; \
              grant it {}",
             missing.join(" and ")
         )
     })
+}
+
+/// Whether the account is known to lack a right on a table of the connection's database.
+async fn lacks(connection: &mut Connection, right: &str, table: &str) -> bool {
+    let Some(query) = connection.dialect().grants() else { return false };
+    let Ok(rows) = connection.query("reading the grants", query).await else { return false };
+    let own = connection.database();
+    let gives = |line: &String| {
+        let (rights, place) = line.split_once(" TO ")?.0.split_once(" ON ")?;
+        let place = place.replace(['`', '\\'], "");
+        let (database, name) = place.split_once('.')?;
+        let is_own = match database.split_once(['%', '*']) {
+            Some((start, end)) => own.starts_with(start) && own.ends_with(end),
+            None => same_name(own, database),
+        };
+        Some(
+            is_own
+                && ["*", table].contains(&name)
+                && (rights.contains(right) || rights.contains("ALL PRIVILEGES")),
+        )
+    };
+    !rows.iter().flatten().flatten().any(|line| gives(line) == Some(true))
+}
+
+/// Describes existing tables in the terms of their planned forms.
+pub(super) async fn describe(
+    connection: &mut Connection,
+    tables: &[(&Subject, &Table)],
+) -> Result<Vec<Table>, Error> {
+    let named = Vec::from_iter(tables.iter().map(|(subject, planned)| Table {
+        name: subject.stored.name.clone(),
+        ..without_history(planned)
+    }));
+    let warnings = connection.take_warnings();
+    let described = connection.describe_like(&named, NO_TABLES).await?.tables;
+    connection.set_warnings(warnings);
+    Ok(described)
 }

@@ -59,7 +59,12 @@ impl Db {
     /// Fails if a sample has a value that its field cannot read, or only warns unless it `refuses`.
     pub(super) async fn check_rows(&self, doubts: &[Doubt], refuses: bool) -> Result<()> {
         for doubt in doubts {
-            match self.internal().sample(doubt).await {
+            // Without records every start comes here, so it reads only one page.
+            let outcome = match refuses {
+                true => self.internal().sample(doubt).await,
+                false => self.internal().decode(doubt, Node::Absent, false, 0).await.map(drop),
+            };
+            match outcome {
                 Ok(()) => {}
                 Err(Error::Schema(problem)) if refuses => {
                     return Err(Error::Schema(format!(

@@ -163,3 +163,14 @@ async fn a_backfill_is_tried_and_foretold_before_its_column_is_added() {
         project.run("check").ended(1).prints("not counted");
     }
 }
+
+#[tokio::test]
+async fn a_dropped_fulltext_index_is_taken_into_account() {
+    for server in servers() {
+        let sql = "CREATE TABLE t (s varchar(255), FULLTEXT (s)); DROP INDEX s ON t";
+        let project =
+            cli::Project::with(server, sql, "struct T { s: Option<String>, n: Option<i32> }").await;
+        project.run("plan --format sql").prints("copies the table\n");
+        assert!(!project.run("sync").ended(0).err.contains("refuses"));
+    }
+}

@@ -55,6 +55,12 @@ async fn a_change_that_would_break_code_is_refused_by_name() {
             ("map", &own, RENAMED),
             ("maps", view, "b: i32"),
             ("ma", view, RENAMED),
+            ("ma", &feeds("").replace("INTO ", "").replace("VALUES", "VALUE"), "b: i32"),
+            (
+                "map",
+                &trigger(letter, "DELETE ON other", "INSERT INTO log SELECT i.* FROM north_item i"),
+                "b: i32",
+            ),
             ("mas", &feeds(""), "a: i32, b: i32, c: Option<i32>"),
             ("mas", &feeds(""), "b: i32, a: i32"),
             ("maps", &feeds("(id, a, b)"), "a: i32, b: i32, c: i32"),
@@ -118,12 +124,16 @@ async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
         project.run("sync").ended(0);
         declare(&project, "a: i32, b: i32");
         project.run("sync").ended(0).prints("by_a");
-        for rule in ["UNIQUE (b)", "CHECK (b > 0)", "FOREIGN KEY (b) REFERENCES north_item (id)"] {
+        for (name, rule) in [
+            ("mine_idx", "UNIQUE (b)"),
+            ("north_item_mine_check", "CHECK (b > 0)"),
+            ("fk_mine_20240101", "FOREIGN KEY (b) REFERENCES north_item (id)"),
+        ] {
             project
-                .sql(&format!("ALTER TABLE north_item ADD CONSTRAINT mine_idx {rule}"))
+                .sql(&format!("ALTER TABLE north_item ADD CONSTRAINT {name} {rule}"))
                 .await
                 .unwrap();
-            expect_refusal(&mut project, "sync", "mine_idx").await;
+            expect_refusal(&mut project, "sync", name).await;
             project.run("sync --allow-drop").ended(0);
         }
     }
@@ -158,5 +168,28 @@ async fn a_handmade_partition_does_not_go_unasked() {
             .unwrap();
         expect_refusal(&mut project, "sync", "`high`").await;
         project.run("sync --allow-drop").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_backfill_is_refused_if_triggers_are_hidden_or_oddly_named() {
+    const FILLED: &str = r#"a: i32, b: i32, #[dd(fill = "a")] c: i32"#;
+    for server in crate::server::servers() {
+        let sql = "CREATE TABLE t (a int NOT NULL, b int NOT NULL); INSERT INTO t VALUES (1, 1)";
+        let project =
+            crate::cli::Project::with(server, sql, &format!("struct T {{ {FILLED} }}")).await;
+        let grants = format!(
+            "GRANT ALL ON {0}_test.* TO {{}}; GRANT SELECT, UPDATE, ALTER ON {0}.* TO {{}}",
+            project.database.name
+        );
+        let account = project.database.account(&grants).await;
+        project.run_at(&account.url, "sync").ended(1).prints("may fire triggers");
+    }
+    for mut project in Project::on("ps").await {
+        begin(&mut project).await;
+        let sql = trigger(project.letter, "UPDATE ON north_item", "DELETE FROM other");
+        project.sql(&sql.replace("TRIGGER watch", r#"TRIGGER "touch on update""#)).await.unwrap();
+        declare(&project, FILLED);
+        expect_refusal(&mut project, "sync", "touch on update").await;
     }
 }

@@ -1,6 +1,7 @@
 //! Changes of the variants of an enum, on every database.
 
 use super::project::Project;
+use super::unmanaged::{drop_trigger, trigger};
 
 fn declare(project: &Project, variants: &str, default: &str) {
     let item = format!(
@@ -15,6 +16,21 @@ async fn variants_are_inserted_renamed_and_removed_without_a_flag() {
         declare(&project, "Open, Done", "Done");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'Open'), (2, 'Done')").await.unwrap();
+        let sql = trigger(
+            project.letter,
+            "DELETE ON north_item",
+            "INSERT INTO log VALUES (OLD.state = 'Done')",
+        );
+        project.sql(&format!("CREATE TABLE log (done bool); {sql}")).await.unwrap();
+        for variants in ["Open", r#"Open, #[dd(rename_from = "Done")] Closed"#] {
+            declare(&project, variants, "Open");
+            project.run("sync").ended(1).prints("the trigger `watch`");
+        }
+        project.sql(drop_trigger(project.letter)).await.unwrap();
+        if "ma".contains(project.letter) {
+            let guarded = "IF @doudou_backfill IS NULL THEN SIGNAL SQLSTATE '45000'; END IF";
+            project.sql(&trigger(project.letter, "UPDATE ON north_item", guarded)).await.unwrap();
+        }
         for (variants, second) in [
             ("Open, Busy, Done", "Done"),
             (r#"Open, Busy, #[dd(rename_from = "Done")] Closed"#, "Closed"),

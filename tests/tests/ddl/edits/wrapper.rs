@@ -55,12 +55,18 @@ async fn a_wrapper_gets_plain_arguments_and_only_safe_statements() {
         for fields in [
             "#[dd(unique)] a: i64",
             "a: i16",
+            r#"#[dd(comment = "It's generated.")] a: i64"#,
             "a: i64, b: i32",
             r#"#[dd(rename_from = "a")] b: i64"#,
         ] {
             declare(&project, fields);
             wrapped(&project, "sync", ECHO).ended(2).prints("can't make this change safely");
         }
+        declare(&project, r#"a: i32, #[dd(generated = "id", stored)] g: Option<i32>"#);
+        project.run("sync").ended(0);
+        declare(&project, "a: i64, g: Option<i32>");
+        wrapped(&project, "sync", ECHO).ended(2).prints("values of a generated column");
+        project.sql("ALTER TABLE north_item DROP g").await.unwrap();
         declare(&project, "#[dd(unique)] a: i32");
         wrapped(&project, "sync", ECHO).ended(0).prints("the server makes this change online");
         declare(&project, "a: i64");

@@ -6,7 +6,8 @@
 use super::leftovers::is_of_tool;
 use super::steps::{Altered, Step};
 use super::zone;
-use crate::mysql::model::{Column, ColumnType};
+use crate::mysql::model::{Column, ColumnType, Server, Table};
+use crate::mysql::sql;
 use crate::plan::wording::{former_name, rule_name};
 use crate::plan::{Allow, Change, Object, Risk, Sign, Statement, Wrapper};
 
@@ -16,22 +17,32 @@ pub(super) fn find(
     table: &Altered,
     statement: &Statement,
     step: &Step,
+    server: &Server,
 ) -> Option<String> {
     let mut triggers = table.stored.triggers.iter().filter(|name| !is_of_tool(name));
     let has_zone =
         table.old.columns.iter().any(|column| matches!(column.ty, ColumnType::Timestamp(_)));
     let may_shift = has_zone && table.new.columns.iter().any(|column| column.generated.is_some());
+    let keeps_triggers =
+        wrapper.mentions("-preserve-triggers") || wrapper.mentions("-include-triggers");
     Some(if step.is_locked {
-        "both sides of a foreign key must change at once".to_owned()
+        "a foreign key is dropped and added again under a lock".to_owned()
     } else if statement.sql.starts_with("UPDATE") {
         "a variant is renamed".to_owned()
     } else if zone::setting(statement).is_some() || may_shift && !wrapper.mentions("time_zone") {
         "the tool's `time_zone` could change generated values".to_owned()
     } else if statement.table.contains([',', '=']) {
         "the tool could misread the table's name".to_owned()
+    } else if let Some(name) =
+        misread(&table.stored, server).or_else(|| misread(&table.new, server))
+    {
+        format!(
+            "the tool could leave `{name}` empty, because of a backtick in its name, or the word \
+             \"generated\" in its comment or definition"
+        )
     } else if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
         "a trigger keeps two columns equal for an unfinished rename or backfill".to_owned()
-    } else if let Some(name) = triggers.next().filter(|_| !wrapper.mentions("-triggers")) {
+    } else if let Some(name) = triggers.next().filter(|_| !keeps_triggers) {
         format!(
             "the command has no `--preserve-triggers` or `--include-triggers` for the trigger `{name}`"
         )
@@ -42,9 +53,24 @@ pub(super) fn find(
     })
 }
 
+/// Returns an ordinary column that pt-online-schema-change may not copy.
+fn misread<'a>(table: &'a Table, server: &Server) -> Option<&'a str> {
+    let found = table.columns.iter().filter(|column| column.generated.is_none()).find(|column| {
+        let check = table.checks.iter().find(|check| check.column.as_ref() == Some(&column.name));
+        let text = sql::column(column, check, server);
+        let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        column.name.contains('`') || words.any(|word| word.eq_ignore_ascii_case("generated"))
+    });
+    found.map(|column| &*column.name)
+}
+
 fn of_change(change: &Change, table: &Altered) -> Option<&'static str> {
     let needs_value = |column: &Column| {
         !column.nullable && column.default.is_none() && column.generated.is_none()
+    };
+    let is_lost = |(old, new): (&Column, &Column)| {
+        old.generated.is_some() != new.generated.is_some()
+            || matches!(old.ty, ColumnType::Set(_)) && old.ty != new.ty
     };
     Some(match Object::of(change) {
         _ if change.risk >= Risk::MayFail && change.allow != Some(Allow::Drop) => {
@@ -57,6 +83,11 @@ fn of_change(change: &Change, table: &Altered) -> Option<&'static str> {
             if change.sign == Sign::Add && table.new.column(name).is_some_and(needs_value) =>
         {
             "without a default, all writes would fail during the copy"
+        }
+        Object::Column(name)
+            if table.old.column(name).zip(table.new.column(name)).is_some_and(is_lost) =>
+        {
+            "the tool could lose the values of a generated column or a set"
         }
         Object::Index(_) => return None,
         _ => rule_name(change).map(|_| "constraints have other names in the tool's copy")?,

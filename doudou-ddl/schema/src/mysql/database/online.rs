@@ -9,7 +9,7 @@ use super::scratch::{self, SCRATCH};
 use super::steps::Altered;
 use super::{Connection, Error, error, wrapper, zone};
 use crate::mysql::diff::Method;
-use crate::mysql::model::{DefaultValue, Server, same_name};
+use crate::mysql::model::{ColumnType, DefaultValue, Server, same_name};
 use crate::mysql::sql::{identifier, string};
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::wording::former_name;
@@ -136,6 +136,7 @@ impl Connection {
             format!("{remove}; CREATE TABLE {SCRATCH} LIKE {}", identifier(&table.stored.name));
         // An estimate is better than a plan that waits for a locked table.
         if self.query_briefly(&create).await.error.is_none() {
+            self.repeat_past(table).await;
             for statement in &table.statements {
                 if statement.sql.starts_with("UPDATE") {
                     found.push(None);
@@ -150,6 +151,28 @@ impl Connection {
         self.query(format!("SET sql_log_bin = {is_logged}")).await;
         scratch::release(self).await;
         found
+    }
+
+    /// Gives the copy the hidden column that a dropped full-text index has left in the table.
+    async fn repeat_past(&mut self, table: &Altered) {
+        let text = table.old.columns.iter().find(|column| {
+            column.generated.is_none()
+                && matches!(
+                    column.ty,
+                    ColumnType::Char(_) | ColumnType::Varchar(_) | ColumnType::Text(_)
+                )
+        });
+        if let Some(column) = text
+            && self.innodb(&table.stored.name, "n_cols").await
+                > self.innodb(SCRATCH, "n_cols").await
+        {
+            let index = format!("INDEX {SCRATCH} ON {SCRATCH}");
+            self.query(format!(
+                "CREATE FULLTEXT {index} ({}); DROP {index}",
+                identifier(&column.name)
+            ))
+            .await;
+        }
     }
 
     async fn try_statement(&mut self, table: &Altered, statement: &Statement) -> Option<Finding> {
@@ -174,6 +197,7 @@ impl Connection {
             is_estimate = versions.is_none();
         }
         let before = self.innodb(SCRATCH, "table_id").await;
+        is_estimate |= before.is_none() && changes_layout(statement);
         let ladder = [may_be_instant.then_some(INSTANT), is_mariadb.then_some(NO_COPY)];
         for algorithm in ladder.into_iter().flatten().chain([IN_PLACE, SHARED, COPY]) {
             let alter = format!(
@@ -188,7 +212,10 @@ impl Connection {
             let builds = clauses
                 .iter()
                 .any(|clause| clause.starts_with("ADD ") && !clause.starts_with("ADD COLUMN"));
-            let in_place = if builds { Method::Scan } else { Method::Definition };
+            // MariaDB builds a column's indexes anew for another collation.
+            let sorts = algorithm == NO_COPY
+                && statement.changes.iter().any(|change| change.reason.contains("collation"));
+            let in_place = if builds || sorts { Method::Scan } else { Method::Definition };
             // InnoDB gives a rebuilt table a new id.
             let is_rebuilt =
                 before.zip(self.innodb(SCRATCH, "table_id").await).map(|(old, new)| old != new);
@@ -213,6 +240,7 @@ impl Connection {
         // InnoDB encodes other characters.
         let pattern = |name: &str| {
             name.replace(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_', "%")
+                .replace('_', r"\_")
         };
         let name = string(&format!("{}/{}", pattern(self.database()), pattern(table)));
         let query = format!(

@@ -28,6 +28,9 @@ pub(super) async fn run(
         return wrapper::run(connection, statement).await;
     }
     let mut resets = Vec::from_iter(zone::setting(statement).map(|_| zone::SET_UTC.to_owned()));
+    if statement.sql.starts_with("UPDATE") {
+        execute(connection, "SET @doudou_backfill = 1".to_owned()).await?;
+    }
     // A step that relies on the lock proves nothing without it.
     let step = connection.steps.of(statement).filter(|step| step.is_locked == is_locked);
     let checks = step.map_or(KeyChecks::On, |step| step.key_checks.clone());
@@ -161,7 +164,7 @@ async fn run_with_options(
         let reason =
             refusal.as_database_error().map_or("", |error| error.message().trim_end_matches('.'));
         let problem = format!("the plan said \"{cost}\", but the server refuses that: {reason}");
-        if !cost.is_estimate || is_large(connection, statement).await {
+        if is_large(connection, statement).await {
             return Err(format!(
                 "{problem}; allow more with `doudou-ddl sync --algorithm inplace --lock none`, or \
                  with `--algorithm copy`, which blocks writes"

@@ -89,6 +89,13 @@ impl Steps {
                     && step.method == Method::Copy
                     && !statement.changes.iter().all(|change| widens_integer(change, [old, new]));
                 alters.entry(&statement.table).or_default().push(statement.clone());
+            } else if statement.alter
+                && table.is_some_and(|(old, new)| {
+                    old.is_none() && added_keys(statement, new).next().is_some()
+                })
+            {
+                // The table is new, so this copy stops nobody.
+                step.cost = Cost::plain(None, Work::Rewrite, None);
             }
             by_sql.insert(statement.sql.clone(), step);
         }
@@ -108,7 +115,10 @@ impl Steps {
     }
 
     pub(crate) fn of(&self, statement: &Statement) -> Option<&Step> {
-        self.by_sql.get(&statement.sql)
+        // A script has the statement with its algorithm.
+        self.by_sql
+            .get(&statement.sql)
+            .or_else(|| self.by_sql.get(statement.sql.rsplit_once(", ALGORITHM=")?.0))
     }
 
     pub(crate) fn is_locked(&self, statement: &Statement) -> bool {

@@ -45,15 +45,21 @@ pub(super) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     for statement in &table.statements {
         let step = connection.steps.by_sql.get_mut(&statement.sql);
         let Some(step) = step.filter(|step| step.method != Method::Definition) else { continue };
-        match hazards::find(&wrapper, table, statement, step) {
+        match hazards::find(&wrapper, table, statement, step, &connection.session.server) {
             None => {
                 let copy = Cost::plain(Some(TableLock::ShareUpdateExclusive), Work::Rewrite, None);
                 step.cost = Cost { is_wrapped: true, ..copy };
+                if wrapper.mentions("alter-foreign-keys-method") && !table.key_columns.is_empty() {
+                    connection.warn(format!(
+                        "the tool may block writes to the tables that refer to `{}`",
+                        statement.table
+                    ));
+                }
             }
             Some(hazard) if step.cost.blocks_writes() => {
                 let message = format!(
                     "`--alter-wrapper` can't make this change safely ({hazard}); sync that part on \
-                     its own, or leave out the wrapper, which blocks writes"
+                     its own, use a new column, or leave out the wrapper, which blocks writes"
                 );
                 return Err(Error::Conflicts(vec![Conflict {
                     table: statement.table.clone(),

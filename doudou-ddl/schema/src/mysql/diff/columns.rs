@@ -174,12 +174,17 @@ impl Changes<'_> {
             parts.push(format!("charset {old} → {new}"));
         }
         let reason = parts.join(", ");
+        // A service's start must not undo a widening that was made with SQL.
+        let is_asked = !self.pair.options.keep_undeclared
+            || self.pair.field(desired).is_some_and(|field| !field.renamed_labels.is_empty());
         let risk = match effect {
             _ if parts.is_empty() => return,
             Effect::Unchanged => return self.note(reason, Risk::Safe),
             Effect::Fits => return self.note(reason, Risk::Rebuild),
             Effect::Inexact => Risk::MayFail,
-            Effect::Narrows if conversion::rejects_losses(actual, desired) => Risk::MayFail,
+            Effect::Narrows if is_asked && conversion::rejects_losses(actual, desired) => {
+                Risk::MayFail
+            }
             Effect::Narrows | Effect::Replaces => Risk::LosesData,
         };
         let pair = self.pair;

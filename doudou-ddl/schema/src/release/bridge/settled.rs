@@ -18,13 +18,17 @@ pub(in crate::release) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeS
     let actual = facts.table_of(own)?;
     let links = facts.links_of(own, actual);
     let columns = without_history(own).columns.into_iter().filter(|column| {
-        actual.column(&column.name) != Some(column)
+        actual.column(&column.name).map(plain) != Some(plain(column))
             || links.iter().any(|link| link.writes(&column.name))
     });
     let existing = BTreeSet::from_iter(Rule::all(actual).map(Rule::text));
     let rules = Rule::all(own).map(Rule::text).filter(|text| !existing.contains(text));
     let options = (!has_same_options(own, actual)).then(|| meaning::TABLE.to_owned());
     Some(columns.map(|column| column.name).chain(rules).chain(options).collect())
+}
+
+fn plain(column: &Column) -> Column {
+    Column { renamed_labels: Vec::new(), ..column.clone() }
 }
 
 fn has_same_options(one: &Table, other: &Table) -> bool {
@@ -60,7 +64,11 @@ impl<'a> Pair<'a> {
         let is_linked =
             self.all_links().any(|link| link.writes(&own.name) || link.reads(&own.name));
         let is_needed = self.bridge.differences[known..].iter().any(|change| change.is_needed);
-        if column == present || is_linked || is_needed || !self.is_settled(&own.name) {
+        if plain(&column) == plain(&present)
+            || is_linked
+            || is_needed
+            || !self.is_settled(&own.name)
+        {
             return column;
         }
         self.bridge.differences.truncate(known);

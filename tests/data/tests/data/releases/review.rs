@@ -27,10 +27,9 @@ async fn a_plan_shows_the_statements_that_the_history_has_afterwards() {
                 "{events:?}"
             );
             assert!(events.iter().all(|event| event.outcome == "done"), "{events:?}");
-            for sql in forecast
-                .iter()
-                .filter(|sql| sql.starts_with("/*") || sql.starts_with("DROP TRIGGER"))
-            {
+            for sql in forecast.iter().filter(|sql| {
+                ["/* in ", "/* must ", "DROP TRIGGER"].iter().any(|it| sql.starts_with(it))
+            }) {
                 assert!(events.iter().any(|event| event.statements.contains(sql)), "{sql}");
             }
             shop.start("2.0", &renamed).await.unwrap();

@@ -60,6 +60,8 @@ pub(super) fn type_has_room(from: &Column, to: &Column, server: &Server) -> bool
 pub(crate) fn rejects_losses(from: &Column, to: &Column) -> bool {
     use ColumnType as T;
     match (&from.ty, &to.ty) {
+        // The counter may be beyond every row.
+        _ if to.auto_increment => false,
         (T::Decimal { scale: old, .. }, T::Decimal { scale: new, .. }) => old <= new,
         (T::Text(old), T::Text(new)) => old <= new,
         (T::Integer { .. }, T::Integer { .. } | T::Decimal { .. })

@@ -41,7 +41,9 @@ fn compile(tables: &[Table]) -> Tables {
     static DOMAIN: Tables = Tables::new(&[]);
     TABLES.set(tables.to_vec());
     let field = |column: &Column| match column.ty {
+        Type::Int { .. } if column.nullable => FieldType::of::<Option<i64>>(),
         Type::Int { .. } => FieldType::of::<i64>(),
+        _ if column.nullable => FieldType::of::<Option<String>>(),
         _ => FieldType::of::<String>(),
     };
     let shapes =

@@ -277,7 +277,7 @@ pub(crate) async fn holder(database: &Database, table: &str) -> MySqlConnection 
     connection
 }
 
-/// Waits until a statement of the program waits for a table.
+/// Waits until a statement of the program waits for a table. Those that only plan don't count.
 pub(crate) async fn waits(database: &Database) {
     reaches_state(database, "Waiting for%metadata lock").await;
 }
@@ -285,7 +285,7 @@ pub(crate) async fn waits(database: &Database) {
 async fn reaches_state(database: &Database, state: &str) {
     let sql = format!(
         "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE DB = '{}' AND STATE LIKE \
-         '{state}' AND INFO NOT LIKE '%ddl_scratch%'",
+         '{state}' AND INFO NOT REGEXP 'ddl_scratch|information_schema'",
         database.name
     );
     for _ in 0..2400 {

@@ -157,6 +157,12 @@ impl Release {
                     {
                         titles.extend(self.fired(connection, &subject.stored, name).await?);
                     }
+                    if sql.starts_with("UPDATE")
+                        && !self.ignores_mentions
+                        && lacks(connection, "TRIGGER", &subject.stored.name).await
+                    {
+                        titles.insert("any trigger, which only the right TRIGGER shows".to_owned());
+                    }
                     if let Some(breaks) = subject.breakage(&change, kind) {
                         let broken = objects
                             .iter()
@@ -165,6 +171,12 @@ impl Release {
                     }
                     if let count @ 1.. = titles.len() as u64 {
                         let what = mentions(&Vec::from_iter(titles));
+                        if changes.iter().any(|other| {
+                            other.object == change.object
+                                && other.at_stake.as_ref().is_some_and(|stake| stake.what == what)
+                        }) {
+                            continue;
+                        }
                         let at_stake = Some(AtStake {
                             query: format!("SELECT {count}"),
                             what,
@@ -246,8 +258,10 @@ impl Release {
             };
             lost.retain(|label| !kept.contains(label));
             // The rows get their new labels while the old checks hold.
-            for (old, _) in
-                column.pending_labels(&lost).into_iter().filter(|_| !kind.checks_unmanaged())
+            for (old, _) in column
+                .pending_labels(&lost)
+                .into_iter()
+                .filter(|_| !kind.checks_unmanaged() && !kind.has_named_enums())
             {
                 let checks = actual
                     .checks

@@ -105,7 +105,7 @@ impl Comparison<'_> {
                 was.difference(is).map(|number| format!("`{path}` has no variant for {number}")),
             ),
             (_, Numbers(_), ..) => {
-                self.problems.push(format!("`{path}` reads only the numbers of its variants"))
+                self.problems.push(format!("`{path}` reads only the numbers of its variants"));
             }
             (Struct { members: was, .. }, Struct { members: is, denies_others }, ..) => {
                 self.members(path, was, is, denies_others.then_some("member"));

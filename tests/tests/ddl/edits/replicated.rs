@@ -172,10 +172,13 @@ async fn widen(project: &mut Project, replica: &str) {
     let replica = Db::connect(replica).await.unwrap();
     until(&replica, &format!("SELECT count(*) FROM north_item WHERE id > {rows}")).await;
 
-    // The plugin holds the tool at half of the rows.
-    let plugin = "package pt_online_schema_change_plugin; sub new { bless {}, shift } my $chunks;
-        sub get_slave_lag { sub { sleep 600 if ++$chunks == 51; 0 } } 1;";
-    std::fs::write(project.root().join("half.pl"), plugin).unwrap();
+    // The guide's plugin lets this version of the tool watch a replica of MySQL 8.4.
+    let plugin =
+        super::wrapper::GUIDE.split("```perl").nth(1).unwrap().split("```").next().unwrap();
+    std::fs::write(project.root().join("lag.pl"), plugin).unwrap();
+    // This one holds the tool at half of the rows.
+    let hold = "my $chunks; sub get_slave_lag { sub { sleep 600 if ++$chunks == 51; 0 } } 1;";
+    std::fs::write(project.root().join("half.pl"), [plugin, hold].concat()).unwrap();
     let held = format!("{tool} --chunk-size {} --plugin ./half.pl", rows / 100);
     let mut sync = with_wrapper(project, "sync", &held)
         .process_group(0)
@@ -197,11 +200,6 @@ async fn widen(project: &mut Project, replica: &str) {
     sync.wait().unwrap();
     beside_orphan.ended(2).prints("still runs");
     project.run("check").ended(1);
-
-    // The guide's plugin lets this version of the tool watch a replica of MySQL 8.4.
-    let plugin =
-        super::wrapper::GUIDE.split("```perl").nth(1).unwrap().split("```").next().unwrap();
-    std::fs::write(project.root().join("lag.pl"), plugin).unwrap();
 
     let tool = format!("{tool} --plugin ./lag.pl --progress time,1");
     replica.execute("STOP REPLICA", ()).await.unwrap();

@@ -38,7 +38,7 @@ pub(super) fn find(
     {
         format!(
             "the tool could leave `{name}` empty, because of a backtick in its name, or the word \
-             \"generated\" in its comment or definition"
+             \"generated\" in its comment or definition; reword that in an earlier sync"
         )
     } else if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
         "a trigger keeps two columns equal for an unfinished rename or backfill".to_owned()

@@ -190,12 +190,13 @@ impl Dialect for Postgres {
     /// In `tgtype`, 3 stands for `BEFORE … FOR EACH ROW`, and 20 for `INSERT OR UPDATE`.
     fn attachments(&self, table: &TableName, next_name: &str) -> String {
         format!(
-            r"SELECT 'trigger', tgname::text,
+            r"SELECT DISTINCT 'trigger', tgname::text,
                 CASE WHEN tgtype & 3 <> 3 OR tgtype & 20 = 0 THEN 'after'
                   WHEN tgname > 'doudou_link_' THEN 'later' ELSE 'earlier' END,
                 prosrc || ' ' || replace(encode(tgargs, 'escape'), '\000', ' ')
               FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
-              WHERE tgrelid = {table} AND NOT tgisinternal AND left(tgname, 12) <> 'doudou_link_'
+              WHERE tgrelid IN (SELECT {table} UNION SELECT relid FROM pg_partition_tree({table}))
+                AND NOT tgisinternal AND left(tgname, 12) <> 'doudou_link_'
             UNION ALL SELECT 'trigger', tgname, 'event', attname
               FROM pg_trigger JOIN pg_attribute ON attrelid = tgrelid AND attnum = ANY (tgattr)
               WHERE tgrelid = {table}
@@ -231,6 +232,43 @@ impl Dialect for Postgres {
             table = oid(table),
             name = names::string(&table.name)
         )
+    }
+
+    /// The triggers of partitions and child tables run too, and so do rules.
+    fn triggers(&self, table: &TableName) -> String {
+        format!("WITH RECURSIVE family (id) AS (SELECT {0}::oid
+              UNION SELECT inhrelid FROM family JOIN pg_inherits ON inhparent = id)
+            SELECT tgname, pg_get_triggerdef(t.oid) || prosrc
+            FROM family JOIN pg_trigger t ON tgrelid = id JOIN pg_proc p ON p.oid = tgfoid
+            WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND left(tgname, 12) <> 'doudou_link_'
+            UNION SELECT rulename, 'UPDATE ON ' || pg_get_ruledef(oid) FROM pg_rewrite
+            WHERE ev_class = {0} AND ev_type = '2' AND ev_enabled IN ('O', 'A')", oid(table))
+    }
+
+    fn mark_backfill(&self) -> &'static str {
+        "SET LOCAL doudou.backfill = 'on'; "
+    }
+
+    fn skip_backfill(&self) -> &'static str {
+        "give it `WHEN (current_setting('doudou.backfill', true) IS DISTINCT FROM 'on')`"
+    }
+
+    fn estimate(&self, table: &TableName) -> String {
+        format!(
+            "SELECT CASE WHEN reltuples > 0 THEN reltuples::bigint ELSE (SELECT count(*) FROM {}) END \
+             FROM pg_class WHERE oid = {}",
+            self.table(table),
+            oid(table)
+        )
+    }
+
+    fn is_no_uuid(&self, value: &str) -> String {
+        format!("{value} = NULL::uuid")
+    }
+
+    fn redefine(&self, column: &Column, _: &str) -> Option<(String, &'static str)> {
+        let clause = format!("ALTER COLUMN {} SET NOT NULL", names::identifier(&column.name));
+        (!column.nullable).then_some((clause, "scans the table"))
     }
 
     fn after_fill(&self, table: &TableName, column: &str, twin: Option<&str>) -> Option<String> {

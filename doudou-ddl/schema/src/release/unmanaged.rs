@@ -1,0 +1,404 @@
+//! Refuses a pass that would break or fire an unmanaged trigger, view or routine.
+//!
+//! Every pass of every sync comes through here. Where versions are recorded, `bridge` has already
+//! postponed the changes that can wait.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::attachment::{self, Attachment, Tie, fires};
+use super::bridge::without_history;
+use super::difference::Verdict;
+use super::facts::NO_TABLES;
+use super::link::Action;
+use super::{Pass, Release, Survey};
+use crate::capacity::Capacity;
+use crate::declared::names::same_name;
+use crate::declared::{Table, TableName};
+use crate::plan::wording::{former_name, is_move, mentions};
+use crate::plan::{AtStake, Change, Effect, Error, Object, Risk, Sign, Statement};
+use crate::{Connection, Kind, is_required};
+
+/// The statements of a plan for one existing table.
+pub(super) struct Subject {
+    /// Its name before the plan.
+    pub(super) stored: TableName,
+    /// Its form after the plan, unless it is dropped.
+    pub(super) planned: Option<Table>,
+    /// The positions of the statements.
+    pub(super) statements: Vec<usize>,
+}
+
+impl Subject {
+    pub(super) fn all(Pass { plan, survey, .. }: &Pass) -> Vec<Self> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (at, statement) in plan.statements.iter().enumerate() {
+            groups.entry(&*statement.table).or_default().push(at);
+        }
+        // A plan may spell a name in lower case, and leaves out the connection's own namespace.
+        let mut planned = BTreeMap::new();
+        let spellings: [fn(&Table) -> String; 3] =
+            [|it| it.name.to_lowercase(), |it| it.name.clone(), |it| it.full_name().to_string()];
+        for spell in spellings {
+            planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
+        }
+        let subject = |(label, statements): (&str, Vec<usize>)| {
+            let has =
+                |effect| statements.iter().any(|at| Effect::of(&plan.statements[*at]) == effect);
+            if has(Effect::Drop) {
+                let (namespace, name) = label
+                    .split_once('.')
+                    .map_or((None, label), |(namespace, name)| (Some(namespace.to_owned()), name));
+                return Some(Self {
+                    stored: TableName { namespace, name: name.to_owned() },
+                    planned: None,
+                    statements,
+                });
+            }
+            let table = *planned.get(label).filter(|_| !has(Effect::Create))?;
+            let former = super::usage::former_name(table).filter(|_| has(Effect::Rename));
+            Some(Self {
+                stored: former.unwrap_or_else(|| table.full_name()),
+                planned: Some(table.clone()),
+                statements,
+            })
+        };
+        groups.into_iter().filter_map(subject).collect()
+    }
+
+    /// Returns the test for the objects that a change breaks, or `None` if it can break none.
+    fn breakage<'a>(&'a self, change: &'a Change, kind: Kind) -> Option<Breaks<'a>> {
+        let table = &*self.stored.name;
+        let columns = || self.planned.iter().flat_map(|table| &table.columns);
+        let by_position = move |object: &Attachment| object.inserts(table).contains(&None);
+        Some(match (Object::of(change), change.sign, former_name(change)) {
+            _ if kind.checks_unmanaged() => return None,
+            (Object::Table, Sign::Remove, _) => {
+                Box::new(|object| object.tie == Tie::Code && !object.is_grant())
+            }
+            (Object::Table, _, Some(_)) => {
+                Box::new(move |object| object.is_code() && object.uses(table))
+            }
+            (Object::Column(new), _, Some(old)) if kind.case().key(new) != kind.case().key(old) => {
+                Box::new(move |object| object.uses(old) && !object.follows_renames(kind))
+            }
+            (Object::Column(name), Sign::Remove, _) => Box::new(move |object| {
+                object.is_code() && object.uses(name)
+                    || by_position(object)
+                    || object.copies_rows(table)
+            }),
+            (Object::Column(name), Sign::Add, _) => Box::new(move |object| {
+                let needs_value =
+                    columns().any(|column| column.name == name && is_required(column));
+                let fails = |list: &Option<Vec<&str>>| match list {
+                    Some(list) => needs_value && !list.iter().any(|other| same_name(other, name)),
+                    None => needs_value || kind.inserts_whole_rows(),
+                };
+                object.copies_rows(table) || object.inserts(table).iter().any(fails)
+            }),
+            (Object::Column(_), ..) if is_move(change) => {
+                Box::new(move |object| by_position(object) || object.copies_rows(table))
+            }
+            (Object::Column(name), ..)
+                if change.reason.contains("NOT NULL")
+                    && columns().any(|column| column.name == name && is_required(column)) =>
+            {
+                Box::new(move |object| {
+                    let former = columns()
+                        .find(|column| column.name == name)
+                        .and_then(|column| column.renamed_from.as_deref());
+                    let is_set = |other: &&str| same_name(other, name) || Some(*other) == former;
+                    object.inserts(table).iter().flatten().any(|list| !list.iter().any(is_set))
+                })
+            }
+            (Object::Index(name), Sign::Remove, _) | (Object::Index(_), _, Some(name)) => {
+                Box::new(move |object| object.hints(name))
+            }
+            _ => return None,
+        })
+    }
+}
+
+type Breaks<'a> = Box<dyn Fn(&Attachment) -> bool + 'a>;
+
+impl Release {
+    /// Adds a refusal to each statement that would break or fire an object.
+    pub(super) async fn refuse_breakage(
+        &self,
+        connection: &mut Connection,
+        pass: &mut Pass,
+        subjects: &[Subject],
+    ) -> Result<(), Error> {
+        let kind = connection.kind();
+        let mut found = Vec::new();
+        let mut loses_names = false;
+        for subject in subjects {
+            let changes =
+                subject.statements.iter().flat_map(|at| &pass.plan.statements[*at].changes);
+            let risky =
+                Vec::from_iter(changes.filter(|change| subject.breakage(change, kind).is_some()));
+            loses_names |= risky.iter().any(|change| change.sign != Sign::Add);
+            found.push(match risky.is_empty() {
+                true => Vec::new(),
+                false => self.attachments(connection, &pass.survey, subject).await?,
+            });
+        }
+        // The triggers of a dropped table go with it.
+        let dropped = subjects.iter().zip(&found).filter(|(subject, _)| subject.planned.is_none());
+        let own = dropped.flat_map(|(_, objects)| objects).filter(|object| object.tie != Tie::Code);
+        let gone = BTreeSet::from_iter(own.map(|object| &object.title));
+        for (subject, objects) in subjects.iter().zip(&found) {
+            for &at in &subject.statements {
+                let Statement { sql, changes, .. } = &mut pass.plan.statements[at];
+                for change in changes.clone() {
+                    let mut titles =
+                        Box::pin(self.quoting(connection, &pass.survey, subject, &change)).await?;
+                    if let Object::Column(name) = Object::of(&change)
+                        && sql.starts_with("UPDATE")
+                    {
+                        titles.extend(self.fired(connection, &subject.stored, name).await?);
+                    }
+                    if sql.starts_with("UPDATE")
+                        && !self.ignores_mentions
+                        && lacks(connection, "TRIGGER", &subject.stored.name).await
+                    {
+                        titles.insert("any trigger, which only the right TRIGGER shows".to_owned());
+                    }
+                    if let Some(breaks) = subject.breakage(&change, kind) {
+                        let broken = objects
+                            .iter()
+                            .filter(|object| breaks(object) && !gone.contains(&object.title));
+                        titles.extend(broken.map(|object| object.title.clone()));
+                    }
+                    if let count @ 1.. = titles.len() as u64 {
+                        let what = mentions(&Vec::from_iter(titles));
+                        if changes.iter().any(|other| {
+                            other.object == change.object
+                                && other.at_stake.as_ref().is_some_and(|stake| stake.what == what)
+                        }) {
+                            continue;
+                        }
+                        let at_stake = Some(AtStake {
+                            query: format!("SELECT {count}"),
+                            what,
+                            rows: Some(count),
+                        });
+                        changes.push(Change {
+                            risk: Risk::MayFail,
+                            allow: None,
+                            at_stake,
+                            ..change
+                        });
+                    }
+                }
+            }
+        }
+        if (loses_names || !pass.survey.has_only_statements()) && !self.ignores_mentions {
+            pass.survey.notes.extend(blindness(connection).await);
+        }
+        Ok(())
+    }
+
+    async fn attachments(
+        &self,
+        connection: &mut Connection,
+        Survey { facts, .. }: &Survey,
+        subject: &Subject,
+    ) -> Result<Vec<Attachment>, Error> {
+        if let Some(known) = facts.attachments.get(&subject.stored) {
+            return Ok(known.clone());
+        }
+        let mut aliases = facts.records.links.iter().filter(|link| link.is_alias());
+        let alias =
+            aliases.find(|link| link.table == subject.stored.to_string()).map(|link| &link.target);
+        let next_name = alias.or(subject.planned.as_ref().map(|table| &table.name));
+        let mut found = attachment::read(
+            connection,
+            &subject.stored,
+            next_name.unwrap_or(&subject.stored.name),
+        )
+        .await?;
+        found.retain(|object| !(self.ignores_mentions && object.is_code()));
+        Ok(found)
+    }
+
+    /// Returns the titles of the objects that name a variant which a change renames or removes.
+    async fn quoting(
+        &self,
+        connection: &mut Connection,
+        survey: &Survey,
+        subject: &Subject,
+        change: &Change,
+    ) -> Result<BTreeSet<String>, Error> {
+        let (kind, mut titles) = (connection.kind(), BTreeSet::new());
+        let Some(planned) =
+            subject.planned.as_ref().filter(|_| change.sign != Sign::Add && !self.ignores_mentions)
+        else {
+            return Ok(titles);
+        };
+        for column in &planned.columns {
+            let Capacity::Labels(kept) = kind.capacity(planned, column) else { continue };
+            match Object::of(change) {
+                Object::Column(name) if name == column.name => {}
+                Object::Other(_) if kind.has_named_enums() => {}
+                _ => continue,
+            }
+            let described = describe(connection, &[(subject, planned)]).await?;
+            let Some(actual) =
+                described.iter().find(|table| same_name(&table.name, &subject.stored.name))
+            else {
+                continue;
+            };
+            let stored = actual
+                .column(&column.name)
+                .or_else(|| actual.column(column.renamed_from.as_ref()?));
+            let Some(Capacity::Labels(mut lost)) =
+                stored.map(|stored| kind.capacity(actual, stored))
+            else {
+                continue;
+            };
+            lost.retain(|label| !kept.contains(label));
+            // The rows get their new labels while the old checks hold.
+            for (old, _) in column
+                .pending_labels(&lost)
+                .into_iter()
+                .filter(|_| !kind.checks_unmanaged() && !kind.has_named_enums())
+            {
+                let checks = actual
+                    .checks
+                    .iter()
+                    .filter(|check| check.expression.contains(&format!("'{old}'")));
+                titles.extend(checks.map(|check| {
+                    format!("the check `{}`", check.name.as_ref().unwrap_or(&check.expression))
+                }));
+            }
+            let sharing = survey.bridge.tables.iter().filter(|table| {
+                kind.has_named_enums() && table.columns.iter().any(|other| other.ty == column.ty)
+            });
+            let tables =
+                BTreeSet::from_iter(sharing.map(Table::full_name).chain([subject.stored.clone()]));
+            for table in &tables {
+                let mut objects = attachment::read(connection, table, &table.name).await?;
+                objects.retain(|object| {
+                    object.tie != Tie::Row && lost.iter().any(|label| object.quotes(label))
+                });
+                titles.extend(objects.into_iter().map(|object| object.title));
+            }
+        }
+        Ok(titles)
+    }
+
+    /// Returns the titles of the triggers that an update of a column runs, unless they know about backfills.
+    async fn fired(
+        &self,
+        connection: &mut Connection,
+        table: &TableName,
+        column: &str,
+    ) -> Result<BTreeSet<String>, Error> {
+        let query = connection.dialect().triggers(table);
+        let rows = connection.query(&format!("reading the triggers of `{table}`"), &query).await?;
+        let fired = rows.into_iter().filter_map(|row| {
+            let [name, definition] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
+            let is_aware = definition.to_lowercase().replace('.', "_").contains("doudou_backfill");
+            (!self.ignores_mentions && !is_aware && fires(&name, &definition, column))
+                .then(|| format!("the trigger `{name}`"))
+        });
+        Ok(fired.collect())
+    }
+
+    /// Refuses each backfill that would run a trigger which doesn't know about backfills.
+    pub(super) async fn refuse_firing(
+        &self,
+        connection: &mut Connection,
+        survey: &mut Survey,
+    ) -> Result<(), Error> {
+        let dialect = connection.dialect();
+        for task in survey.bridge.tasks.clone() {
+            let planned = survey
+                .bridge
+                .table(&task.table)
+                .filter(|_| matches!(task.action, Action::Copy | Action::Fill(_)));
+            let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
+                continue;
+            };
+            let (table, column) = (actual.full_name(), &task.link.target);
+            let triggers = self.fired(connection, &table, column).await?;
+            let problem = if !triggers.is_empty() {
+                format!(
+                    "{} would run for every row; {}",
+                    Vec::from_iter(triggers).join(" and "),
+                    dialect.skip_backfill()
+                )
+            } else if task.link.is_fill()
+                && !self.ignores_mentions
+                && lacks(connection, "TRIGGER", &table.name).await
+            {
+                "it may fire triggers that the account can't see; grant it TRIGGER".to_owned()
+            } else {
+                continue;
+            };
+            let has_values = task.link.is_fill() && actual.column(column).is_some();
+            let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
+            let any_row =
+                format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));
+            if !connection.query("counting rows", &any_row).await?.is_empty() {
+                let verdict = Verdict::refused(format!(
+                    "{problem}, or let it run with `doudou ddl sync --ignore-mentions`"
+                ));
+                survey.bridge.note(actual, format!("backfill `{column}`"), verdict);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns a warning if the catalogue hides triggers or views from the account.
+async fn blindness(connection: &mut Connection) -> Option<String> {
+    let mut missing = Vec::new();
+    for right in ["TRIGGER", "SHOW VIEW"] {
+        missing.extend(lacks(connection, right, "*").await.then_some(right));
+    }
+    (!missing.is_empty()).then(|| {
+        format!(
+            "this sync may break or fire triggers and views that the account can't see; \
+             grant it {}",
+            missing.join(" and ")
+        )
+    })
+}
+
+/// Whether the account is known to lack a right on a table of the connection's database.
+async fn lacks(connection: &mut Connection, right: &str, table: &str) -> bool {
+    let Some(query) = connection.dialect().grants() else { return false };
+    let Ok(rows) = connection.query("reading the grants", query).await else { return false };
+    let own = connection.database();
+    let gives = |line: &String| {
+        let (rights, place) = line.split_once(" TO ")?.0.split_once(" ON ")?;
+        let place = place.replace(['`', '\\'], "");
+        let (database, name) = place.split_once('.')?;
+        let is_own = match database.split_once(['%', '*']) {
+            Some((start, end)) => own.starts_with(start) && own.ends_with(end),
+            None => same_name(own, database),
+        };
+        Some(
+            is_own
+                && ["*", table].contains(&name)
+                && (rights.contains(right) || rights.contains("ALL PRIVILEGES")),
+        )
+    };
+    !rows.iter().flatten().flatten().any(|line| gives(line) == Some(true))
+}
+
+/// Describes existing tables in the terms of their planned forms.
+pub(super) async fn describe(
+    connection: &mut Connection,
+    tables: &[(&Subject, &Table)],
+) -> Result<Vec<Table>, Error> {
+    let named = Vec::from_iter(tables.iter().map(|(subject, planned)| Table {
+        name: subject.stored.name.clone(),
+        ..without_history(planned)
+    }));
+    let warnings = connection.take_warnings();
+    let described = connection.describe_like(&named, NO_TABLES).await?.tables;
+    connection.set_warnings(warnings);
+    Ok(described)
+}

@@ -50,6 +50,7 @@ pub use body::Body;
 pub use body::base64::{self, Base64};
 pub use body::download::Download;
 pub use body::events::{EventStream, StreamError};
+pub use body::http_date::HttpDate;
 pub use body::maybe::{Maybe, patch};
 pub use body::upload::Upload;
 #[cfg(feature = "garde")]

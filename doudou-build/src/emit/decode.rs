@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use doudou_text::is_alike;
+
 use super::code::{Code, lines};
+use super::fields::{Table, is_opaque};
 use super::{fresh, push_deprecation, request, rules};
 use crate::model::names::unique;
-use crate::model::{Method, Param, Place, Service, Type, TypeKind, Wrapper};
+use crate::model::{Method, Param, Place, Scheme, Service, Type, Wrapper};
 
 /// Returns the parameters that are not parts of a multipart form.
 fn head(method: &Method) -> Vec<&Param> {
@@ -61,16 +64,18 @@ pub(super) fn push_bindings(
         let pairs = pairs.filter(|(param, _)| (param.place == Place::Part) == in_form);
         tuple(pairs.map(|(_, variable)| &**variable))
     };
+    let pairs_table = Table::of_pairs(service, method).path();
+    let parts_table = Table::of_parts(service, method).path();
+    let expected =
+        format!("&{pairs_table}, parts, ::std::mem::take(body), &[{}]", parts(service, &form));
     let shared = method.params.iter().find(|param| param.takes_parts());
     if let Some(body) = shared {
-        let (parts, shape) = (parts(service, &form), super::shapes::of_form(service, body));
+        let shape = super::shapes::of_form(service, body);
         let limit = body.limit.map_or("u64::MAX".to_owned(), |bytes| bytes.to_string());
-        let arguments =
-            format!("&parts.headers, ::std::mem::take(body), &[{parts}], {shape}, {limit}");
-        let form = if form.is_empty() { "_" } else { "form" };
+        let form = if form.is_empty() { "form" } else { "mut form" };
         lines!(
             code,
-            "let (bytes, {form}) = ::doudou_rt::codec::body_or_parts({arguments}).await?;"
+            "let (bytes, {form}) = {parts_table}.body_or_parts({expected}, {shape}, {limit}).await?;"
         );
     }
     if let Some(value) = inline(service, method) {
@@ -81,23 +86,41 @@ pub(super) fn push_bindings(
             arguments.push("parts".to_owned());
         }
         arguments.extend((0..method.path.params().count()).map(|i| format!("captures[{i}]")));
+        let has_form = head.iter().any(|param| is_form(param));
         if head.iter().any(|param| is_body(param)) {
-            arguments.push("bytes".to_owned());
+            arguments.push(if has_form { "&bytes" } else { "bytes" }.to_owned());
         }
         arguments.extend(method.reads_message(service).then(|| "rpc".to_owned()));
-        lines!(code, "let {} = decode_{name}({})?;", pattern(false), arguments.join(", "));
+        let mut call = format!("decode_{name}({})", arguments.join(", "));
+        let is_named = |param: &&Param| {
+            matches!(param.place, Place::Query | Place::QueryFields | Place::Cookie)
+        };
+        if has_form || head.iter().any(is_named) {
+            let bytes = if has_form { "&bytes" } else { "&[]" };
+            let form = if shared.is_some() { "Some(&form)" } else { "None" };
+            call += &format!(
+                ".map_err(|error| {{\n{pairs_table}.as_sent(error, parts, {bytes}, {form})\n}})"
+            );
+        }
+        lines!(code, "let {} = {call}?;", pattern(false));
     }
     if !form.is_empty() {
-        let parts = parts(service, &form);
-        let arguments = format!("&parts.headers, ::std::mem::take(body), &[{parts}]");
-        let read =
-            if form.iter().any(|it| it.is_multipart) { "optional_multipart" } else { "multipart" };
         if shared.is_none() {
-            lines!(code, "let form = ::doudou_rt::codec::{read}({arguments}).await?;");
+            let is_optional = form.iter().any(|param| param.is_multipart);
+            lines!(
+                code,
+                "let mut form = {parts_table}.multipart({expected}, {is_optional}).await?;"
+            );
         }
-        lines!(code, "let {} = multipart_{name}(form)?;", pattern(true));
+        lines!(code, "let {} = multipart_{name}(&mut form).map_err(|error| {{", pattern(true));
+        lines!(code, "{parts_table}.as_sent(error, parts, &[], Some(&form))\n}})?;");
     }
     variables
+}
+
+/// Whether a parameter may come from a form. Its bytes are then kept, for the names in errors.
+fn is_form(param: &Param) -> bool {
+    param.place == Place::Form || param.converts_form()
 }
 
 fn is_body(param: &Param) -> bool {
@@ -162,16 +185,15 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
         arguments.push(format!("{}: &str", param.map_or("_", |param| &*param.ident)));
     }
     if params.iter().any(|param| is_body(param)) {
-        arguments.push(format!("{}: ::doudou_rt::codec::Bytes", names.bytes));
+        let borrow = if params.iter().any(|param| is_form(param)) { "&" } else { "" };
+        arguments.push(format!("{}: {borrow}::doudou_rt::codec::Bytes", names.bytes));
     }
     if method.reads_message(service) {
         arguments.push(format!("{}: ::doudou_rt::grpc::Call", names.rpc));
     }
     push_signature(service, method, "decode", &arguments, params, code);
-    let (pairs, single): (Vec<&Param>, Vec<&Param>) =
-        params.iter().partition(|param| matches!(param.place, Place::Query | Place::Form));
-    single.iter().for_each(|param| push_single(service, method, param, &names, code));
-    push_pairs(service, &pairs, &names, code);
+    params.iter().for_each(|param| push_single(service, method, param, &names, code));
+    push_pairs(service, &Table::of_pairs(service, method), &names, code);
     push_end(service, method, params, code);
 }
 
@@ -179,8 +201,7 @@ fn push_head(service: &Service, method: &Method, params: &[&Param], code: &mut C
 struct Locals {
     parts: String,
     bytes: String,
-    key: String,
-    value: String,
+    sent: String,
     rpc: String,
 }
 
@@ -190,8 +211,7 @@ impl Locals {
         Self {
             parts: fresh("parts"),
             bytes: fresh("bytes"),
-            key: fresh("key"),
-            value: fresh("value"),
+            sent: fresh("sent"),
             rpc: fresh("rpc"),
         }
     }
@@ -203,18 +223,12 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
     let Locals { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => request::decode_path(service, method, param, ident),
-        Place::QueryFields
-            if let Some(fields) = super::shapes::of_flattened(service, &param.ty.ty) =>
-        {
-            format!("::doudou_rt::codec::query_flattened({parts}.uri.query(), {fields})?")
+        Place::QueryFields if is_opaque(service, param) => {
+            format!("::doudou_rt::codec::query({parts}.uri.query())?")
         }
-        Place::QueryFields => match foreign_keys(service, param) {
-            keys if keys.is_empty() => format!("::doudou_rt::codec::query({parts}.uri.query())?"),
-            keys => format!("::doudou_rt::codec::query_without({parts}.uri.query(), &{keys:?})?"),
-        },
         Place::Body | Place::Text | Place::Bytes => {
             let rpc = method.reads_message(service).then_some(&*names.rpc);
-            return request::push_body_decoder(service, param, [parts, bytes], rpc, code);
+            return request::push_body_decoder(service, method, param, [parts, bytes], rpc, code);
         }
         Place::Header => {
             let read = if is_list(param) { "headers" } else { "header" };
@@ -224,63 +238,60 @@ fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals
                 &format!("::doudou_rt::codec::{read}(&{parts}.headers, {wire:?})?"),
             )
         }
-        Place::Cookie => decoded(
-            service,
-            param,
-            &format!("::doudou_rt::codec::cookie(&{parts}.headers, {wire:?})?"),
-        ),
-        Place::Query | Place::Form | Place::Part => return,
+        Place::Cookie => {
+            let read = if has_twin(method, param) { "cookie" } else { "cookie_alike" };
+            decoded(
+                service,
+                param,
+                &format!("::doudou_rt::codec::{read}(&{parts}.headers, {wire:?})?"),
+            )
+        }
+        Place::Query | Place::QueryFields | Place::Form | Place::Part => return,
     };
     lines!(code, "let {ident}: {rust} = {text};");
 }
 
-/// Returns the names of the service's API keys in the query that a struct would reject as unknown.
-/// A client may send its key to any method.
-fn foreign_keys<'a>(service: &'a Service, param: &Param) -> Vec<&'a str> {
-    let Type::Named(id) = param.ty.ty else { return Vec::new() };
-    match &service.type_def(id).kind {
-        TypeKind::Struct(own) if own.closed => {
-            let is_own = |key: &str| {
-                own.fields.iter().any(|it| it.wire == key || it.aliases.iter().any(|it| it == key))
-            };
-            service.query_keys().iter().map(String::as_str).filter(|key| !is_own(key)).collect()
-        }
-        _ => Vec::new(),
-    }
+/// Whether another cookie of the method is named like this one, so that both must be exact.
+fn has_twin(method: &Method, cookie: &Param) -> bool {
+    let keys = method.security.iter().filter_map(|scheme| match scheme {
+        Scheme::ApiKey { place: "cookie", name } => Some(name),
+        _ => None,
+    });
+    let mut names = method.params_in(Place::Cookie).map(|param| &param.wire).chain(keys);
+    names.any(|name| *name != cookie.wire && is_alike(name, &cookie.wire))
 }
 
 /// Decodes the parameters that are keys of the query or of a form, in one pass.
-fn push_pairs(service: &Service, params: &[&Param], names: &Locals, code: &mut Code) {
-    if params.is_empty() {
-        return;
-    }
-    let Locals { parts, bytes, key, value, .. } = names;
-    let mut pairs = format!("::doudou_rt::codec::query_fields({parts}.uri.query())");
-    if params.iter().any(|param| param.place == Place::Form) {
-        pairs.push_str(&format!(".chain(::doudou_rt::codec::form_fields(&{bytes}))"));
-    }
-    for param in params {
-        let empty = if is_list(param) { "::std::vec::Vec::new()" } else { "None" };
-        lines!(code, "let mut {} = {empty};", param.ident);
-    }
-    lines!(code, "for ({key}, {value}) in {pairs} {{");
-    let keep = |param: &Param| match is_list(param) {
-        true => format!("{}.push({value}.decode(&{key})?)", param.ident),
-        false => format!("{} = Some({value}.decode(&{key})?)", param.ident),
-    };
-    if let [param] = params {
-        lines!(code, "if {key} == {:?} {{\n{};\n}}", param.wire, keep(param));
-    } else {
-        lines!(code, "match &*{key} {{");
-        for param in params {
-            lines!(code, "{:?} => {},", param.wire, keep(param));
-        }
-        code.push("_ => {}\n}");
-    }
-    code.push("}");
-    for param in params {
-        let (ident, rust) = (&param.ident, &param.ty.rust);
-        lines!(code, "let {ident}: {rust} = {};", decoded(service, param, ident));
+fn push_pairs(service: &Service, table: &Table<'_>, names: &Locals, code: &mut Code) {
+    let Some((_, last)) = table.params.last() else { return };
+    let Locals { parts, bytes, sent, .. } = names;
+    let has_form = table.params.iter().any(|(param, _)| param.place == Place::Form);
+    let path = table.path();
+    lines!(code, "let mut {sent} = ::doudou_rt::codec::Slot::all::<{}>();", last.end);
+    lines!(
+        code,
+        "{path}.read({parts}.uri.query(), {}, &mut {sent})?;",
+        if has_form { bytes } else { "&[]" }
+    );
+    for (param, slots) in &table.params {
+        let slot = format!("{sent}[{}]", slots.start);
+        let value = if param.place == Place::QueryFields {
+            let flattens =
+                service.fields_of(&param.ty.ty).into_iter().flatten().any(|field| field.flatten);
+            format!("{path}.structure(&{sent}, {slots:?}, {flattens})?")
+        } else if is_list(param) {
+            let list = decoded(service, param, &format!("{slot}.list()"));
+            match param.ty.ty {
+                Type::Option(_) if param.default.is_some() => format!("Some({list})"),
+                Type::Option(_) => {
+                    format!("if {slot}.is_absent() {{ None }} else {{ Some({list}) }}")
+                }
+                _ => list,
+            }
+        } else {
+            decoded(service, param, &format!("{slot}.last()"))
+        };
+        lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
     }
 }
 
@@ -298,16 +309,7 @@ fn decoded(service: &Service, param: &Param, text: &str) -> String {
     let wire = &param.wire;
     let strings = request::strings(param, text);
     let (wrapper, unwrap) = request::union_wrapper(service, param);
-    let value = format!(
-        "::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {strings})?{unwrap}{collect}"
-    );
-    match param.ty.ty {
-        Type::Option(_) if is_list(param) && param.default.is_some() => format!("Some({value})"),
-        Type::Option(_) if is_list(param) => {
-            format!("if {text}.is_empty() {{ None }} else {{ Some({value}) }}")
-        }
-        _ => value,
-    }
+    format!("::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {strings})?{unwrap}{collect}")
 }
 
 fn is_list(param: &Param) -> bool {
@@ -351,7 +353,7 @@ fn form_part(service: &Service, param: &Param) -> FormPart {
 
 fn push_form(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {
     let form = fresh("form", &method.params);
-    let arguments = [format!("mut {form}: ::doudou_rt::codec::Multipart")];
+    let arguments = [format!("{form}: &mut ::doudou_rt::codec::Multipart")];
     push_signature(service, method, "multipart", &arguments, params, code);
     for param in params {
         let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);

@@ -9,6 +9,7 @@ pub(crate) mod code;
 mod decode;
 mod envelope;
 mod errors;
+mod fields;
 pub(crate) mod frame;
 mod idempotency;
 mod mock;

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::code::{Code, lines};
-use super::shapes::{of_form, read_body};
+use super::fields::{Table, is_opaque};
+use super::shapes::{self, of_form, read_body};
 use crate::model::{Method, Param, Piece, Place, Service, Type};
 
 const CODEC: &str = "::doudou_rt::codec";
@@ -32,7 +33,11 @@ pub(super) fn union_wrapper(service: &Service, param: &Param) -> (&'static str, 
 /// Applies a parameter's separator and default to the expression for its received strings.
 pub(super) fn strings(param: &Param, received: &str) -> String {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    // Such a list is `None` if it is absent, and empty after a blank input.
+    let is_slot = matches!(param.place, Place::Query | Place::Form)
+        && matches!(param.ty.ty.without_option(), Type::List(..));
     match (&param.default, param.separator) {
+        (None, None) if is_slot => format!("{received}.unwrap_or_default()"),
         (None, None) => received.to_owned(),
         (Some(value), _) if !value.is_array() => {
             format!("{received}.or(Some({:?}.into()))", text(value))
@@ -40,7 +45,8 @@ pub(super) fn strings(param: &Param, received: &str) -> String {
         (default, separator) => {
             let items = default.iter().filter_map(Value::as_array).flatten();
             let default: Vec<String> = items.map(text).collect();
-            format!("{CODEC}::items({received}, {separator:?}, &{default:?})")
+            let function = if is_slot { "sent_items" } else { "items" };
+            format!("{CODEC}::{function}({received}, {separator:?}, &{default:?})")
         }
     }
 }
@@ -49,6 +55,7 @@ pub(super) fn strings(param: &Param, received: &str) -> String {
 /// of the gRPC call, if they may be its message.
 pub(super) fn push_body_decoder(
     service: &Service,
+    method: &Method,
     param: &Param,
     [parts, bytes]: [&str; 2],
     rpc: Option<&str>,
@@ -63,9 +70,23 @@ pub(super) fn push_body_decoder(
         let condition =
             if param.is_form_only() { format!("{bytes}.is_empty() || {is_form}") } else { is_form };
         let json = format!("{CODEC}::form_as_json(&{bytes}, {})?", of_form(service, param));
-        lines!(code, "let {bytes} = if {condition} {{\n{json}\n}} else {{\n{bytes}\n}};");
+        lines!(code, "let {bytes} = if {condition} {{\n{json}\n}} else {{\n{bytes}.clone()\n}};");
     }
+    let ty = &param.ty.ty;
+    let table = Table::of_pairs(service, method);
+    let is_struct = service.fields_of(ty.without_option()).is_some() && !is_opaque(service, param);
     let value = match param.place {
+        Place::Body
+            if is_struct && !table.params.is_empty() && shapes::of(service, ty).is_none() =>
+        {
+            let shape = shapes::checked(service, ty)
+                .map_or("None".to_owned(), |shape| format!("Some({shape})"));
+            format!(
+                "{}.beside_json({parts}, &{bytes}, {shape}, &{:?})?",
+                table.path(),
+                table.lookalikes(param)
+            )
+        }
         Place::Body => read_body(service, &param.ty.ty, bytes),
         Place::Text => format!("{CODEC}::from_text({bytes})?"),
         _ if *param.ty.ty.without_option() == Type::Bytes => bytes.to_owned(),

@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
+use super::fields::{self, Table};
 use super::{Products, decode, envelope, idempotency, replies, survey, wire_names};
 use crate::model::names::unique;
 use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
@@ -43,6 +44,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     server.push_type(products, code);
     server.push_service(products, code);
     push_body_kinds(service, code);
+    fields::emit(service, code);
     super::rules::with_garde(service, code, |code| {
         wire_names::emit(service, code);
         survey::emit(service, code);
@@ -361,7 +363,9 @@ impl<'a> Server<'a> {
         if *service.deprecated.get_or_init(|| service.is_deprecated()) {
             code.push("#[allow(deprecated)]");
         }
-        let reads = methods.iter().any(|method| takes_body(method) || is_multipart(method));
+        let reads = methods
+            .iter()
+            .any(|method| takes_body(method) || is_multipart(method) || has_query(service, method));
         let (before, after) = match service.invalid_status {
             400 => (String::new(), ""),
             status => (format!("::doudou_rt::codec::with_invalid_status({status}, "), ")"),
@@ -390,6 +394,7 @@ impl<'a> Server<'a> {
             lines!(code, "LOOKUP.operation(route, parts)?;\n{NOT_FOUND}");
         } else {
             self.push_admission(methods, code);
+            self.push_unread_body(number * GROUP, methods, code);
             self.push_match(number * GROUP, methods, code);
         }
         lines!(code, "}}){after}\n}}");
@@ -444,6 +449,28 @@ impl<'a> Server<'a> {
             lines!(
                 code,
                 "let bytes = ::doudou_rt::codec::read({kind}, &parts.headers, body).await?;"
+            );
+        }
+    }
+
+    /// Emits the check of a body that is sent to a method with only query parameters.
+    fn push_unread_body(&self, first: usize, methods: &[Method], code: &mut Code) {
+        let mut arms = String::new();
+        for (method, operation) in methods.iter().zip(&self.operations[first..]) {
+            if !takes_body(method) && !is_multipart(method) && has_query(self.service, method) {
+                let table = Table::of_pairs(self.service, method).path();
+                arms += &format!("operation::{operation} => Some(&{table}),\n");
+            }
+        }
+        if !arms.is_empty() {
+            lines!(
+                code,
+                "let in_query = match operation {{
+                    {arms}_ => None,
+                }};
+                if let Some(check) = ::doudou_rt::codec::unread_body(in_query, parts, body) {{
+                    check.await?;
+                }}"
             );
         }
     }
@@ -557,6 +584,10 @@ impl<'a> Server<'a> {
         }
         idempotency::run(&call, &response)
     }
+}
+
+fn has_query(service: &Service, method: &Method) -> bool {
+    !Table::of_pairs(service, method).params.is_empty()
 }
 
 fn is_multipart(method: &Method) -> bool {

@@ -1,8 +1,5 @@
 //! Writes the type descriptions for the runtime's work limit and for its check of requests
 //! (`doudou_rt::codec::Shape`).
-//!
-//! A flattened query needs the types of its fields too, because serde buffers them without a type
-//! hint.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +7,7 @@ use super::code::{Code, lines};
 use crate::model::buffering::needs_check;
 use crate::model::{
     Data, Enum, ErrorVariant, Field, Fields, Integer, Method, Param, Place, Reply, Service,
-    Tagging, Type, TypeKind, TypeRef, flat_fields,
+    Tagging, Type, TypeKind, TypeRef, Variant,
 };
 
 /// Returns an expression for the shape of a type, if decoding the type needs the work limit.
@@ -21,7 +18,7 @@ pub(super) fn of(service: &Service, ty: &Type) -> Option<String> {
 }
 
 /// Returns an expression for the shape of a type, if requests are checked against it.
-fn checked(service: &Service, ty: &Type) -> Option<String> {
+pub(super) fn checked(service: &Service, ty: &Type) -> Option<String> {
     needs_check(ty, &service.checked_types).then(|| format!("&json_shapes::{}", name(service, ty)))
 }
 
@@ -30,33 +27,36 @@ pub(super) fn of_form(service: &Service, param: &Param) -> String {
     format!("&json_shapes::{}", name(service, &param.ty.ty))
 }
 
-/// Returns the names and shapes of the fields of a query struct, if it flattens another struct.
-pub(super) fn of_flattened(service: &Service, ty: &Type) -> Option<String> {
-    service.fields_of(ty)?.iter().find(|field| field.flatten)?;
-    let fields = flat_fields(ty, &service.types).into_iter().filter(|field| !field.read_only);
-    let members =
-        fields.map(|field| member(&field.wire, &field.aliases, &of_text(service, &field.ty.ty)));
-    Some(slice(&Vec::from_iter(members)))
-}
-
 /// Returns an expression for the shape that the text of a parameter is converted to.
-fn of_text(service: &Service, ty: &Type) -> String {
+pub(super) fn of_text(service: &Service, ty: &Type) -> String {
+    let takes_blank = |variant: &Variant| match &variant.data {
+        Data::Value(value) => of_text(service, &value.ty) == "&Shape::Text",
+        _ => {
+            variant.other || variant.wire.is_empty() || variant.aliases.iter().any(String::is_empty)
+        }
+    };
     let shape = match ty.without_option() {
         Type::Named(id) => match &service.type_def(*id).kind {
             TypeKind::Newtype(inner, _) => return of_text(service, &inner.ty),
             TypeKind::Enum(Enum { repr: Some(bounds), .. }) => integer(*bounds),
+            TypeKind::Enum(item) if !item.variants.iter().any(takes_blank) => {
+                "Shape::Formatted".to_owned()
+            }
             _ => "Shape::Text".to_owned(),
         },
         Type::List(item, _) => format!("Shape::List({})", of_text(service, item)),
-        Type::Integer(bounds) => integer(*bounds),
+        Type::Integer(bounds) => integer(Integer { bits: bounds.bits.min(64), ..*bounds }),
         Type::Extern(ty) if ty.kind == Some("integer") => {
             "Shape::Integer(i64::MIN, u64::MAX)".into()
         }
         Type::Extern(ty) if ty.kind == Some("number") => "Shape::Double".to_owned(),
         Type::Extern(ty) if ty.kind == Some("boolean") => "Shape::Bool".to_owned(),
+        Type::Extern(ty) if matches!(ty.format.as_deref(), Some("date" | "date-time" | "uuid")) => {
+            "Shape::Formatted".to_owned()
+        }
         ty => format!("Shape::{}", simple(service, ty)),
     };
-    format!("&::doudou_rt::codec::{shape}")
+    format!("&{shape}")
 }
 
 /// Returns the call that decodes the request body `bytes`.
@@ -153,6 +153,7 @@ fn name(service: &Service, ty: &Type) -> String {
             format!("{prefix}{}{bits}", if *signed { "I" } else { "U" })
         }
         _ if ty.is_built_in("Duration") => "DURATION".to_owned(),
+        Type::Extern(own) if simple(service, ty).contains('(') => own.name.to_ascii_uppercase(),
         _ => simple(service, ty).to_ascii_uppercase(),
     }
 }
@@ -163,8 +164,24 @@ fn simple(service: &Service, ty: &Type) -> &'static str {
         Type::Bool => "Bool",
         Type::Float(32) => "Float",
         Type::Float(_) => "Double",
-        Type::Char | Type::String => "Text",
-        Type::Extern(ty) if ty.built_in && ty.kind == Some("string") => "Text",
+        Type::Char => "Formatted",
+        Type::String => "Text",
+        Type::Extern(ty)
+            if ty.built_in
+                && let Some(shape) = match &*ty.name {
+                    "Base64" => Some("Text"),
+                    "BigDecimal" => Some("Decimal(true)"),
+                    "Decimal" => Some("Decimal(false)"),
+                    "NaiveDateTime" => Some(r#"Time("0000-00-00T00:00:00")"#),
+                    "PlainDateTime" | "PrimitiveDateTime" => {
+                        Some(r#"Time("0000-00-00 00:00:00.0")"#)
+                    }
+                    "Time" => Some(r#"Time("00:00:00.0")"#),
+                    _ => (ty.kind == Some("string")).then_some("Formatted"),
+                } =>
+        {
+            shape
+        }
         _ if service.is_text(ty) => "Scalar",
         _ => "Any",
     }
@@ -307,11 +324,11 @@ impl<'s> ShapeWriter<'s> {
     }
 }
 
-fn member(name: &str, aliases: &[String], shape: &str) -> String {
+pub(super) fn member(name: &str, aliases: &[String], shape: &str) -> String {
     let names: Vec<&str> = [name].into_iter().chain(aliases.iter().map(String::as_str)).collect();
     format!("(&{names:?}, {shape})")
 }
 
-fn slice(items: &[String]) -> String {
+pub(super) fn slice(items: &[String]) -> String {
     if items.is_empty() { "&[]".to_owned() } else { format!("&[\n{},\n]", items.join(",\n")) }
 }

@@ -18,5 +18,5 @@ mod similar;
 mod units;
 pub mod yaml;
 
-pub use similar::closest;
+pub use similar::{closest, is_alike};
 pub use units::{binary_unit, parse_duration, parse_size};

@@ -39,3 +39,12 @@ fn distance(a: &[char], b: &[char]) -> usize {
     }
     rows[a.len()][b.len()]
 }
+
+/// Whether two names differ at most by ASCII letter case, `_`, `-` and brackets.
+pub fn is_alike(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(|name| {
+        let letters = name.bytes().filter(|byte| !matches!(byte, b'_' | b'-' | b'[' | b']'));
+        letters.map(|byte| byte.to_ascii_lowercase())
+    });
+    one.eq(other)
+}

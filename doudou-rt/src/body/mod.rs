@@ -8,6 +8,7 @@ pub(crate) mod download;
 mod error;
 pub(crate) mod events;
 pub(crate) mod file_name;
+pub(crate) mod http_date;
 mod incoming;
 pub(crate) mod maybe;
 pub(crate) mod media_type;

@@ -96,7 +96,12 @@ pub(crate) fn append(
                 &format!("has an item that is empty or contains `{separator}`"),
             ));
         }
-        form_urlencoded::Serializer::for_suffix(&mut *pairs, 0).append_pair(name, text);
+        let mut pairs = form_urlencoded::Serializer::for_suffix(&mut *pairs, 0);
+        // With `=`, an empty text would be a blank input, which stands for no value.
+        match text.is_empty() {
+            true => pairs.append_key_only(name),
+            false => pairs.append_pair(name, text),
+        };
     }
     Ok(())
 }

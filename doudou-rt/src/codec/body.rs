@@ -131,7 +131,7 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     json_reader(bytes).read()
 }
 
-fn json_reader(bytes: &[u8]) -> strict::Reader<'_, Rejection> {
+pub(super) fn json_reader(bytes: &[u8]) -> strict::Reader<'_, Rejection> {
     strict::Reader::new(bytes, |bytes, error, pointer| not_json(bytes, &error, &pointer))
 }
 
@@ -151,8 +151,11 @@ pub fn from_json_limited<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Re
 ///
 /// 400, with a JSON pointer, if the body is empty or isn't a `T`.
 pub fn from_json_checked<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Result<T, Rejection> {
-    let json = conform::check(bytes, shape);
-    from_json(&json.map_err(|(error, pointer)| not_json(bytes, &error, &pointer))?)
+    from_json(&conformed(bytes, shape)?)
+}
+
+pub(super) fn conformed<'j>(bytes: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Rejection> {
+    conform::check(bytes, shape).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
 
 /// Decodes an optional JSON body with `decode`. Returns `None` for an empty body, and for a `null`

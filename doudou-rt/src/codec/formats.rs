@@ -1,5 +1,6 @@
 //! Error messages for dates and other formatted strings.
 
+use super::decimal;
 use serde::de::{Error, Visitor};
 use std::any::type_name;
 use std::fmt;
@@ -39,11 +40,13 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for WithExample<V> {
 
     #[inline]
     fn visit_str<E: Error>(self, text: &str) -> Result<V::Value, E> {
+        decimal::check_for::<V, E>(text)?;
         self.0.visit_str(text).map_err(|error| explain(type_name::<V>(), text, error))
     }
 
     #[inline]
     fn visit_borrowed_str<E: Error>(self, text: &'de str) -> Result<V::Value, E> {
+        decimal::check_for::<V, E>(text)?;
         self.0.visit_borrowed_str(text).map_err(|error| explain(type_name::<V>(), text, error))
     }
 }

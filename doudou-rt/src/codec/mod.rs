@@ -11,10 +11,12 @@ pub(crate) mod arguments;
 mod authenticate;
 mod body;
 mod conform;
+mod decimal;
 mod declared;
 mod download;
 mod events;
 mod expiry;
+mod fields;
 mod formats;
 pub(crate) mod header_out;
 pub(crate) mod json;
@@ -64,6 +66,8 @@ pub(crate) use events::disable_buffering;
 #[doc(hidden)]
 pub use events::{Subscriber, events};
 #[doc(hidden)]
+pub use fields::{Fields, Slot, unread_body};
+#[doc(hidden)]
 pub use header_out::header_out;
 #[doc(hidden)]
 pub use lookup::{Lookup, entry};
@@ -75,8 +79,8 @@ pub use multipart::{Multipart, Part, PartKind, body_or_parts, multipart, optiona
 pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
-    Place, cookie, header, headers, items, list, optional, pairs, path, path_rest, query,
-    query_flattened, query_without, required,
+    Place, cookie, cookie_alike, header, headers, items, list, optional, pairs, path, path_rest,
+    query, query_flattened, query_without, required, sent_items,
 };
 pub use rejection::Rejection;
 #[doc(hidden)]

@@ -1,11 +1,13 @@
 //! Decodes path, query, form, header and cookie parameters.
 
+use super::fields::slots::conflict;
 use super::text::{self, TextError};
 use super::{Rejection, urlencoded};
 use crate::Problem;
-use crate::body::shape::Member;
+use crate::body::shape::{Member, find_member};
 use crate::path::template::check_rest;
 use crate::service::RouteError;
+use doudou_text::is_alike;
 use http::HeaderMap;
 use http::header::COOKIE;
 use percent_encoding::percent_decode_str;
@@ -13,6 +15,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 use std::fmt;
+
+/// The finding for an absent parameter.
+pub(super) const MISSING: &str = "is missing";
 
 /// Location of a parameter in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -83,13 +88,32 @@ pub fn required<T: DeserializeOwned>(
     text: Option<Cow<'_, str>>,
 ) -> Result<T, Rejection> {
     let Some(text) = text else { return Err(missing(place, name)) };
-    if matches!(place, Place::Query | Place::Form) && text.contains(' ') {
-        return text::read(Cow::Borrowed(&text)).map_err(|error| {
-            let needs_plus = text::read::<T>(text.replace(' ', "+").into()).is_ok();
-            invalid(place, name, &with_plus_hint(place, &error, needs_plus))
-        });
+    match text {
+        Cow::Owned(text) if !text.contains(' ') => {
+            text::read(text.into()).map_err(|error| invalid(place, name, &error.to_string()))
+        }
+        text => {
+            text::read(Cow::Borrowed(&text)).or_else(|error| reread(place, name, &text, &error))
+        }
     }
-    text::read(text).map_err(|error| invalid(place, name, &error.to_string()))
+}
+
+/// Tries a header that isn't a `T` as an HTTP date, and explains any other error.
+#[cold]
+fn reread<T: DeserializeOwned>(
+    place: Place,
+    name: &str,
+    text: &str,
+    error: &TextError,
+) -> Result<T, Rejection> {
+    if place == Place::Header
+        && let Some(date) = text::read_http_date(text)
+    {
+        return Ok(date);
+    }
+    let needs_plus = matches!(place, Place::Query | Place::Form)
+        && text::read::<T>(text.replace(' ', "+").into()).is_ok();
+    Err(invalid(place, name, &with_plus_hint(place, error, needs_plus)))
 }
 
 /// Adds a hint to the error of a value that would be valid with `+` in place of its spaces.
@@ -148,6 +172,16 @@ pub fn items<'a>(
     items
 }
 
+/// Like [`items`], but a list that was sent without values stays empty.
+pub fn sent_items<'a>(
+    values: Option<Vec<Cow<'a, str>>>,
+    separator: Option<char>,
+    default: &[&'a str],
+) -> Vec<Cow<'a, str>> {
+    let default = if values.is_some() { &[] } else { default };
+    items(values.unwrap_or_default(), separator, default)
+}
+
 /// The names and values of a query, decoded. Invalid UTF-8 becomes U+FFFD.
 pub fn pairs(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
     form_urlencoded::parse(query.unwrap_or_default().as_bytes())
@@ -175,14 +209,33 @@ pub fn query_flattened<T: DeserializeOwned>(
     query: Option<&str>,
     members: &[Member],
 ) -> Result<T, Rejection> {
-    let query = query.unwrap_or_default().as_bytes();
-    let (field, detail) = match read_query(query, members, &|_| false) {
+    let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
+    let mut pairs = Vec::from_iter(fields.map(|(name, value)| match urlencoded::decode(name) {
+        Some(name) => (name, urlencoded::decode(value)),
+        None => (String::from_utf8_lossy(name), None),
+    }));
+    pairs.retain(|(name, _)| members.is_empty() || find_member(members, name.as_bytes()).is_some());
+    pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
+    read_struct(members, pairs, &[])
+}
+
+/// Reads the query parameters of a struct, with the arguments of [`text::read_fields`].
+pub(super) fn read_struct<T: DeserializeOwned>(
+    members: &[Member],
+    mut pairs: Vec<text::Pair<'_>>,
+    empty: &[String],
+) -> Result<T, Rejection> {
+    let (field, detail) = match text::read_fields(members, &pairs, empty) {
         Ok(value) => return Ok(value),
         Err(TextError::Missing(field)) => return Err(missing(Place::Query, &field)),
         Err(TextError::Invalid { field, detail }) => (field, detail),
     };
-    let retry =
-        read_query::<T>(query, members, &|name| field.as_ref().is_none_or(|field| field == name));
+    for (name, value) in &mut pairs {
+        if field.as_ref().is_none_or(|field| field == name) {
+            *value = value.take().map(|text| text.replace(' ', "+").into());
+        }
+    }
+    let retry = text::read_fields::<T>(members, &pairs, empty);
     let fails_again =
         matches!(retry, Err(TextError::Invalid { field: again, .. }) if again == field);
     let detail = with_plus_hint(Place::Query, &detail, !fails_again);
@@ -205,25 +258,6 @@ pub fn query_without<T: DeserializeOwned>(
         |field: &str| urlencoded::query_fields(Some(field)).any(|it| keys.contains(&&*it.0));
     let others: Vec<_> = text.unwrap_or_default().split('&').filter(|it| !is_key(it)).collect();
     query(Some(&others.join("&")))
-}
-
-/// Reads a query or a form. Spaces become `+` in the fields that `keeps_plus` selects.
-fn read_query<T: DeserializeOwned>(
-    query: &[u8],
-    members: &[Member],
-    keeps_plus: &dyn Fn(&str) -> bool,
-) -> Result<T, TextError> {
-    let fields = urlencoded::split(query);
-    text::read_fields(
-        members,
-        fields.map(|(name, value)| match (urlencoded::decode(name), urlencoded::decode(value)) {
-            (Some(name), Some(value)) if keeps_plus(&name) => {
-                (name, Some(Cow::Owned(value.replace(' ', "+"))))
-            }
-            (Some(name), value) => (name, value),
-            (None, _) => (String::from_utf8_lossy(name), None),
-        }),
-    )
 }
 
 /// The value of a header; the first one if there are several.
@@ -257,17 +291,63 @@ pub fn headers<'h>(headers: &'h HeaderMap, name: &str) -> Result<Vec<Cow<'h, str
 ///
 /// 400 when it isn't UTF-8.
 pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
-    for line in headers.get_all(COOKIE) {
-        for pair in line.as_bytes().split(|&byte| byte == b';') {
-            let pair = pair.trim_ascii();
-            let Some(value) = pair.strip_prefix(name.as_bytes()) else { continue };
-            let Some(value) = value.strip_prefix(b"=") else { continue };
-            let value = utf8(value, Place::Cookie, name)?;
-            let decoded = percent_decode_str(value).decode_utf8();
-            return decoded.map(Some).map_err(|_| not_utf8(Place::Cookie, name));
+    cookies(headers, name).find(|(sent, _)| *sent == name).map(decode_cookie).transpose()
+}
+
+/// Like [`cookie`], but also accepts other spellings of the name.
+///
+/// # Errors
+///
+/// Also 400 for two spellings with different values.
+pub fn cookie_alike<'h>(
+    headers: &'h HeaderMap,
+    name: &str,
+) -> Result<Option<Cow<'h, str>>, Rejection> {
+    let mut first = None;
+    for (sent, value) in cookies(headers, name) {
+        let (first_name, first_value) = *first.get_or_insert((sent, value));
+        if !std::ptr::eq(sent, first_name) && sent != first_name && value != first_value {
+            return Err(conflict(Place::Cookie, sent, first_name));
         }
     }
-    Ok(None)
+    first.map(decode_cookie).transpose()
+}
+
+/// Returns the cookies whose names are like `name`. A name that starts with `_` must be exact,
+/// because browsers protect the prefixes `__Host-` and `__Secure-`.
+#[inline]
+pub(super) fn cookies<'h>(
+    headers: &'h HeaderMap,
+    name: &str,
+) -> impl Iterator<Item = (&'h str, &'h [u8])> {
+    let mut lines = headers.get_all(COOKIE).into_iter();
+    let mut rest: &[u8] = &[];
+    let initial = name.bytes().next().unwrap_or_default();
+    std::iter::from_fn(move || {
+        loop {
+            if rest.is_empty() {
+                rest = lines.next()?.as_bytes();
+            }
+            let end = memchr::memchr(b';', rest).unwrap_or(rest.len());
+            let pair = rest[..end].trim_ascii_start();
+            rest = rest.get(end + 1..).unwrap_or_default();
+            if pair.first().is_some_and(|first| first.eq_ignore_ascii_case(&initial))
+                && let Some(equals) = pair.iter().position(|byte| *byte == b'=')
+                && let Ok(sent) = str::from_utf8(&pair[..equals])
+                && (sent == name || initial != b'_' && is_alike(sent, name))
+            {
+                return Some((sent, pair[equals + 1..].trim_ascii_end()));
+            }
+        }
+    })
+}
+
+fn decode_cookie<'h>((name, value): (&str, &'h [u8])) -> Result<Cow<'h, str>, Rejection> {
+    let text = utf8(value, Place::Cookie, name)?;
+    if memchr::memchr(b'%', value).is_none() {
+        return Ok(text.into());
+    }
+    percent_decode_str(text).decode_utf8().map_err(|_| not_utf8(Place::Cookie, name))
 }
 
 fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Rejection> {
@@ -279,7 +359,7 @@ pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
 }
 
 pub(super) fn missing(place: Place, name: &str) -> Rejection {
-    refuse(400, place, name, "is missing", &format_args!("{place} `{name}` is missing"))
+    refuse(400, place, name, MISSING, &format_args!("{place} `{name}` is missing"))
 }
 
 pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Rejection {

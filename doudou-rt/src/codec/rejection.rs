@@ -39,6 +39,23 @@ impl Rejection {
         }
     }
 
+    /// Lets `change` edit each finding of an invalid request, and the sentence that sums them up.
+    pub(super) fn map_findings(
+        self,
+        mut change: impl FnMut(&mut serde_json::Value, &mut String) -> Option<()>,
+    ) -> Self {
+        let mut problem = match self.0 {
+            Kind::Problem(refusal) if refusal.is_invalid_request => refusal.problem,
+            _ => return self,
+        };
+        let mut sentence = problem.detail.take().unwrap_or_default();
+        let findings = problem.extension_mut("errors").and_then(|errors| errors.as_array_mut());
+        for finding in findings.into_iter().flatten() {
+            change(finding, &mut sentence);
+        }
+        problem.with_detail(sentence).into()
+    }
+
     /// Builds the response.
     pub fn into_response(self) -> Response {
         match self.0 {

@@ -93,7 +93,10 @@ pub(super) fn of_request(policy: &Policy, key: &str, parts: &Parts, body: &[u8])
         }
     }
     for name in sorted(policy.cookies) {
-        if let Ok(Some(value)) = codec::cookie(&parts.headers, name) {
+        let exact = codec::cookie(&parts.headers, name).transpose();
+        if let Some(Ok(value)) =
+            exact.or_else(|| codec::cookie_alike(&parts.headers, name).transpose())
+        {
             digest.add(b'c', name);
             digest.add(b'=', &*value);
         }

@@ -82,7 +82,9 @@ impl<'a> Arguments<'a> {
     fn body(&self, param: &Param, name: &str) -> String {
         let (value, parts) = (access("args", name), self.fields(&[Place::Part]));
         match (param.is_form_only(), parts) {
-            (true, _) if !param.takes_parts() => self.call("formBody", &value),
+            (true, _) if !param.takes_parts() => {
+                self.call("formBody", &self.with_items(param, value))
+            }
             (true, parts) => self.call(
                 "partsBody",
                 &format!("{}, {value}", parts.unwrap_or_else(|| "{}".to_owned())),
@@ -98,15 +100,26 @@ impl<'a> Arguments<'a> {
     fn fields(&self, places: &[Place]) -> Option<String> {
         let named = self.named.iter().filter(|(param, _)| places.contains(&param.place));
         let fields = Vec::from_iter(named.map(|(param, name)| match param.place {
-            Place::QueryFields => format!("...{}", access("args", name)),
+            Place::QueryFields => format!("...{}", self.with_items(param, access("args", name))),
             _ => format!("{}: {}", key(&param.wire), self.value(param, name)),
         }));
         (!fields.is_empty()).then(|| object(&fields))
     }
 
+    /// Adds the check of its optional lists to the expression for a struct.
+    fn with_items(&self, param: &Param, value: String) -> String {
+        let fields = flat_fields(&param.ty.ty, &self.emitter.service.types).into_iter();
+        let lists = fields.filter(|field| is_optional_list(&field.ty.ty));
+        let names = Vec::from_iter(lists.map(|field| string(&field.wire))).join(", ");
+        if names.is_empty() { value } else { self.call("withItems", &format!("{value}, {names}")) }
+    }
+
     /// Returns an expression that encodes an argument.
     fn value(&self, param: &Param, name: &str) -> String {
-        let value = access("args", name);
+        let value = match param.place == Place::Query && is_optional_list(&param.ty.ty) {
+            true => access(&self.call("withItems", &format!("args, {}", string(name))), name),
+            false => access("args", name),
+        };
         if let Some(separator) = param.separator {
             return self.call("joined", &format!("{value}, \"{separator}\""));
         }
@@ -157,4 +170,8 @@ impl<'a> Arguments<'a> {
     fn call(&self, function: &'static str, arguments: &str) -> String {
         format!("{}({arguments})", self.emitter.import(function))
     }
+}
+
+fn is_optional_list(ty: &Type) -> bool {
+    matches!(ty, Type::Option(inner) if matches!(**inner, Type::List(..)))
 }

@@ -46,6 +46,12 @@ pub enum Shape {
     Bool,
     /// A string.
     Text,
+    /// A string that is never empty, such as a date.
+    Formatted,
+    /// A local time with the layout that its type reads, such as `0000-00-00T00:00:00`.
+    Time(&'static str),
+    /// A `BigDecimal` if `true`, otherwise a `Decimal`.
+    Decimal(bool),
     /// An `f32`.
     Float,
     /// An `f64`.

@@ -76,6 +76,8 @@ impl Request {
         let mut request = self.with_parts();
         // Servers treat an empty file name as no file.
         let file_name = upload.file_name().filter(|file_name| !file_name.is_empty());
+        // They also take a part without a name and without bytes for an empty file input.
+        let file_name = file_name.or((upload.size() == 0).then_some("blob"));
         request.push_part(name, file_name, upload.content_type(), upload.stretch());
         request
     }

@@ -15,8 +15,8 @@ use serde::de::IgnoredAny;
 use std::borrow::Cow;
 use tokens::Tokens;
 
-/// Returns the JSON to decode, in which integers such as `1.0` are respelled as `1`. Malformed JSON
-/// is returned unchanged, for the decoder to report.
+/// Returns the JSON to decode, in which integers such as `1.0` are respelled as `1`, and long
+/// decimals as strings. Malformed JSON is returned unchanged, for the decoder to report.
 ///
 /// # Errors
 ///
@@ -28,9 +28,9 @@ pub(super) fn check<'j>(
     let content = without_bom(json);
     let Some(tokens) = Tokens::scan(content) else { return Ok(json.into()) };
     match walk::check(&tokens, shape) {
-        Ok(integers) if integers.is_empty() => Ok(json.into()),
+        Ok(numbers) if numbers.is_empty() => Ok(json.into()),
         _ if serde_json::from_slice::<IgnoredAny>(content).is_err() => Ok(json.into()),
-        Ok(integers) => Ok(tokens.respell(integers).into()),
+        Ok(numbers) => Ok(tokens.respell(numbers).into()),
         Err(mismatch) => Err(mismatch.explain(&tokens)),
     }
 }

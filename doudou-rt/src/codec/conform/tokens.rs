@@ -99,15 +99,15 @@ impl<'j> Tokens<'j> {
         path
     }
 
-    /// Returns the text with some tokens replaced by integers.
-    pub(super) fn respell(&self, mut integers: Vec<(usize, i64)>) -> Vec<u8> {
-        integers.sort_unstable();
-        integers.dedup();
+    /// Returns the text with some tokens replaced.
+    pub(super) fn respell(&self, mut numbers: Vec<(usize, String)>) -> Vec<u8> {
+        numbers.sort_unstable();
+        numbers.dedup_by_key(|(at, _)| *at);
         let (mut json, mut copied) = (Vec::with_capacity(self.json.len()), 0);
-        for (at, integer) in integers {
+        for (at, number) in numbers {
             json.extend(&self.json[copied..self.all[at].start as usize]);
             // The padding keeps the columns that later errors report.
-            json.extend(format!("{integer:<0$}", self.raw(at).len()).bytes());
+            json.extend(format!("{number:<0$}", self.raw(at).len()).bytes());
             copied = self.all[at].end as usize;
         }
         json.extend(&self.json[copied..]);

@@ -4,6 +4,7 @@
 use super::fault::{Fault, Mismatch};
 use super::tokens::Tokens;
 use crate::body::shape::{Member, Shape, find_member};
+use crate::codec::decimal;
 use crate::codec::strict::exact_integer;
 use std::borrow::Cow;
 use std::str::FromStr;
@@ -11,11 +12,11 @@ use std::str::FromStr;
 /// Maximum length of a number with bounds, in bytes. The work limit counts a number as one step.
 const LONGEST_NUMBER: usize = 256;
 
-/// Returns the tokens that are integers written as floats, with their values.
-pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, i64)>, Mismatch> {
-    let mut walk = Walk { tokens, integers: Vec::new() };
+/// Returns the tokens of numbers that serde would misread, each with its replacement.
+pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, String)>, Mismatch> {
+    let mut walk = Walk { tokens, numbers: Vec::new() };
     walk.visit(shape, Value::at(0))?;
-    Ok(walk.integers)
+    Ok(walk.numbers)
 }
 
 /// A JSON value, without the keys that enclosing types have taken from it.
@@ -43,7 +44,7 @@ type Outcome = Result<(), Mismatch>;
 
 struct Walk<'t> {
     tokens: &'t Tokens<'t>,
-    integers: Vec<(usize, i64)>,
+    numbers: Vec<(usize, String)>,
 }
 
 impl<'t> Walk<'t> {
@@ -62,7 +63,8 @@ impl<'t> Walk<'t> {
             | Shape::ObjectOnly(inner) => self.visit(inner, value),
             Shape::Unit => expect(first == b'n', "`null`"),
             Shape::Bool => expect(matches!(first, b't' | b'f'), "`true` or `false`"),
-            Shape::Text => expect(first == b'"', "a string"),
+            Shape::Text | Shape::Formatted | Shape::Time(_) => expect(first == b'"', "a string"),
+            Shape::Decimal(is_big) => self.decimal(value, is_big),
             Shape::Double => expect(matches!(first, b'-' | b'0'..=b'9'), "a number"),
             Shape::Float => {
                 let is_finite = self.number(value.at).is_some_and(f32::is_finite);
@@ -127,9 +129,27 @@ impl<'t> Walk<'t> {
     fn integer(&mut self, at: usize) -> Option<i128> {
         self.number(at).filter(|_| self.tokens.raw(at) != b"-0").or_else(|| {
             let integer = exact_integer(self.number(at)?)?;
-            self.integers.push((at, integer));
+            self.numbers.push((at, integer.to_string()));
             Some(integer.into())
         })
+    }
+
+    /// Checks a decimal, and records a number as a string if an `f64` may change it.
+    fn decimal(&mut self, value: Value<'_>, is_big: bool) -> Outcome {
+        let raw = self.tokens.raw(value.at);
+        if !is_big && raw.len() <= f64::DIGITS as usize && !raw[1..].contains(&b'-') {
+            return Ok(());
+        }
+        let text = self.tokens.text(value.at).unwrap_or(raw.into());
+        let text = String::from_utf8_lossy(&text);
+        if matches!(raw[0], b'-' | b'0'..=b'9') {
+            value.require(
+                raw.len() <= LONGEST_NUMBER,
+                Fault::Expected("a long decimal as a string"),
+            )?;
+            self.numbers.push((value.at, format!("\"{}\"", decimal::trimmed(&text))));
+        }
+        decimal::check(&text, is_big).map_err(|wanted| value.mismatch(Fault::Expected(wanted)))
     }
 
     fn entries<'v>(
@@ -167,10 +187,10 @@ impl<'t> Walk<'t> {
     fn flattened(&mut self, shapes: &[&Shape], object: Value<'_>, previous: &Shape) -> Outcome {
         let [shape, later @ ..] = shapes else { return Ok(()) };
         let is_taken = |key: &[u8]| takes(previous, key) || (object.is_taken)(key);
-        let (rest, recorded) = (Value { at: object.at, is_taken: &is_taken }, self.integers.len());
+        let (rest, recorded) = (Value { at: object.at, is_taken: &is_taken }, self.numbers.len());
         match (self.visit(shape, rest), shape) {
             // serde reads a flattened `Option` that doesn't match as `None`.
-            (Err(_), Shape::Optional(_)) => self.integers.truncate(recorded),
+            (Err(_), Shape::Optional(_)) => self.numbers.truncate(recorded),
             (outcome, _) => outcome?,
         }
         let previous = match if let Shape::Optional(inner) = shape { inner } else { shape } {
@@ -225,17 +245,17 @@ impl<'t> Walk<'t> {
 
     /// Prefers a variant that takes the value as written, so that `1.0` stays a float if it can.
     fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
-        let (recorded, mut respelled) = (self.integers.len(), None);
+        let (recorded, mut respelled) = (self.numbers.len(), None);
         for shape in variants {
             let matches = self.visit(shape, value).is_ok();
-            let integers = self.integers.split_off(recorded);
-            if matches && integers.is_empty() {
+            let numbers = self.numbers.split_off(recorded);
+            if matches && numbers.is_empty() {
                 return Ok(());
             }
-            respelled = respelled.or(matches.then_some(integers));
+            respelled = respelled.or(matches.then_some(numbers));
         }
         let fault = Fault::Expected("a value that matches one of the variants");
-        self.integers.extend(respelled.ok_or(value.mismatch(fault))?);
+        self.numbers.extend(respelled.ok_or(value.mismatch(fault))?);
         Ok(())
     }
 }

@@ -2,23 +2,27 @@
 
 mod encoding;
 mod reader;
+mod received;
 
 use super::body::{check_encoding, content_type, unsupported};
-use super::parameter::{invalid, missing, not_utf8, refuse};
-use super::{BodyKind, Place, Rejection, Shape, conform, nested, strict};
+use super::fields::slots::{NOT_A_LIST, Spellings};
+use super::fields::values::{adapt, is_list};
+use super::fields::{Fields, Slot};
+use super::parameter::{invalid, not_utf8, refuse};
+use super::{BodyKind, Place, Rejection, Shape, nested};
 use crate::body::BodyError;
 use crate::body::content::Spool;
 use crate::body::disposition::Disposition;
-use crate::context::input::{self, Fields};
+use crate::context::input;
 use crate::{Body, Problem, Upload};
 use bytes::Bytes;
 use encoding::Decoder;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
+use http::request::Parts;
 use reader::{Head, Reader};
-use serde::de::DeserializeOwned;
-use std::borrow::Cow;
-use std::fmt;
+pub use received::Multipart;
+use received::Value;
 
 const MULTIPART: &str = "multipart/form-data";
 
@@ -53,26 +57,113 @@ pub enum PartKind {
     Json,
 }
 
-/// The received parts of a body. Reading a part removes it.
-///
-/// If a single-valued part is repeated, the last one wins.
-pub struct Multipart {
-    /// The name and value of each part, in order of arrival.
-    parts: Vec<(&'static str, Value)>,
+/// A request, with the parameters of its method.
+#[derive(Clone, Copy)]
+struct Expected<'r> {
+    headers: &'r HeaderMap,
+    query: Option<&'r str>,
+    parts: &'static [Part],
+    /// The shapes of `parts`. Without them, names must be exact.
+    fields: &'static Fields,
+    in_query: &'static Fields,
 }
 
-impl fmt::Debug for Multipart {
-    /// Omits the values, which may be secret.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Multipart")?;
-        f.debug_list().entries(self.parts.iter().map(|(name, _)| name)).finish()
+impl<'r> Expected<'r> {
+    fn exactly(headers: &'r HeaderMap, parts: &'static [Part]) -> Self {
+        Self { headers, query: None, parts, fields: &Fields::NONE, in_query: &Fields::NONE }
+    }
+
+    fn empty(self) -> Multipart {
+        let slots = self.parts.iter().map(|_| Slot::Absent).collect();
+        Multipart { parts: self.parts, slots, names: Vec::new() }
+    }
+
+    /// Gives the parts that weren't sent their values in the query, as in a urlencoded form.
+    fn complete(self, mut form: Multipart) -> Result<Multipart, Rejection> {
+        let Some(query) = self.query else { return Ok(form) };
+        let mut sent = Vec::from_iter(self.parts.iter().map(|_| Slot::Absent));
+        self.fields.read(Some(query), &[], &mut sent)?;
+        for ((part, slot), sent) in self.parts.iter().zip(&mut form.slots).zip(&mut sent) {
+            let Some(texts) = sent.list() else { continue };
+            if part.kind == PartKind::File
+                || self.in_query.resolve(Place::Query, part.name)?.is_some()
+            {
+                continue;
+            }
+            let mut values = Vec::new();
+            for text in texts {
+                check(part.name, 0, text.as_bytes(), part.limit.unwrap_or(LARGEST_VALUE))?;
+                values.push(match part.kind {
+                    PartKind::Json => Value::Json(text.into_owned().into()),
+                    _ => Value::Text(text.into_owned()),
+                });
+            }
+            let is_exact = || super::query_fields(Some(query)).any(|(name, _)| name == part.name);
+            match slot.values() {
+                None | Some([]) => *slot = Slot::Many(values),
+                Some(own) if own == values || is_exact() => {}
+                Some(_) => {
+                    return Err(invalid(
+                        Place::Part,
+                        part.name,
+                        "the query has another value for it",
+                    ));
+                }
+            }
+        }
+        Ok(form)
     }
 }
 
-enum Value {
-    File(Upload),
-    Text(String),
-    Json(Bytes),
+impl Fields {
+    /// Like [`multipart`] or [`optional_multipart`], for `parts` with these shapes. `in_query` has
+    /// the method's query parameters.
+    ///
+    /// # Errors
+    ///
+    /// Also as for [`read`](Self::read), and 400 for a part that belongs in the query.
+    pub fn multipart(
+        &'static self,
+        in_query: &'static Self,
+        request: &Parts,
+        body: Body,
+        parts: &'static [Part],
+        is_optional: bool,
+    ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
+        read(self.expected(in_query, request, parts), body, is_optional, None)
+    }
+
+    /// Like [`body_or_parts`], with the arguments of [`multipart`](Self::multipart).
+    ///
+    /// # Errors
+    ///
+    /// As for both.
+    pub fn body_or_parts(
+        &'static self,
+        in_query: &'static Self,
+        request: &Parts,
+        body: Body,
+        parts: &'static [Part],
+        shape: &'static Shape,
+        limit: u64,
+    ) -> impl Future<Output = Result<(Bytes, Multipart), Rejection>> + Send {
+        read_either(self.expected(in_query, request, parts), body, shape, limit)
+    }
+
+    fn expected<'r>(
+        &'static self,
+        in_query: &'static Self,
+        request: &'r Parts,
+        parts: &'static [Part],
+    ) -> Expected<'r> {
+        Expected {
+            headers: &request.headers,
+            query: request.uri.query(),
+            parts,
+            fields: self,
+            in_query,
+        }
+    }
 }
 
 /// Reads a `multipart/form-data` body.
@@ -93,7 +184,7 @@ pub fn multipart(
     body: Body,
     parts: &'static [Part],
 ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
-    read(headers, body, parts, None)
+    read(Expected::exactly(headers, parts), body, false, None)
 }
 
 /// Like [`multipart`], but a request without a body and a content type has no parts.
@@ -106,10 +197,7 @@ pub async fn optional_multipart(
     body: Body,
     parts: &'static [Part],
 ) -> Result<Multipart, Rejection> {
-    if http_body::Body::is_end_stream(&body) && !headers.contains_key(CONTENT_TYPE) {
-        return Ok(Multipart { parts: Vec::new() });
-    }
-    read(headers, body, parts, None).await
+    read(Expected::exactly(headers, parts), body, true, None).await
 }
 
 /// Reads a body that may be a multipart form, and returns its bytes and its `parts`. The other parts
@@ -120,21 +208,33 @@ pub async fn optional_multipart(
 /// As for [`multipart`] and [`read`](super::read).
 pub async fn body_or_parts(
     headers: &HeaderMap,
-    mut body: Body,
+    body: Body,
     parts: &'static [Part],
     shape: &'static Shape,
     limit: u64,
 ) -> Result<(Bytes, Multipart), Rejection> {
-    if !is_multipart(headers) {
-        let bytes = super::read(BodyKind::ANY_JSON.at_most(limit), headers, &mut body).await?;
-        return Ok((bytes, Multipart { parts: Vec::new() }));
+    read_either(Expected::exactly(headers, parts), body, shape, limit).await
+}
+
+async fn read_either(
+    expected: Expected<'_>,
+    mut body: Body,
+    shape: &'static Shape,
+    limit: u64,
+) -> Result<(Bytes, Multipart), Rejection> {
+    if !is_multipart(expected.headers) {
+        let bytes =
+            super::read(BodyKind::ANY_JSON.at_most(limit), expected.headers, &mut body).await?;
+        return Ok((bytes, expected.complete(expected.empty())?));
     }
     let mut others = Others { shape, limit, size: 0, fields: Vec::new() };
-    let form = read(headers, body, parts, Some(&mut others)).await?;
+    let mut form = read(expected, body, false, Some(&mut others)).await?;
     if others.fields.is_empty() && matches!(shape, Shape::Optional(_)) {
         return Ok((Bytes::new(), form));
     }
-    Ok((nested::to_json(&others.fields, shape)?, form))
+    let json = nested::to_json(&others.fields, shape)?;
+    form.names.extend(others.fields.into_iter().map(|field| field.name));
+    Ok((json, form))
 }
 
 /// The parts that are fields of one value.
@@ -166,73 +266,109 @@ impl Others {
 }
 
 async fn read(
-    headers: &HeaderMap,
+    expected: Expected<'_>,
     body: Body,
-    parts: &'static [Part],
+    is_optional: bool,
     mut others: Option<&mut Others>,
 ) -> Result<Multipart, Rejection> {
+    let Expected { headers, query, parts, fields, in_query } = expected;
+    let mut form = expected.empty();
+    if is_optional && http_body::Body::is_end_stream(&body) && !headers.contains_key(CONTENT_TYPE) {
+        return expected.complete(form);
+    }
     let boundary = boundary(headers)?;
     check_encoding(headers)?;
     let mut reader = Reader::new(body, &boundary);
     reader.begin().await?;
-    let mut found = Vec::new();
+    let mut spellings = Spellings::default();
+    let mut misplaced = Vec::new();
     let mut count = 0;
-    while let Some(head) = reader.head().await? {
+    while let Some(mut head) = reader.head().await? {
         count += 1;
         if count > MOST_PARTS {
             let detail = format_args!("the multipart body has more than {MOST_PARTS} parts");
             return Err(Problem::new(400).with_detail(detail).into());
         }
-        let name = head.disposition.name.as_deref();
-        let Some(part) = parts.iter().find(|part| Some(part.name) == name) else {
-            if let Some((others, name)) = others.as_mut().zip(name)
-                // A browser gives every blob a file name.
-                && (head.disposition.file_name.is_none() || nested::takes(others.shape, name))
-            {
-                others.receive(&mut reader, &head, name).await?;
-                continue;
+        let name = head.disposition.name.take().unwrap_or_default();
+        let exact = parts.iter().position(|part| part.name == name);
+        let alike = match exact.map_or_else(|| fields.resolve(Place::Part, &name), |_| Ok(None)) {
+            Ok(None) => None,
+            _ if others.as_ref().is_some_and(|others| nested::declares(others.shape, &name)) => {
+                None
             }
-            while reader.chunk().await?.is_some() {}
-            continue;
+            found => found?,
         };
-        if let Some(value) = receive(&mut reader, head, part).await? {
-            found.push((part.name, value));
+        // A browser gives every blob a file name.
+        let is_text = head.disposition.file_name.is_none();
+        if let Some(index) = exact.or(alike.map(|found| found.index)) {
+            let shape =
+                fields.members.get(index).map_or(&Shape::Required(&Shape::Any), |member| member.1);
+            let value = receive(&mut reader, head, &parts[index], &name, shape).await?;
+            if let Some(found) = alike {
+                spellings.push(found, value)?;
+                form.names.push(name);
+            } else {
+                form.slots[index].push(value);
+            }
+        } else if let Some(others) = &mut others
+            && !name.is_empty()
+            && (is_text || nested::takes(others.shape, &name))
+        {
+            others.receive(&mut reader, &head, &name).await?;
+        } else if is_text && in_query.resolve(Place::Part, &name)?.is_some() {
+            let bytes = collect(&mut reader, &head, &name, LARGEST_VALUE).await?;
+            misplaced.push((name.into(), [String::from_utf8_lossy(&bytes).into_owned().into()]));
+        } else {
+            while reader.chunk().await?.is_some() {}
         }
     }
-    Ok(Multipart { parts: found })
+    if !misplaced.is_empty() {
+        in_query.check_pairs(query, misplaced.into_iter())?;
+    }
+    spellings.settle(fields, &mut form.slots)?;
+    for ((names, shape), slot) in fields.members.iter().zip(&form.slots) {
+        if matches!(slot.values(), Some([Value::File(_), _, ..])) && !is_list(shape) {
+            return Err(invalid(Place::Part, names[0], NOT_A_LIST));
+        }
+    }
+    expected.complete(form)
 }
 
-/// Reads a part to its end. Returns `None` for a file input that was left empty.
+/// Reads the part that was sent as `name` to its end. Returns `None` for an input that was left empty.
 async fn receive(
     reader: &mut Reader,
     head: Head,
     part: &'static Part,
+    name: &str,
+    shape: &'static Shape,
 ) -> Result<Option<Value>, Rejection> {
+    let is_required = matches!(shape, Shape::Required(_));
     let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
     let limit = part.limit.unwrap_or(unlimited);
     if part.kind == PartKind::File {
-        let (mut spool, mut decoder) = (Spool::default(), Some(decoder(&head, part.name)?));
-        while let Some(chunk) = decoded(reader, &mut decoder, part.name).await? {
-            check(part.name, spool.size(), &chunk, limit)?;
+        let (mut spool, mut decoder) = (Spool::default(), Some(decoder(&head, name)?));
+        while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
+            check(name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
         let Head { disposition, content_type, .. } = head;
-        if spool.size() == 0 && disposition.file_name.as_deref() == Some("") {
+        if spool.size() == 0 && disposition.file_name.as_deref().map_or(!is_required, str::is_empty)
+        {
             return Ok(None);
         }
         let content = spool.finish().await.map_err(|error| Problem::internal(&error))?;
         let upload = Upload::received(disposition.safe_file_name(), content_type, content);
         return Ok(Some(Value::File(upload)));
     }
-    let bytes = collect(reader, &head, part.name, limit).await?;
+    let bytes = collect(reader, &head, name, limit).await?;
     if part.kind == PartKind::Json {
         let bytes = bytes.into();
-        input::keep_fields(Fields::Json, &bytes);
-        return Ok(Some(Value::Json(bytes)));
+        input::keep_fields(input::Fields::Json, &bytes);
+        return Ok((is_required || !bytes.is_empty()).then_some(Value::Json(bytes)));
     }
-    let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, part.name))?;
+    let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, name))?;
     input::keep_part(part.name, &text);
-    Ok(Some(Value::Text(text)))
+    Ok(adapt(text.into(), shape).map(|text| Value::Text(text.into_owned())))
 }
 
 fn decoder(head: &Head, name: &str) -> Result<Decoder, Rejection> {
@@ -283,14 +419,7 @@ fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejectio
     Err(refuse(413, Place::Part, name, &detail, &sentence))
 }
 
-fn not_json(name: &str) -> impl Fn((serde_json::Error, String)) -> Rejection {
-    move |(error, pointer)| match &*pointer {
-        "" => invalid(Place::Part, name, &error.to_string()),
-        pointer => invalid(Place::Part, name, &format!("at `{pointer}`: {error}")),
-    }
-}
-
-fn is_multipart(headers: &HeaderMap) -> bool {
+pub(super) fn is_multipart(headers: &HeaderMap) -> bool {
     content_type(headers).is_some_and(|found| found.eq_ignore_ascii_case(MULTIPART))
 }
 
@@ -308,101 +437,6 @@ fn boundary(headers: &HeaderMap) -> Result<String, Rejection> {
         );
         Problem::new(400).with_detail(detail).into()
     })
-}
-
-impl Multipart {
-    /// The text of a part, for [`required`](super::required) and [`optional`](super::optional).
-    pub fn text(&mut self, name: &str) -> Option<Cow<'static, str>> {
-        self.texts(name).pop()
-    }
-
-    /// The texts of all parts of a name, for [`list`](super::list).
-    pub fn texts(&mut self, name: &str) -> Vec<Cow<'static, str>> {
-        self.take(name, |value| match value {
-            Value::Text(text) => Some(Cow::Owned(text)),
-            Value::File(_) | Value::Json(_) => None,
-        })
-    }
-
-    /// Checks a JSON part against the work limit and its shape before it is read.
-    ///
-    /// # Errors
-    ///
-    /// 400 if the part is malformed or exceeds the limit.
-    pub fn limit_work(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
-        if let Some((_, Value::Json(bytes))) = self.parts.iter().rfind(|(found, _)| *found == name)
-        {
-            shape.check(bytes).map_err(|error| invalid(Place::Part, name, &error.to_string()))?;
-        }
-        self.check_shape(name, shape)
-    }
-
-    /// Checks a JSON part against its shape before it is read.
-    ///
-    /// # Errors
-    ///
-    /// 400 if the part doesn't match.
-    pub fn check_shape(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
-        if let Some((_, Value::Json(bytes))) = self.parts.iter_mut().rfind(|it| it.0 == name)
-            && let Cow::Owned(json) = conform::check(bytes, shape).map_err(not_json(name))?
-        {
-            *bytes = json.into();
-        }
-        Ok(self)
-    }
-
-    /// Reads a required JSON part.
-    ///
-    /// # Errors
-    ///
-    /// 400 if the part is missing or isn't a `T`.
-    pub fn json<T: DeserializeOwned>(&mut self, name: &str) -> Result<T, Rejection> {
-        self.optional_json(name)?.ok_or_else(|| missing(Place::Part, name))
-    }
-
-    /// Reads a JSON part that may be absent.
-    ///
-    /// # Errors
-    ///
-    /// 400 when it isn't a `T`.
-    pub fn optional_json<T: DeserializeOwned>(
-        &mut self,
-        name: &str,
-    ) -> Result<Option<T>, Rejection> {
-        let mut found = self.take(name, |value| match value {
-            Value::Json(bytes) => Some(bytes),
-            Value::File(_) | Value::Text(_) => None,
-        });
-        let Some(bytes) = found.pop() else { return Ok(None) };
-        strict::read(&bytes).map(Some).map_err(not_json(name))
-    }
-
-    /// Takes a required upload.
-    ///
-    /// # Errors
-    ///
-    /// 400 if the part is missing.
-    pub fn upload(&mut self, name: &str) -> Result<Upload, Rejection> {
-        self.optional_upload(name).ok_or_else(|| missing(Place::Part, name))
-    }
-
-    /// Takes an optional upload.
-    pub fn optional_upload(&mut self, name: &str) -> Option<Upload> {
-        self.uploads(name).pop()
-    }
-
-    /// Takes all uploads with this name.
-    pub fn uploads(&mut self, name: &str) -> Vec<Upload> {
-        self.take(name, |value| match value {
-            Value::File(upload) => Some(upload),
-            Value::Text(_) | Value::Json(_) => None,
-        })
-    }
-
-    fn take<T>(&mut self, name: &str, of_kind: impl Fn(Value) -> Option<T>) -> Vec<T> {
-        let found = self.parts.extract_if(.., |(found, _)| *found == name);
-        found.filter_map(|(_, value)| of_kind(value)).collect()
-    }
 }
 
 #[cfg(test)]

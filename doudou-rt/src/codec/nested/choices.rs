@@ -1,6 +1,9 @@
 //! The shapes that a value in a form may have.
 
 use crate::body::shape::{Member, Shape, find_member};
+use crate::codec::fields::names::choose;
+use crate::codec::fields::values::{adapt, is_list};
+use std::borrow::Cow;
 
 /// Alternative shapes, without wrappers and untagged enums. Treating the variants of a union as one
 /// set keeps the work linear.
@@ -32,6 +35,14 @@ impl Choices {
 
     pub(super) fn has(&self, test: impl Fn(&Shape) -> bool) -> bool {
         self.0.iter().any(|shape| test(shape))
+    }
+
+    /// Returns the text to decode, or `None` for a blank input. That of a union stays as it is.
+    pub(super) fn adapt<'t>(&self, text: &'t str) -> Option<Cow<'t, str>> {
+        match self.0[..] {
+            [shape] => adapt(text.into(), shape),
+            _ => self.has(|shape| adapt(text.into(), shape).is_some()).then_some(text.into()),
+        }
     }
 
     /// Returns the choices for the item of a list at `index`.
@@ -111,6 +122,11 @@ impl Members {
         self.named.iter().any(|member| member.0 == name)
     }
 
+    /// Returns the member that another spelling stands for. A map takes such names by itself.
+    pub(super) fn alike(&self, name: &str) -> Result<Option<&'static str>, String> {
+        choose(self.named.iter().filter(|_| !self.is_open()).map(|(name, _)| (*name, *name)), name)
+    }
+
     pub(super) fn is_open(&self) -> bool {
         !self.others.is_empty()
     }
@@ -126,10 +142,6 @@ impl Members {
             false => Choices::of(self.others.iter().copied()),
         }
     }
-}
-
-pub(super) fn is_list(shape: &Shape) -> bool {
-    matches!(shape, Shape::List(_) | Shape::Tuple(_))
 }
 
 /// Whether a value may be a list or an object.
@@ -148,5 +160,14 @@ pub(super) fn is_container(shape: &Shape) -> bool {
 
 /// Whether a value may be a string.
 pub(super) fn is_text(shape: &Shape) -> bool {
-    matches!(shape, Shape::Any | Shape::Text | Shape::Scalar | Shape::External(_))
+    matches!(
+        shape,
+        Shape::Any
+            | Shape::Text
+            | Shape::Formatted
+            | Shape::Time(_)
+            | Shape::Decimal(_)
+            | Shape::Scalar
+            | Shape::External(_)
+    )
 }

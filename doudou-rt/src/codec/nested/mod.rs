@@ -2,22 +2,24 @@
 //!
 //! A form has only text. The type's [`Shape`] says which text is a number, a list or an object. A
 //! nested value is either JSON text, or fields with a path: `owner[name]`, `owner.name`, `tags[0]`.
+//! The JSON is built as text, because a `Value` would round its numbers.
 
 mod choices;
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use serde_json::{Map, Value};
+use doudou_text::is_alike;
+use serde_json::value::RawValue;
 
+use super::fields::MOST_FIELDS;
+use super::fields::slots::{NOT_A_LIST, conflict};
+use super::fields::values::{boolean, is_list};
 use super::parameter::invalid;
 use super::{Place, Rejection, Shape, form_fields};
 use crate::Problem;
 use crate::context::input::{self, Fields};
-use choices::{Choices, Members, is_container, is_list, is_text};
-
-/// Maximum number of fields in a urlencoded form.
-const MOST_FIELDS: usize = 10_000;
+use choices::{Choices, Members, is_container, is_text};
 
 /// Maximum number of steps in the path of a field.
 const MAX_DEPTH: usize = 32;
@@ -53,7 +55,7 @@ pub fn form_as_json(form: &[u8], shape: &'static Shape) -> Result<Bytes, Rejecti
 
 pub(super) fn to_json(fields: &[Field], shape: &'static Shape) -> Result<Bytes, Rejection> {
     let entries = Vec::from_iter(fields.iter().map(|field| (&*field.name, field)));
-    let json = object(&entries, &Choices::of([shape]), 0)?.to_string().into();
+    let json = object(&entries, &Choices::of([shape]), 0)?.into();
     input::keep_fields(Fields::Json, &json);
     Ok(json)
 }
@@ -61,7 +63,32 @@ pub(super) fn to_json(fields: &[Field], shape: &'static Shape) -> Result<Bytes, 
 /// Whether a type has a place for the field `name`.
 pub(super) fn takes(shape: &'static Shape, name: &str) -> bool {
     let members = Choices::of([shape]).members(|_| None);
-    members.is_open() || members.declares(step(name, Some(&members), 0).0)
+    members.is_open() || member(name, &members, 0).map_or(true, |(name, ..)| members.declares(name))
+}
+
+/// Whether a type has a field with exactly this name.
+pub(super) fn declares(shape: &'static Shape, name: &str) -> bool {
+    let members = Choices::of([shape]).members(|_| None);
+    members.declares(step(name, Some(&members), 0).0)
+}
+
+/// Returns the member that a path starts with, its spelling there, and the rest of the path.
+fn member<'a>(
+    path: &'a str,
+    members: &Members,
+    depth: usize,
+) -> Result<(&'a str, &'a str, &'a str), String> {
+    let (name, rest) = step(path, Some(members), depth);
+    if !members.declares(name) {
+        let whole =
+            path.strip_suffix("[]").map_or((path.trim_end_matches("{}"), ""), |stem| (stem, "[]"));
+        for (sent, rest) in [step(path, None, depth), whole] {
+            if let Some(name) = members.alike(sent)? {
+                return Ok((name, sent, rest));
+            }
+        }
+    }
+    Ok((name, name, rest))
 }
 
 /// Splits the first step off a path. A name that `members` declares may contain dots and brackets.
@@ -77,24 +104,49 @@ fn step<'a>(path: &'a str, members: Option<&Members>, depth: usize) -> (&'a str,
     if rest.is_empty() || members.is_none_or(nests) { (first, rest) } else { (path, "") }
 }
 
-fn object(entries: &[Entry<'_>], choices: &Choices, depth: usize) -> Result<Value, Rejection> {
+fn object(entries: &[Entry<'_>], choices: &Choices, depth: usize) -> Result<String, Rejection> {
     let members = choices.members(|tag| {
-        entries.iter().rfind(|it| step(it.0, None, depth) == (tag, "")).map(|it| &*it.1.text)
+        let exact = entries.iter().rfind(|(path, _)| step(path, None, depth) == (tag, ""));
+        let alike =
+            || entries.iter().rfind(|(path, _)| is_alike(path.trim_start_matches('.'), tag));
+        exact.or_else(alike).map(|(_, field)| &*field.text)
     });
-    let mut groups: BTreeMap<&str, Vec<Entry<'_>>> = BTreeMap::new();
+    let mut groups: BTreeMap<_, Vec<Entry<'_>>> = BTreeMap::new();
     for (path, field) in entries {
-        let (name, rest) = step(path, Some(&members), depth);
-        groups.entry(name).or_default().push((rest, field));
+        let (name, sent, rest) = member(path, &members, depth)
+            .map_err(|detail| invalid(Place::Form, &field.name, &detail))?;
+        // The nested fields of all spellings form one value.
+        let is_own =
+            rest == "[]" && members.declares(name) || rest.is_empty() && !std::ptr::eq(sent, name);
+        groups.entry((name, is_own.then_some((sent, rest)))).or_default().push((rest, field));
     }
-    let mut object = Map::new();
-    for name in choices.required_lists() {
-        object.insert(name.to_owned(), Value::Array(Vec::new()));
+    let mut json = Vec::with_capacity(128);
+    let mut push = |name: &str, value: &str| {
+        json.push(if json.is_empty() { b'{' } else { b',' });
+        // Writing a string to memory can't fail.
+        let _ = serde_json::to_writer(&mut json, name);
+        json.push(b':');
+        json.extend_from_slice(value.as_bytes());
+    };
+    for name in choices.required_lists().filter(|name| groups.keys().all(|(sent, _)| sent != name))
+    {
+        push(name, "[]");
     }
-    for (name, group) in groups {
-        let member = value(&group, &members.choices(name), depth + 1)?;
-        object.extend(member.map(|member| (name.to_owned(), member)));
+    let mut previous: Option<(&str, &str, Option<String>)> = None;
+    for ((name, _), group) in &groups {
+        let sent = &*group[0].1.name;
+        let member = value(group, &members.choices(name), depth + 1)?;
+        match previous.take().filter(|(earlier, ..)| earlier == name) {
+            Some((_, other, value)) if value != member => {
+                return Err(conflict(Place::Form, sent, other));
+            }
+            None if let Some(member) = &member => push(name, member),
+            _ => {}
+        }
+        previous = Some((name, sent, member));
     }
-    Ok(object.into())
+    json.extend_from_slice(if json.is_empty() { b"{}" } else { b"}" });
+    Ok(String::from_utf8(json).unwrap_or_default())
 }
 
 /// Returns the value of the fields whose paths have the same start, or `None` for an empty input.
@@ -102,17 +154,18 @@ fn value(
     entries: &[Entry<'_>],
     choices: &Choices,
     depth: usize,
-) -> Result<Option<Value>, Rejection> {
+) -> Result<Option<String>, Rejection> {
     let Some((_, last)) = entries.last() else { return Ok(None) };
     let ends = entries.iter().filter(|(rest, _)| ["", "[]"].contains(rest)).count();
     let refuse = |detail| Err(invalid(Place::Form, &last.name, detail));
+    let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
     match ends {
+        2.. if !takes_list && entries[0].0 == "[]" => return refuse(NOT_A_LIST),
         _ if ends == entries.len() => return Ok(texts(entries, last, choices)),
         0 if depth < MAX_DEPTH => {}
         0 => return refuse("it is nested too deeply; send JSON"),
         _ => return refuse("its value is sent both as a whole and in parts"),
     }
-    let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
     let mut items: BTreeMap<u32, Vec<Entry<'_>>> = BTreeMap::new();
     for (path, field) in entries {
         let (index, rest) = step(path, None, depth);
@@ -125,11 +178,20 @@ fn value(
         .values()
         .enumerate()
         .filter_map(|(index, entries)| value(entries, &choices.item(index), depth + 1).transpose());
-    items.collect::<Result<_, _>>().map(Some)
+    Ok(Some(array(&items.collect::<Result<Vec<_>, _>>()?)))
+}
+
+fn array(items: &[String]) -> String {
+    ["[", &items.join(","), "]"].concat()
+}
+
+/// Returns a text without its outer spaces if it is JSON.
+fn as_json(text: &str) -> Option<&str> {
+    serde_json::from_str(text).ok().map(RawValue::get)
 }
 
 /// Returns the value of the fields with one name: a list of all, or the last one.
-fn texts(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Option<Value> {
+fn texts(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Option<String> {
     let is_repeated = entries.len() > 1 || entries[0].0 == "[]";
     let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
     if !takes_list || !is_repeated && choices.has(|it| !is_list(it)) {
@@ -140,36 +202,50 @@ fn texts(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Option<Value
     // In a list of strings, text that looks like a list is an item.
     if !is_repeated
         && (last.is_json || !has_strings)
-        && let Ok(whole @ (Value::Array(_) | Value::Null)) = serde_json::from_str(&last.text)
+        && let Some(whole) = as_json(&last.text).filter(|json| json.starts_with(['[', 'n']))
     {
-        return Some(whole);
+        return Some(whole.to_owned());
     }
     let items = entries.iter().enumerate();
-    Some(items.filter_map(|(index, (_, field))| scalar(field, &choices.item(index))).collect())
+    let items = items.filter_map(|(index, (_, field))| scalar(field, &choices.item(index)));
+    Some(array(&Vec::from_iter(items)))
 }
 
 /// Returns the value of one field. Text that fits no choice stays text, for the decoder to report.
-fn scalar(field: &Field, choices: &Choices) -> Option<Value> {
-    if !choices.has(is_text) && field.text.is_empty() {
-        return None;
+fn scalar(field: &Field, choices: &Choices) -> Option<String> {
+    let text = choices.adapt(&field.text)?;
+    if !choices.has(is_text) {
+        // A number input may send `007` or `.5`, which JSON forbids.
+        let json = as_json(&text)
+            .map(str::to_owned)
+            .or_else(|| {
+                Some(
+                    boolean(&text)
+                        .filter(|_| choices.has(|shape| matches!(shape, Shape::Bool)))?
+                        .to_string(),
+                )
+            })
+            .or_else(|| Some(text.parse::<i128>().ok()?.to_string()))
+            .or_else(|| Some(serde_json::Number::from_f64(text.parse().ok()?)?.to_string()));
+        return json.or_else(|| serde_json::to_string(&text).ok());
     }
-    let fits = |json: &Value| {
-        choices.has(|shape| match (json, shape) {
-            (Value::Array(_) | Value::Object(_), _) => is_container(shape),
-            (Value::Null | Value::String(_), _) | (_, Shape::Any | Shape::Scalar)
+    let fits =
+        |shape: &Shape| match (text.trim_ascii_start().bytes().next().unwrap_or_default(), shape) {
+            (b'[' | b'{', _) => is_container(shape),
+            (b'n' | b'"', _) | (_, Shape::Any | Shape::Scalar | Shape::Decimal(_))
                 if field.is_json =>
             {
                 true
             }
-            (Value::Bool(_), Shape::Bool | Shape::Scalar)
-            | (Value::Number(_), Shape::Float | Shape::Double) => true,
-            (Value::Number(number), Shape::Integer(..) | Shape::Numbers(_)) => !number.is_f64(),
+            (b't' | b'f', Shape::Bool | Shape::Scalar)
+            | (b'-' | b'0'..=b'9', Shape::Float | Shape::Double) => true,
+            (_, Shape::Integer(..) | Shape::Numbers(_)) => {
+                text.parse().is_ok_and(|number: serde_json::Number| !number.is_f64())
+            }
             _ => false,
-        })
-    };
-    let json =
-        serde_json::from_str(&field.text).ok().filter(|it| !choices.has(is_text) || fits(it));
-    Some(json.unwrap_or_else(|| field.text.clone().into()))
+        };
+    let json = choices.has(fits).then(|| as_json(&text)).flatten();
+    json.map(str::to_owned).or_else(|| serde_json::to_string(&text).ok())
 }
 
 #[cfg(test)]

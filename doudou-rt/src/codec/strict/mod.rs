@@ -11,12 +11,12 @@
 mod visitors;
 
 use super::formats::WithExample;
-use super::pointer;
+use super::{decimal, pointer};
 use crate::body::shape::without_bom;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::fmt;
 use visitors::{Integer, Parts, Variants, wide_integer};
 
@@ -57,6 +57,11 @@ impl<'j, E> Reader<'j, E> {
         Err(self.fail(error))
     }
 
+    /// Whether the text had a member that its type doesn't know.
+    pub(super) fn has_skipped(&self) -> bool {
+        self.trail.has_skipped.get()
+    }
+
     #[cold]
     fn fail(&mut self, error: serde_json::Error) -> E {
         let (error, pointer) =
@@ -82,20 +87,24 @@ pub(super) fn exact_integer(number: f64) -> Option<i64> {
     (number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0).then_some(number as i64)
 }
 
-/// Indexes of the elements that enclose an error, innermost first.
+/// The notes that are taken while reading.
 #[derive(Debug, Default)]
-struct Trail(RefCell<Vec<usize>>);
+struct Trail {
+    /// Indexes of the elements that enclose an error, innermost first.
+    steps: RefCell<Vec<usize>>,
+    has_skipped: Cell<bool>,
+}
 
 impl Trail {
     #[cold]
     fn step<E>(&self, number: usize, error: E) -> E {
-        self.0.borrow_mut().push(number);
+        self.steps.borrow_mut().push(number);
         error
     }
 
     /// Returns the JSON pointer of the error.
     fn pointer(self, json: &[u8]) -> String {
-        let mut walk = Walk { numbers: self.0.into_inner(), pointer: String::new() };
+        let mut walk = Walk { numbers: self.steps.into_inner(), pointer: String::new() };
         // The walk stops mid-document, so its own error is expected.
         let _ = walk.deserialize(&mut serde_json::Deserializer::from_slice(json));
         walk.pointer
@@ -175,8 +184,9 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
         |visitor, _| visitor;
         deserialize_bool deserialize_f32 deserialize_f64 deserialize_char
         deserialize_string deserialize_unit deserialize_identifier
-        deserialize_ignored_any
     }
+
+    forward! { |visitor, trail| { trail.has_skipped.set(true); visitor }; deserialize_ignored_any }
 
     forward! { |visitor, _| WithExample(visitor); deserialize_str }
 
@@ -188,8 +198,16 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
 
     forward! {
         |visitor, trail| Parts { visitor, trail };
-        deserialize_any deserialize_bytes deserialize_byte_buf deserialize_option
+        deserialize_bytes deserialize_byte_buf deserialize_option
         deserialize_seq deserialize_map
+    }
+
+    #[inline]
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        match decimal::is_big::<V>() {
+            Some(is_big) => decimal::from_json(self.inner, is_big, visitor),
+            None => self.inner.deserialize_any(Parts { visitor, trail: self.trail }),
+        }
     }
 
     fn deserialize_i128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {

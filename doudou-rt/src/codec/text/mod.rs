@@ -13,9 +13,9 @@ mod write;
 mod write_fields;
 
 pub(crate) use error::TextError;
-pub(super) use read::read;
-pub(super) use read_fields::read_fields;
+pub(super) use read::{read, read_http_date};
 pub(crate) use read_fields::read_header;
+pub(super) use read_fields::{Pair, read_fields};
 pub(crate) use write::write;
 #[cfg(any(feature = "client", test))]
 pub(crate) use write_fields::write_fields;

@@ -1,6 +1,8 @@
 //! Deserialises a scalar from text.
 
 use super::TextError;
+use crate::codec::decimal;
+use crate::codec::fields::values::boolean;
 use crate::codec::formats::{WithExample, mismatch};
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
@@ -11,6 +13,13 @@ use std::num::IntErrorKind;
 /// Deserialises one scalar value from its text form.
 pub(crate) fn read<T: DeserializeOwned>(text: Cow<'_, str>) -> Result<T, TextError> {
     T::deserialize(Text(text))
+}
+
+/// Reads an HTTP date as a type that expects RFC 3339, with an offset or without.
+#[cold]
+pub(crate) fn read_http_date<T: DeserializeOwned>(text: &str) -> Option<T> {
+    let time = humantime::format_rfc3339_seconds(httpdate::parse_http_date(text).ok()?).to_string();
+    [&time, time.trim_end_matches('Z')].into_iter().find_map(|text| read(text.into()).ok())
 }
 
 /// A deserializer for one scalar.
@@ -82,7 +91,7 @@ impl<'de> Deserializer<'de> for Text<'de> {
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        visitor.visit_bool(self.0.parse().map_err(|_| wrong(&self.0, "`true` or `false`"))?)
+        visitor.visit_bool(boolean(&self.0).ok_or_else(|| wrong(&self.0, "`true` or `false`"))?)
     }
 
     fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
@@ -91,6 +100,9 @@ impl<'de> Deserializer<'de> for Text<'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
         match self.0 {
+            text if let Some(is_big) = decimal::is_big::<V>() => {
+                decimal::visit(&text, is_big, visitor)
+            }
             Cow::Borrowed(text) => visitor.visit_borrowed_str(text),
             Cow::Owned(text) => visitor.visit_string(text),
         }

@@ -1,8 +1,9 @@
 //! Deserialises a struct from name-value pairs.
 
-use super::read::Text;
+use super::read::{Text, read_http_date};
 use super::{NOT_UTF8, TextError};
 use crate::body::shape::{Member, Shape, find_member};
+use crate::codec::decimal;
 use serde::de::value::{SeqDeserializer, UnitDeserializer};
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess, Visitor,
@@ -11,29 +12,27 @@ use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
 
 /// A name and a value. The value is `None` if the field isn't UTF-8.
-type Pair<'de> = (Cow<'de, str>, Option<Cow<'de, str>>);
+pub(crate) type Pair<'de> = (Cow<'de, str>, Option<Cow<'de, str>>);
 
-/// Reads a struct or a map from name-value pairs in any order.
+/// Reads a struct or a map from name-value pairs. Those of one name must be adjacent, and `empty`
+/// names the lists that were sent without items.
 ///
 /// A field that is a list takes all values of its name and is empty without any; every other
 /// field takes the last one.
 ///
 /// serde buffers flattened fields without saying their types, so a struct with such fields needs
 /// `members`: all its fields, in the order in which serde reads them.
-pub(crate) fn read_fields<'de, T: DeserializeOwned>(
+pub(crate) fn read_fields<T: DeserializeOwned>(
     members: &[Member],
-    pairs: impl Iterator<Item = Pair<'de>>,
+    pairs: &[Pair<'_>],
+    empty: &[String],
 ) -> Result<T, TextError> {
-    let mut pairs: Vec<Pair<'de>> = pairs.collect();
-    pairs.sort_by(|(a, _), (b, _)| a.cmp(b));
-    if members.is_empty() {
-        return read_sorted(members, &pairs);
-    }
-    let mut read_only = |members: &[Member]| {
+    let read_only = |members: &[Member]| {
+        let mut pairs = pairs.to_vec();
         pairs.retain(|(name, _)| find_member(members, name.as_bytes()).is_some());
-        read_sorted::<T>(members, &pairs)
+        read_grouped::<T>(members, &pairs, &[])
     };
-    read_only(members).map_err(|error| {
+    read_grouped(members, pairs, empty).map_err(|error| {
         // An error from serde's buffer names no field. It lasts until its field is removed.
         let mut suspects = members;
         while let (TextError::Invalid { field: None, .. }, [earlier @ .., ([name, ..], _)]) =
@@ -48,13 +47,14 @@ pub(crate) fn read_fields<'de, T: DeserializeOwned>(
     })
 }
 
-fn read_sorted<T: DeserializeOwned>(
+fn read_grouped<T: DeserializeOwned>(
     members: &[Member],
     pairs: &[Pair<'_>],
+    empty: &[String],
 ) -> Result<T, TextError> {
     // An empty list has no pairs, so serde reports its field as missing. Retry with that field
     // present but without values, which only a list accepts.
-    let mut absent = Vec::new();
+    let mut absent = empty.to_vec();
     loop {
         match T::deserialize(Fields {
             members,
@@ -84,9 +84,10 @@ pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Re
         lines.iter().copied().map(pair).collect()
     };
     T::deserialize(Values(&pairs, name, None))
+        .or_else(|error| read_http_date(lines[0]).ok_or(error))
 }
 
-/// The fields to deserialize: first `pairs`, sorted by name, then the `absent` names.
+/// The fields to deserialize: first `pairs`, grouped by name, then the `absent` names.
 struct Fields<'de> {
     members: &'de [Member],
     pairs: &'de [Pair<'de>],
@@ -211,6 +212,10 @@ impl<'de> Deserializer<'de> for Values<'de> {
                 let items = self.0.chunks(1).map(|pair| Self(pair, self.1, Some(item)));
                 visitor.visit_seq(SeqDeserializer::new(items))
             }
+            Some(Shape::Required(shape)) => {
+                Self(self.0, self.1, Some(shape)).deserialize_any(visitor)
+            }
+            Some(Shape::Decimal(is_big)) => decimal::visit(&self.last()?.0, *is_big, visitor),
             Some(Shape::Bool) => self.deserialize_bool(visitor),
             Some(Shape::Float) => self.deserialize_f32(visitor),
             Some(Shape::Double) => self.deserialize_f64(visitor),

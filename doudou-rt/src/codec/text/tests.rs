@@ -133,13 +133,17 @@ fn fields<T: Serialize>(value: &T) -> Vec<(String, String)> {
 }
 
 fn from_pairs<T: DeserializeOwned>(pairs: &[(&str, &str)]) -> Result<T, TextError> {
-    read_fields(&[], pairs.iter().map(|&(name, value)| (name.into(), Some(value.into()))))
+    let mut pairs = pairs.to_vec();
+    pairs.sort_by_key(|(name, _)| *name);
+    let pairs = pairs.into_iter().map(|(name, value)| (name.into(), Some(value.into())));
+    read_fields(&[], &Vec::from_iter(pairs), &[])
 }
 
 #[track_caller]
 fn same_fields<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let pairs = fields(value);
-    let back: T = read_fields(&[], pairs.iter().map(|(n, v)| (n.into(), Some(v.into())))).unwrap();
+    let back: T =
+        from_pairs(&Vec::from_iter(pairs.iter().map(|(name, value)| (&**name, &**value)))).unwrap();
     assert_eq!(&back, value);
 }
 

@@ -10,12 +10,14 @@ pub(crate) type Sink<'a> = &'a mut dyn FnMut(&str, bool);
 
 /// Writes a value: one text, several for a list, none for `None`.
 pub(crate) fn write<T: Serialize + ?Sized>(value: &T, sink: Sink<'_>) -> Result<(), TextError> {
-    value.serialize(Writer { sink, in_list: false })
+    value.serialize(Writer { sink, in_list: false, needs_item: false })
 }
 
 pub(super) struct Writer<'a> {
     sink: Sink<'a>,
     in_list: bool,
+    /// Whether this is the content of a `Some`, and nothing of it has been written.
+    needs_item: bool,
 }
 
 impl Writer<'_> {
@@ -32,7 +34,7 @@ impl Writer<'_> {
         if self.in_list {
             return Err(TextError::new("a list within a list has no text form"));
         }
-        Ok(Self { sink: self.sink, in_list: true })
+        Ok(Self { in_list: true, ..self })
     }
 }
 
@@ -90,7 +92,7 @@ impl Serializer for Writer<'_> {
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), TextError> {
-        value.serialize(self)
+        value.serialize(Self { needs_item: true, ..self })
     }
 
     fn serialize_unit(self) -> Result<(), TextError> {
@@ -182,10 +184,16 @@ impl SerializeSeq for Writer<'_> {
     type Error = TextError;
 
     fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), TextError> {
-        value.serialize(Writer { sink: &mut *self.sink, in_list: true })
+        self.needs_item = false;
+        value.serialize(Writer { sink: &mut *self.sink, in_list: true, needs_item: false })
     }
 
     fn end(self) -> Result<(), TextError> {
+        if self.needs_item {
+            return Err(TextError::new(
+                "an empty list would arrive as `None`; pass `None`, or skip the call",
+            ));
+        }
         Ok(())
     }
 }

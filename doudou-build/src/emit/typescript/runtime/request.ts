@@ -78,6 +78,16 @@ function urlencoded(fields: object): string {
   return pairs.toString().replace(/%2C/g, ",");
 }
 
+/** Refuses the optional lists that are empty, because the service would take them as not given. */
+function withItems<T>(fields: T, ...names: string[]): T {
+  for (const [name, value] of Object.entries(fields ?? {})) {
+    if (names.includes(name) && Array.isArray(value) && value.length === 0) {
+      throw new TypeError(`the empty list "${name}" would arrive as absent; omit it, or skip the call`);
+    }
+  }
+  return fields;
+}
+
 /** Joins a list into one value. An empty list is not sent. */
 function joined(items: unknown[] | null | undefined, separator: string): string | undefined {
   if (items?.some((item) => item === "" || String(item).includes(separator))) {

@@ -1,0 +1,95 @@
+//! Reads decimals without rounding.
+//!
+//! `serde_json` passes a number on as an `f64`, and `rust_decimal` rounds a text that has too many
+//! digits. So a number is passed on as its text, and a text that doesn't fit is refused.
+
+use std::any::type_name;
+
+use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
+use serde_json::value::RawValue;
+
+/// Maximum number of decimal places of a `Decimal`. Any number with this many digits fits.
+const MAX_SCALE: usize = 28;
+
+/// Maximum exponent of a `BigDecimal`. Arithmetic would write out all of its zeros.
+const MAX_EXPONENT: u64 = 1000;
+
+/// Returns whether a visitor is that of `BigDecimal` or of `Decimal`, or `None` for any other. The
+/// runtime doesn't depend on their crates, so it can match only names.
+#[inline]
+pub(super) fn is_big<V>() -> Option<bool> {
+    match type_name::<V>() {
+        "rust_decimal::serde::DecimalVisitor" => Some(false),
+        "bigdecimal::impl_serde::BigDecimalVisitor" => Some(true),
+        _ => None,
+    }
+}
+
+/// Returns what was expected if a number can't be held exactly. Other errors are left to its parser.
+#[inline]
+pub(super) fn check(text: &str, is_big: bool) -> Result<(), &'static str> {
+    // A short text fits, or has an exponent that `Decimal` refuses by itself.
+    if !is_big && text.len() <= MAX_SCALE { Ok(()) } else { check_digits(text, is_big) }
+}
+
+fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
+    let (number, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    if is_big {
+        let is_huge =
+            exponent.parse().is_ok_and(|power: i128| power.unsigned_abs() > MAX_EXPONENT.into());
+        return if is_huge { Err("a decimal with an exponent of at most 1000") } else { Ok(()) };
+    }
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let fraction = fraction.trim_end_matches('0');
+    let mut digits = whole.chars().chain(fraction.chars()).filter_map(|digit| digit.to_digit(10));
+    let mantissa = digits.try_fold(0, |sum: u128, digit| {
+        Some(sum * 10 + u128::from(digit)).filter(|sum| sum >> 96 == 0)
+    });
+    let fits = mantissa.is_some() && fraction.len() <= MAX_SCALE;
+    if fits { Ok(()) } else { Err("a decimal of at most 28 digits") }
+}
+
+fn refusal<E: Error>(text: &str) -> impl FnOnce(&str) -> E {
+    move |wanted| E::custom(super::formats::mismatch(text, wanted))
+}
+
+/// Checks the text for a visitor that may be that of a decimal.
+#[inline]
+pub(super) fn check_for<V, E: Error>(text: &str) -> Result<(), E> {
+    is_big::<V>().map_or(Ok(()), |is_big| check(text, is_big).map_err(refusal(text)))
+}
+
+#[inline]
+pub(super) fn visit<'de, V: Visitor<'de>, E: Error>(
+    text: &str,
+    is_big: bool,
+    visitor: V,
+) -> Result<V::Value, E> {
+    check(text, is_big).map_err(refusal(text))?;
+    visitor.visit_str(text)
+}
+
+/// Removes the final zeros of a JSON number's fraction, which state no scale.
+pub(super) fn trimmed(number: &str) -> &str {
+    let has_zeros = number.ends_with('0') && number.contains('.') && !number.contains(['e', 'E']);
+    if has_zeros { number.trim_end_matches('0').trim_end_matches('.') } else { number }
+}
+
+/// Reads a JSON string or number.
+pub(super) fn from_json<'de, D: Deserializer<'de>, V: Visitor<'de>>(
+    deserializer: D,
+    is_big: bool,
+    visitor: V,
+) -> Result<V::Value, D::Error> {
+    let json = <&RawValue>::deserialize(deserializer)?.get();
+    match json.as_bytes() {
+        [b'"', text @ .., _] if !text.contains(&b'\\') => {
+            visit(&json[1..=text.len()], is_big, visitor)
+        }
+        [b'"', ..] => {
+            visit(&serde_json::from_str::<String>(json).map_err(Error::custom)?, is_big, visitor)
+        }
+        [b'-' | b'0'..=b'9', ..] => visit(trimmed(json), is_big, visitor),
+        _ => Err(Error::invalid_type(Unexpected::Other(json), &visitor)),
+    }
+}

@@ -1,0 +1,128 @@
+//! Refuses a body that has values for query parameters, because the method would run without them.
+//!
+//! They aren't read from there: caches and idempotency keys don't look at an undeclared body.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use futures_util::future::BoxFuture;
+use http::request::Parts;
+use http_body::Body as _;
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+
+use super::values::is_list;
+use super::{Fields, Slot};
+use crate::body::shape::without_bom;
+use crate::codec::body::{check_encoding, collect, conformed, json_reader};
+use crate::codec::multipart::is_multipart;
+use crate::codec::parameter::invalid;
+use crate::codec::{Place, Rejection, Shape, form_pairs, from_json};
+use crate::{Body, Problem};
+
+/// Returns the check of a body, if one is sent to a method that has only these query parameters.
+#[inline]
+pub fn unread_body<'r>(
+    fields: Option<&'static Fields>,
+    request: &'r Parts,
+    body: &'r mut Body,
+) -> Option<BoxFuture<'r, Result<(), Rejection>>> {
+    let fields = fields?;
+    (!body.is_end_stream()).then(|| fields.check_body(request, body))
+}
+
+fn misplaced(name: &str) -> Rejection {
+    invalid(Place::Query, name, "it was sent in the body; send it in the query of the URL")
+}
+
+impl Fields {
+    #[cold]
+    fn check_body<'r>(
+        &'static self,
+        request: &'r Parts,
+        body: &'r mut Body,
+    ) -> BoxFuture<'r, Result<(), Rejection>> {
+        Box::pin(async move {
+            if is_multipart(&request.headers) {
+                return Self::NONE
+                    .multipart(self, request, std::mem::take(body), &[], true)
+                    .await
+                    .map(drop);
+            }
+            let bytes = collect(body, u64::MAX).await?;
+            if !bytes.is_empty() {
+                check_encoding(&request.headers)?;
+            }
+            let query = request.uri.query();
+            // The content type is often a client's default, such as `text/plain` for JSON.
+            match without_bom(&bytes).trim_ascii() {
+                json @ [b'{' | 0xfe | 0xff, ..] => self.check_json(query, json, &[]),
+                [b'[', ..] if self.members.iter().any(|(_, shape)| is_list(shape)) => {
+                    let detail = "this method reads no body; send the list in the query of the URL";
+                    Err(Problem::new(400).with_detail(detail).into())
+                }
+                [b'[', ..] => Ok(()),
+                form => {
+                    self.check_pairs(query, form_pairs(form).map(|(name, text)| (name, [text])))
+                }
+            }
+        })
+    }
+
+    /// Decodes the JSON body of a method with these query parameters. `own` has the body's fields
+    /// that are named like one of them.
+    ///
+    /// # Errors
+    ///
+    /// 400 if the body isn't a `T`, or has a member for a query parameter.
+    pub fn beside_json<T: DeserializeOwned>(
+        &self,
+        request: &Parts,
+        json: &[u8],
+        shape: Option<&Shape>,
+        own: &[&str],
+    ) -> Result<T, Rejection> {
+        let json = shape.map_or(Ok(json.into()), |shape| conformed(json, shape))?;
+        let mut reader = json_reader(&json);
+        let value = reader.read();
+        if reader.has_skipped() && value.is_ok() {
+            self.check_json(request.uri.query(), &json, own)?;
+        }
+        value
+    }
+
+    #[cold]
+    fn check_json(&self, query: Option<&str>, json: &[u8], own: &[&str]) -> Result<(), Rejection> {
+        let mut members: BTreeMap<String, Box<RawValue>> = from_json(json)?;
+        members.retain(|name, value| value.get() != "null" && !own.contains(&&**name));
+        let text = |value: &RawValue| {
+            Cow::Owned(serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string()))
+        };
+        let pairs = members.iter().map(|(name, value)| {
+            let items = serde_json::from_str(value.get()).unwrap_or_else(|_| vec![&**value]);
+            (name.into(), items.into_iter().map(text))
+        });
+        self.check_pairs(query, pairs)
+    }
+
+    /// Checks that the query has the same values as the fields of a body that are meant for it.
+    pub(in crate::codec) fn check_pairs<'b>(
+        &self,
+        query: Option<&str>,
+        pairs: impl Iterator<Item = (Cow<'b, str>, impl IntoIterator<Item = Cow<'b, str>>)>,
+    ) -> Result<(), Rejection> {
+        let mut sent = BTreeMap::new();
+        for (name, texts) in pairs {
+            match self.resolve(Place::Query, &name)?.map(|found| found.index) {
+                Some(index) => sent.entry(index).or_insert((name, Vec::new())).1.extend(texts),
+                None if self.is_struct(&name) => return Err(misplaced(&name)),
+                None => {}
+            }
+        }
+        let mut slots = Vec::from_iter(self.members.iter().map(|_| Slot::Absent));
+        self.read(query, &[], &mut slots)?;
+        let differing =
+            sent.iter().find(|(index, (_, texts))| slots[**index].values() != Some(texts));
+        differing.map_or(Ok(()), |(_, (name, _))| Err(misplaced(name)))
+    }
+}

@@ -1,0 +1,156 @@
+//! Collects the values of each declared name, and compares those of its spellings.
+
+use std::collections::BTreeMap;
+
+use super::names::Found;
+use super::values::is_list;
+use super::{Fields, MOST_FIELDS};
+use crate::codec::parameter::invalid;
+use crate::codec::{Place, Rejection};
+
+/// The error for a list in place of a single value.
+pub(in crate::codec) const NOT_A_LIST: &str = "it takes one value, but several were sent";
+
+/// Returns the error for a field whose value differs from that of the spelling `other`.
+pub(in crate::codec) fn conflict(place: Place, name: &str, other: &str) -> Rejection {
+    invalid(place, name, &format!("it is also sent as `{other}`, with another value"))
+}
+
+/// The values that were sent for one name.
+#[expect(missing_debug_implementations, reason = "the values may be secret")]
+#[non_exhaustive]
+pub enum Slot<T> {
+    /// The name wasn't sent.
+    Absent,
+    /// One value, which needs no allocation.
+    One(T),
+    /// Any number of values; none if all inputs were blank.
+    Many(Vec<T>),
+}
+
+impl<T> Slot<T> {
+    /// Creates the slots for a table.
+    #[inline]
+    pub fn all<const N: usize>() -> [Self; N] {
+        std::array::from_fn(|_| Self::Absent)
+    }
+
+    /// Adds a value, or a blank input.
+    #[inline]
+    pub(in crate::codec) fn push(&mut self, value: Option<T>) {
+        match (&mut *self, value) {
+            (Self::Absent, Some(value)) => *self = Self::One(value),
+            (Self::Many(values), Some(value)) => values.push(value),
+            (Self::Absent, None) => *self = Self::Many(Vec::new()),
+            (Self::One(_), Some(value)) => {
+                let mut values = Vec::with_capacity(4);
+                values.extend(self.last());
+                values.push(value);
+                *self = Self::Many(values);
+            }
+            (_, None) => {}
+        }
+    }
+
+    pub(in crate::codec) fn values(&self) -> Option<&[T]> {
+        match self {
+            Self::Absent => None,
+            Self::One(value) => Some(std::slice::from_ref(value)),
+            Self::Many(values) => Some(values),
+        }
+    }
+
+    /// Whether the name wasn't sent.
+    pub fn is_absent(&self) -> bool {
+        matches!(self, Self::Absent)
+    }
+
+    /// Takes the last value. A checkbox thus overrides a hidden input before it.
+    #[inline]
+    pub fn last(&mut self) -> Option<T> {
+        match std::mem::replace(self, Self::Absent) {
+            Self::Absent => None,
+            Self::One(value) => Some(value),
+            Self::Many(mut values) => values.pop(),
+        }
+    }
+
+    /// Takes all values, or returns `None` if the name wasn't sent.
+    #[inline]
+    pub fn list(&mut self) -> Option<Vec<T>> {
+        match std::mem::replace(self, Self::Absent) {
+            Self::Absent => None,
+            Self::One(value) => Some(vec![value]),
+            Self::Many(values) => Some(values),
+        }
+    }
+}
+
+/// The fields whose names aren't spelled as declared.
+pub(in crate::codec) struct Spellings<T>(Vec<Spelled<T>>);
+
+struct Spelled<T> {
+    index: usize,
+    place: Place,
+    /// The sent name, without the number of an item.
+    name: String,
+    position: Option<u32>,
+    value: Option<T>,
+}
+
+impl<T> Default for Spellings<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<T: PartialEq> Spellings<T> {
+    pub(in crate::codec) fn push(
+        &mut self,
+        Found { index, place, stem, position }: Found<'_>,
+        value: Option<T>,
+    ) -> Result<(), Rejection> {
+        let name = [stem, position.map_or("", |_| "[]")].concat();
+        if self.0.len() == MOST_FIELDS {
+            return Err(invalid(
+                place,
+                &name,
+                &format!("there are more than {MOST_FIELDS} fields"),
+            ));
+        }
+        self.0.push(Spelled { index, place, name, position, value });
+        Ok(())
+    }
+
+    /// Moves the values into the slots. All spellings of a name must have the same values.
+    #[inline]
+    pub(in crate::codec) fn settle(
+        self,
+        fields: &Fields,
+        slots: &mut [Slot<T>],
+    ) -> Result<(), Rejection> {
+        if self.0.is_empty() { Ok(()) } else { self.compare(fields, slots) }
+    }
+
+    #[cold]
+    fn compare(mut self, fields: &Fields, slots: &mut [Slot<T>]) -> Result<(), Rejection> {
+        self.0.sort_by_key(|field| field.position);
+        let mut groups = BTreeMap::new();
+        for Spelled { index, place, name, value, .. } in self.0 {
+            groups.entry((index, name)).or_insert((place, Vec::new())).1.extend(value);
+        }
+        let mut sources = BTreeMap::new();
+        for ((index, name), (place, values)) in groups {
+            if values.len() > 1 && name.ends_with("[]") && !is_list(fields.members[index].1) {
+                return Err(invalid(place, &name, NOT_A_LIST));
+            }
+            if slots[index].values().is_some_and(|earlier| earlier != values) {
+                let other = sources.get(&index).map_or(fields.name(index), String::as_str);
+                return Err(conflict(place, &name, other));
+            }
+            slots[index] = Slot::Many(values);
+            sources.insert(index, name);
+        }
+        Ok(())
+    }
+}

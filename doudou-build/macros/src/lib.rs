@@ -113,7 +113,7 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 ///   in a `serde_json::Value`.
 /// - `tags=a&tags=b`, `tags[]=a`, `tags[0]=a`: a list. A required list that is absent is empty.
 /// - `owner[name]=Ada`, `owner.name=Ada`, `owner={"name":"Ada"}`: an object.
-/// - `age=`: nothing, unless the field is written as a string.
+/// - `age=`: nothing, unless the field can be an empty string.
 /// - A part with a JSON content type: that JSON value, which may be `null`.
 ///
 /// # Response headers

@@ -2,7 +2,7 @@
 
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::names::is_token;
-use crate::model::{Field, Method, Place};
+use crate::model::{Field, Method, Place, Type};
 
 pub(super) fn check(
     method: &Method,
@@ -33,6 +33,7 @@ pub(super) fn check(
 pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
     for field in headers {
         diagnostics.extend(invalid_name("header", &field.wire, field.span));
+        diagnostics.extend(date(&field.wire, &field.ty.ty, field.span));
         let is_reserved = match &*field.wire.to_ascii_lowercase() {
             "content-length" => !is_head,
             "transfer-encoding" => true,
@@ -43,6 +44,18 @@ pub(super) fn of_response(headers: &[Field], is_head: bool, diagnostics: &mut Ve
             diagnostics.push(reserved(&field.wire, field.span).with_help(help));
         }
     }
+}
+
+/// Warns of a time that is sent in one of HTTP's date headers. Released programs read only its
+/// type's own format, so that stays.
+pub(super) fn date(name: &str, ty: &Type, span: Span) -> Option<Diagnostic> {
+    const HEADERS: &str = "date expires if-modified-since if-range if-unmodified-since last-modified retry-after sunset";
+    let is_time = matches!(ty.item(), Type::Extern(ty) if ty.name != "HttpDate" && ty.name.contains("Date") || ty.format.as_deref() == Some("date-time"));
+    (is_time && HEADERS.split(' ').any(|header| header.eq_ignore_ascii_case(name))).then(|| {
+        let message = format!("`{name}` isn't sent as an HTTP date, so browsers and caches can't read it");
+        let help = "use the type `doudou_rt::HttpDate`, once no receiver is built with doudou 0.1.8 or earlier";
+        Diagnostic::error(message, span, "").with_help(help).tolerated()
+    })
 }
 
 fn reserved(name: &str, span: Span) -> Diagnostic {

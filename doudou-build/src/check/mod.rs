@@ -50,6 +50,10 @@ pub(crate) fn check(
         reserved_path(method, &mut diagnostics);
         request::check(service, method, &mut diagnostics, &mut client_only);
         headers::check(method, &mut diagnostics, &mut client_only);
+        // Our own server reads both formats.
+        let sent = method.params_in(Place::Header).filter(|_| !sides.server);
+        client_only
+            .extend(sent.filter_map(|param| headers::date(&param.wire, &param.ty.ty, param.span)));
         idempotency::check(service, method, &mut diagnostics);
         let is_setter = setters.contains(&method.name);
         if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {

@@ -39,7 +39,9 @@ pub(super) fn of_text(service: &Service, ty: &Type) -> String {
         Type::Named(id) => match &service.type_def(*id).kind {
             TypeKind::Newtype(inner, _) => return of_text(service, &inner.ty),
             TypeKind::Enum(Enum { repr: Some(bounds), .. }) => integer(*bounds),
-            TypeKind::Enum(item) if !item.variants.iter().any(takes_blank) => {
+            TypeKind::Enum(item)
+                if !item.takes_blank.get_or_init(|| item.variants.iter().any(takes_blank)) =>
+            {
                 "Shape::Formatted".to_owned()
             }
             _ => "Shape::Text".to_owned(),

@@ -70,8 +70,18 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     let sides = check::Sides { server, client, mock };
     let dependencies = manifest.dependencies().iter().map(|it| it.0.replace('-', "_")).collect();
     let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
-    let options =
-        parse::Options { server, client, omits_garde, dependencies, ..settings.options.clone() };
+    let mut missing_features = vec![("bigdecimal", "serde"), ("time", "serde-human-readable")];
+    missing_features.retain(|(package, feature)| {
+        !manifest.features_of(package).iter().any(|own| own.starts_with(feature))
+    });
+    let options = parse::Options {
+        server,
+        client,
+        omits_garde,
+        missing_features,
+        dependencies,
+        ..settings.options.clone()
+    };
     // Both sides of a shared contract must give it one name.
     let home = paths.source.ancestors().find(|folder| folder.join("Cargo.toml").is_file());
     let home = home.filter(|folder| *folder != manifest.dir).map(Manifest::read);

@@ -23,6 +23,8 @@ pub struct Enum {
     pub repr: Option<Integer>,
     /// The number of variants without data.
     pub(crate) units: usize,
+    /// Whether an empty text can be one of its values, once that is known.
+    pub(crate) takes_blank: OnceLock<bool>,
     /// Built at the first search for a variant.
     index: OnceLock<Box<VariantIndex>>,
 }
@@ -43,7 +45,15 @@ impl Enum {
         repr: Option<Integer>,
     ) -> Self {
         let units = variants.iter().filter(|variant| matches!(variant.data, Data::None)).count();
-        Self { tagging, variants, closed, repr, units, index: OnceLock::new() }
+        Self {
+            tagging,
+            variants,
+            closed,
+            repr,
+            units,
+            takes_blank: OnceLock::new(),
+            index: OnceLock::new(),
+        }
     }
 
     fn index(&self) -> &VariantIndex {

@@ -14,6 +14,8 @@ use super::attributes::operation::{self, OperationSyntax};
 use super::attributes::{self, Route, Target, body, separator, statuses};
 use super::cfg;
 use super::finding::Finding;
+use super::habits::Habit;
+use super::inspect::{last_name, types_of};
 use crate::model::{Verb, closest, ident_text};
 
 /// A method's syntax with its attributes parsed.
@@ -22,8 +24,8 @@ pub(crate) struct MethodSyntax<'a> {
     pub(crate) route: Option<Route>,
     pub(crate) status: Option<u16>,
     pub(crate) params: Vec<ParamSyntax<'a>>,
-    pub(crate) output: &'a Type,
-    pub(crate) error: Option<&'a Type>,
+    /// The return type, which may be an alias of `Result`.
+    pub(crate) result: &'a Type,
     pub(crate) operation: OperationSyntax,
 }
 
@@ -73,6 +75,14 @@ impl PlaceSyntax {
 /// Returns all errors that can be found without resolving types or evaluating conditions.
 #[must_use]
 pub fn check(item: &ItemTrait) -> Vec<Finding> {
+    // That macro has rewritten every method, so other findings would be untrue.
+    let mut lifetimes = item.items.iter().flat_map(|item| match item {
+        TraitItem::Fn(function) => Vec::from_iter(function.sig.generics.lifetimes()),
+        _ => Vec::new(),
+    });
+    if lifetimes.any(|param| param.lifetime.ident == "async_trait") {
+        return vec![Habit::named("#async_trait").finding(&item.ident, "#[async_trait]")];
+    }
     let mut findings = check_trait(item);
     let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
     for item in &item.items {
@@ -81,11 +91,23 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
             TraitItem::Fn(function) => {
                 findings.extend(read_method(function, &inherited).err().unwrap_or_default());
             }
-            other => findings.push(Finding::over(
-                other,
-                "a service can contain only methods",
-                "not a method",
-            )),
+            TraitItem::Macro(call) => {
+                findings.push(
+                    Habit::named("macro_rules").finding(call, last_name(&call.mac.path) + "!"),
+                );
+            }
+            other => {
+                let help = match other {
+                    TraitItem::Type(ty) if ty.ident.to_string().ends_with("Stream") => {
+                        Habit::named("Stream").cure
+                    }
+                    _ => "declare it outside the trait",
+                };
+                findings.push(
+                    Finding::over(other, "a service can contain only methods", "not a method")
+                        .with_help(help),
+                );
+            }
         }
     }
     findings
@@ -168,7 +190,16 @@ pub(crate) fn read_method<'a>(
     let params: Vec<_> =
         function.sig.inputs.iter().filter_map(|input| read_param(input, &mut findings)).collect();
     if let Some(route) = &route {
-        check_path(route, &params, &mut findings);
+        // The placeholders may be meant for an extractor, which gets its own message.
+        let mut wrong = Vec::new();
+        check_path(route, &params, &mut wrong);
+        match function.sig.inputs.iter().find_map(path_extractor).filter(|_| !wrong.is_empty()) {
+            Some(path) if findings.is_empty() => {
+                findings.push(Habit::named("Path").finding(path, "Path"))
+            }
+            Some(_) => {}
+            None => findings.extend(wrong),
+        }
     } else if findings.is_empty() {
         for param in params.iter().filter(|param| param.location() == Some("path")) {
             let help = format!("add a route: `#[get(\"/…/{{{}}}\")]`", param.path_name());
@@ -179,26 +210,31 @@ pub(crate) fn read_method<'a>(
     for param in &params {
         check_type(param.ty, &mut findings);
     }
-    match result_types(function) {
-        Ok((output, error)) => {
-            if !is_unit(output) {
+    match &function.sig.output {
+        ReturnType::Type(_, result) if let Type::Path(path) = &**result => {
+            if let [output, ..] = types_of(&path.path)[..]
+                && !is_unit(output)
+            {
                 check_type(output, &mut findings);
             }
             if findings.is_empty() {
-                return Ok(MethodSyntax {
-                    function,
-                    route,
-                    status,
-                    params,
-                    output,
-                    error,
-                    operation,
-                });
+                return Ok(MethodSyntax { function, route, status, params, result, operation });
             }
         }
-        Err(finding) => findings.push(finding),
+        // The advice to write `async fn` covers `impl Future`.
+        ReturnType::Type(_, ty)
+            if function.sig.asyncness.is_none() && matches!(**ty, Type::ImplTrait(_)) => {}
+        ReturnType::Type(_, ty) => findings.push(no_result(function, Habit::of_syntax(ty))),
+        ReturnType::Default => findings.push(no_result(function, None)),
     }
     Err(findings)
+}
+
+/// Returns the type of a parameter if it is `Path<…>`.
+fn path_extractor(input: &FnArg) -> Option<&syn::Path> {
+    let FnArg::Typed(param) = input else { return None };
+    let Type::Path(ty) = &*param.ty else { return None };
+    (last_name(&ty.path) == "Path" && !types_of(&ty.path).is_empty()).then_some(&ty.path)
 }
 
 fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
@@ -268,10 +304,13 @@ fn read_method_attributes(
 fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<ParamSyntax<'a>> {
     let FnArg::Typed(param) = input else { return None };
     let Pat::Ident(pattern) = &*param.pat else {
-        findings.push(
-            Finding::over(&param.pat, "a parameter needs a name", "")
-                .with_help("write `name: Type`; the name is used in the request"),
-        );
+        let habit = match &*param.pat {
+            Pat::TupleStruct(pattern) => Habit::find(&last_name(&pattern.path)),
+            _ => None,
+        };
+        let help =
+            habit.map_or("write `name: Type`; the name is used in the request", |habit| habit.cure);
+        findings.push(Finding::over(&param.pat, "a parameter needs a name", "").with_help(help));
         return None;
     };
     let (mut place, mut limit, mut default) = (None, None, None);
@@ -368,31 +407,13 @@ impl ParamSyntax<'_> {
     }
 }
 
-/// Returns `T` and `E` of the method's `Result<T, E>`.
-fn result_types(function: &TraitItemFn) -> Result<(&Type, Option<&Type>), Finding> {
+/// Reports a method whose return type isn't a `Result`.
+pub(super) fn no_result(function: &TraitItemFn, habit: Option<&Habit>) -> Finding {
     let sig = &function.sig;
-    let wrong = |at: &dyn ToTokens, label: &str| {
-        Err(Finding::over(&at, format!("`{}` doesn't return a `Result`", sig.ident), label)
-            .with_help(
-                "write `-> Result<T>` or `-> Result<T, E>`; `Result<()>` for an empty response",
-            ))
-    };
-    let ReturnType::Type(_, ty) = &sig.output else { return wrong(&sig.ident, "") };
-    let Type::Path(path) = &**ty else { return wrong(ty, "") };
-    let Some(last) = path.path.segments.last().filter(|last| last.ident == "Result") else {
-        return wrong(ty, "");
-    };
-    let PathArguments::AngleBracketed(arguments) = &last.arguments else {
-        return wrong(ty, "the success type is missing");
-    };
-    let mut types = arguments.args.iter().filter_map(|argument| match argument {
-        GenericArgument::Type(ty) => Some(ty),
-        _ => None,
-    });
-    match (types.next(), types.next(), types.next()) {
-        (Some(output), error, None) => Ok((output, error)),
-        _ => wrong(ty, ""),
-    }
+    let at: &dyn ToTokens = if let ReturnType::Type(_, ty) = &sig.output { ty } else { &sig.ident };
+    let help = "write `-> Result<T>` or `-> Result<T, E>`; `Result<()>` for an empty response";
+    Finding::over(&at, format!("`{}` doesn't return a `Result`", sig.ident), "")
+        .with_help(habit.map_or(help, |habit| habit.cure))
 }
 
 pub(crate) fn is_unit(ty: &Type) -> bool {
@@ -402,9 +423,12 @@ pub(crate) fn is_unit(ty: &Type) -> bool {
 /// Rejects types that cannot be serialized, at any nesting depth.
 fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
     let mut refuse = |label: &str, help: &str| {
+        let help = Habit::of_syntax(ty).map_or(help, |habit| habit.cure);
         findings.push(Finding::over(ty, "this type can't be serialized", label).with_help(help));
     };
     match ty {
+        // The build script explains the extractor `Path<(u64, u64)>`.
+        Type::Path(path) if last_name(&path.path) == "Path" => {}
         Type::Path(path) => {
             for segment in &path.path.segments {
                 let PathArguments::AngleBracketed(arguments) = &segment.arguments else { continue };

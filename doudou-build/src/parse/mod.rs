@@ -7,6 +7,7 @@ pub(crate) mod contract;
 mod defaults;
 mod definitions;
 pub(crate) mod finding;
+mod habits;
 pub(crate) mod inspect;
 pub(crate) mod job_syntax;
 pub(crate) mod links;
@@ -43,6 +44,8 @@ pub(crate) struct Options {
     pub(crate) client: bool,
     /// Whether the package of a server leaves the runtime's feature `garde` off.
     pub(crate) omits_garde: bool,
+    /// The crates whose types need a feature that the package doesn't enable, each with that feature.
+    pub(crate) missing_features: Vec<(&'static str, &'static str)>,
 }
 
 /// The rule that derives a route's path from a method name.
@@ -73,6 +76,7 @@ pub(crate) fn parse(
     {
         let methods = service::read_methods(&mut types, root, &item, options);
         types.check_requests(&methods);
+        types.warn_of_habits(root, &item, &methods);
         types.find_openings(id, &methods);
         types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
         service = Some(Service {

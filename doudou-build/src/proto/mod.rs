@@ -48,7 +48,7 @@ impl Proto {
         };
         let has_errors =
             |found: &[Diagnostic]| found.iter().any(|own| own.severity == Severity::Error);
-        let lock = Lock::read(path, previous)
+        let lock = Lock::read(path, &previous.replace("\r\n", "\n").replace('\r', "\n"))
             .map_err(|(message, help)| found.push(fail(message, help)))
             .ok()?;
         let mut schema = methods::map(service, found);

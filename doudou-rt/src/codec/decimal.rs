@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 const MAX_SCALE: usize = 28;
 
 /// Maximum exponent of a `BigDecimal`. Arithmetic would write out all of its zeros.
-const MAX_EXPONENT: u64 = 1000;
+const MAX_EXPONENT: u128 = 1000;
 
 /// Returns whether a visitor is that of `BigDecimal` or of `Decimal`, or `None` for any other. The
 /// runtime doesn't depend on their crates, so it can match only names.
@@ -28,16 +28,19 @@ pub(super) fn is_big<V>() -> Option<bool> {
 /// Returns what was expected if a number can't be held exactly. Other errors are left to its parser.
 #[inline]
 pub(super) fn check(text: &str, is_big: bool) -> Result<(), &'static str> {
-    // A short text fits, or has an exponent that `Decimal` refuses by itself.
-    if !is_big && text.len() <= MAX_SCALE { Ok(()) } else { check_digits(text, is_big) }
+    // Only a negative exponent gives a short text too many places.
+    let is_short = text.len() <= MAX_SCALE && !text.bytes().skip(1).any(|byte| byte == b'-');
+    if is_short && !is_big { Ok(()) } else { check_digits(text, is_big) }
 }
 
 fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
     let (number, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let exponent: i128 = exponent.parse().unwrap_or_default();
+    if exponent.unsigned_abs() > MAX_EXPONENT {
+        return Err("a decimal with an exponent of at most 1000");
+    }
     if is_big {
-        let is_huge =
-            exponent.parse().is_ok_and(|power: i128| power.unsigned_abs() > MAX_EXPONENT.into());
-        return if is_huge { Err("a decimal with an exponent of at most 1000") } else { Ok(()) };
+        return Ok(());
     }
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let fraction = fraction.trim_end_matches('0');
@@ -45,7 +48,8 @@ fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
     let mantissa = digits.try_fold(0, |sum: u128, digit| {
         Some(sum * 10 + u128::from(digit)).filter(|sum| sum >> 96 == 0)
     });
-    let fits = mantissa.is_some() && fraction.len() <= MAX_SCALE;
+    let fits =
+        mantissa.is_some() && fraction.len() + exponent.min(0).unsigned_abs() as usize <= MAX_SCALE;
     if fits { Ok(()) } else { Err("a decimal of at most 28 digits") }
 }
 

@@ -29,6 +29,11 @@ pub(crate) fn prefix(pointer: &str, message: &str) -> String {
     }
 }
 
+/// Removes the line and the column from a message of `serde_json`.
+pub(super) fn without_position(message: &str) -> &str {
+    message.rsplit_once(" at line ").map_or(message, |(start, _)| start)
+}
+
 /// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
 pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
     enum Step<'a> {

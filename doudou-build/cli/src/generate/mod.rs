@@ -20,7 +20,7 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     let package = workspace.select(&arguments.selection)?;
     enter_build_environment(Some(package))?;
     arguments.notes.iter().for_each(output::note);
-    let services = Declared::read(package.folder(), arguments.service.as_deref())?;
+    let services = Declared::read_checked(package.folder(), arguments.service.as_deref())?;
 
     let mut products = proto::files(package, &services)?;
     if let Some(path) = &arguments.doc {

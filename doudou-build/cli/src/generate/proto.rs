@@ -20,10 +20,19 @@ pub(super) fn files(package: &Package, services: &[Declared]) -> Result<Vec<(Pat
             );
         }
         paths.push(&file.path);
-        if !file.path.exists() && is_committed(package.folder(), &file.path) {
+        if !file.path.exists() && committed(package.folder(), &file.path).is_some() {
             let word = tools::shell_word(&shown);
             return Err(failure!("{shown} is missing, and a new file may have other numbers").help(
                 format!("restore it: `git checkout HEAD -- {word}`. If it has no callers, create it empty"),
+            ));
+        }
+        if file.read()?.trim().is_empty()
+            && committed(package.folder(), &file.path).is_some_and(|text| !text.trim().is_empty())
+        {
+            output::diagnostic(format!(
+                "warning: {shown} is empty, so its fields get new numbers\n\
+                 help: if it has callers, restore it: `git checkout HEAD -- {}`",
+                tools::shell_word(&shown)
             ));
         }
         let (proto, warnings) = file.generate(service)?;
@@ -35,8 +44,8 @@ pub(super) fn files(package: &Package, services: &[Declared]) -> Result<Vec<(Pat
     Ok(outdated)
 }
 
-fn is_committed(folder: &Path, path: &Path) -> bool {
+/// Returns the text of a file in the last commit.
+fn committed(folder: &Path, path: &Path) -> Option<String> {
     let object = format!("HEAD:./{}", files::relative(path, folder));
-    tools::capture(Command::new("git").args(["cat-file", "-e", &object]).current_dir(folder))
-        .is_ok()
+    tools::capture(Command::new("git").args(["cat-file", "-p", &object]).current_dir(folder)).ok()
 }

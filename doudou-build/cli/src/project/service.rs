@@ -44,6 +44,31 @@ impl Declared {
         name: Option<&str>,
         cfg: &[String],
     ) -> Result<Vec<Self>> {
+        Self::read_after(folder, name, cfg, |_, _| Ok(()))
+    }
+
+    /// Like [`read`](Self::read), but prints all that a build reports. Some of its checks need the
+    /// server or the client, which the other functions don't generate.
+    pub(crate) fn read_checked(folder: &Path, name: Option<&str>) -> Result<Vec<Self>> {
+        Self::read_after(folder, name, &[], |builder, file| {
+            let folder = files::temporary()?;
+            let diagnostics = match builder.clone().out_dir(folder.path()).try_compile(file) {
+                Ok(output) => output.diagnostics,
+                Err(Error::Service(diagnostics)) => *diagnostics,
+                Err(error) => return Err(failure!("{error}")),
+            };
+            let warnings = diagnostics.iter().filter(|found| found.severity == Severity::Warning);
+            warnings.for_each(|warning| output::diagnostic(diagnostics.render(warning)));
+            if diagnostics.has_errors() { Err(report(&diagnostics)) } else { Ok(()) }
+        })
+    }
+
+    fn read_after(
+        folder: &Path,
+        name: Option<&str>,
+        cfg: &[String],
+        check: fn(&Builder, &str) -> Result<()>,
+    ) -> Result<Vec<Self>> {
         let package = OtherPackage::read(folder)
             .ok_or_else(|| failure!("there is no package in {}", files::shown(folder)))?;
         if !package.declares_service() {
@@ -62,8 +87,10 @@ impl Declared {
                 .filter(|_| has_server)
                 .map(|name| ProtoFile { name: name.to_owned(), path: folder.join(name) });
             let builder = cfg.iter().fold(builder, |builder, option| builder.cfg(option, true));
-            let mut builder = package.adopt(builder).server(false).client(false);
+            let mut builder = package.adopt(builder);
             let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
+            check(&builder, &file)?;
+            let builder = builder.server(false).client(false);
             let (output, document) = compile(builder.clone(), &file, "json")?;
             let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
             let diagnostics = output.diagnostics;

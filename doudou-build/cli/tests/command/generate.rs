@@ -55,6 +55,23 @@ mod inner {
 }
 
 #[test]
+fn the_findings_of_a_build_are_reported() {
+    let folder = shop();
+    let method = "async fn get_sum(&self, from: u8, to: u8) -> doudou_rt::Result<u8>";
+    let service = format!("#[doudou_rt::service] pub trait Shop {{ #[get(\"/:id\")] {method}; }}");
+    let swapped = method.replace("from: u8, to", "to: u8, from");
+    folder.write("src/svc.rs", &service);
+    folder.write(
+        "src/shop.rs",
+        &format!("impl crate::svc::Shop for App {{ {swapped} {{ Ok(1) }} }}"),
+    );
+    let output = folder.run(0, "doudou generate --check");
+    assert!(output.contains("`:id`") && output.contains("swapped"), "{output}");
+    folder.write("src/svc.rs", &service.replace("get_sum", "new"));
+    assert!(folder.run(2, "doudou generate").contains("already has a function named `new`"));
+}
+
+#[test]
 fn implementations_are_found_and_compared() {
     let folder = shop();
     folder.write("src/main.rs", "use shop::svc::*;\nimpl Shop for Other {}\n");

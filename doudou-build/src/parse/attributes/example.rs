@@ -10,7 +10,8 @@ use crate::parse::finding::Finding;
 pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
     let Some(attribute) = attributes.iter().find(|attribute| attribute.path().is_ident("example"))
     else {
-        return Ok(None);
+        let schemas = attributes.iter().filter(|attribute| attribute.path().is_ident("schema"));
+        return Ok(schemas.flat_map(options).find_map(|option| of_option(&option)));
     };
     let read = match &attribute.meta {
         Meta::List(list) => json(list.tokens.clone()),
@@ -21,6 +22,25 @@ pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
             "write a string, a number, `true`, `false`, `null`, `[1, 2]` or `{\"key\": \"value\"}`: `#[example(\"jack\")]`",
         )
     })
+}
+
+/// Returns the comma-separated options of an attribute. None is empty.
+pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
+    let tokens = Vec::from_iter(
+        attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone()),
+    );
+    parts(&tokens).filter(|option| !option.is_empty()).map(<[_]>::to_vec).collect()
+}
+
+/// Returns the value of utoipa's option `example = 7` or `example = json!([7])`.
+pub(crate) fn of_option(option: &[TokenTree]) -> Option<Value> {
+    match option {
+        [TokenTree::Ident(key), ..] if key != "example" => None,
+        [.., TokenTree::Ident(name), _, TokenTree::Group(group)] if name == "json" => {
+            json(group.stream())
+        }
+        _ => value(option.get(2..)?),
+    }
 }
 
 /// Parses tokens as JSON.

@@ -6,15 +6,17 @@ use super::presence::{PATCH_MODULES, Presence};
 use super::schema::{Schema, Wire};
 use crate::diagnostics::Diagnostic;
 use crate::model::{
-    Case, Direction, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text, lower_camel,
+    Case, Direction, ExternType, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text,
+    lower_camel,
 };
 use crate::parse::attributes::serde;
 use crate::parse::attributes::serde::{Default, On, SerdeAttributes};
 use crate::parse::cfg;
+use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved};
 use crate::parse::state::{DefaultImpl, DefaultSource, Deferred, Types};
-use crate::parse::types::externs::scalar;
+use crate::parse::types::externs::{known, scalar};
 
 /// Chrono's types. They are strings, but serde reads only one of their many formats.
 const TIMES: [&str; 4] = ["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime"];
@@ -341,6 +343,8 @@ impl Types<'_> {
                 let message =
                     "these keys of `#[schema]` are only for fields with a custom serializer";
                 let help = "remove them, or describe the type with `#[schema(as = \"…\")]`";
+                let help =
+                    if self.derives_to_schema() { Habit::named("#param").cure } else { help };
                 self.refuse(module, *span, message, Some(help.into()))
             }
             (_, Some((wire, _))) => {
@@ -367,6 +371,12 @@ impl Types<'_> {
             }
             (Some(span), None) => match self.serde_module(module, serde).as_deref() {
                 Some("doudou_rt::base64") => self.read_base64(module, ty),
+                Some("time::serde::rfc3339" | "time::serde::rfc3339::option") => {
+                    let time = ExternType { built_in: true, ..known("chrono::DateTime")? };
+                    let wire = Some((Wire::Keywords(time), span));
+                    let read = self.read_wire(module, field, serde, &Schema { wire, ..*schema })?;
+                    Some(TypeRef { is_declared: false, ..read })
+                }
                 Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
                 _ => {
                     let message = "the schema of a field with a custom serializer is unknown";

@@ -1,17 +1,23 @@
 //! Parser for `#[schema(…)]`, which describes what the generator can't derive from a Rust type.
 
-use proc_macro2::Span;
+use proc_macro2::{Span, TokenTree};
 use syn::meta::ParseNestedMeta;
 use syn::spanned::Spanned;
-use syn::{Attribute, LitBool, LitStr, Token};
+use syn::{Attribute, LitBool, LitStr, Meta, Token};
 
 use crate::diagnostics::Reporter;
 use crate::model::{ExternType, Type, TypeRef, closest};
+use crate::parse::attributes::example;
 use crate::parse::finding::Finding;
+use crate::parse::habits::Habit;
+use crate::parse::inspect::{any_attributes, derives};
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
 
 const KEYS: [&str; 6] = ["as", "type", "format", "pattern", "nullable", "required"];
+
+/// Common keys of utoipa.
+const UTOIPA: &str = "example max_items max_length maximum min_items min_length minimum value_type";
 
 /// The `#[schema]` attributes of a field or type.
 #[derive(Default)]
@@ -35,7 +41,52 @@ pub(crate) enum Wire {
 impl Types<'_> {
     /// Parses the `#[schema]` attributes of a named field. Returns `None` after reporting an error.
     pub(crate) fn read_schema(&mut self, module: ModuleId, attrs: &[Attribute]) -> Option<Schema> {
-        read(attrs).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+        let mut own = Vec::new();
+        for attribute in attrs.iter().filter(|attribute| attribute.path().is_ident("schema")) {
+            let mut attribute = attribute.clone();
+            let mut options = example::options(&attribute);
+            if let Meta::List(list) = &mut attribute.meta
+                && !options.is_empty()
+            {
+                options.retain(|option| !self.is_utoipa(module, option));
+                if options.is_empty() {
+                    continue;
+                }
+                list.tokens = quote::quote!(#(#(#options)*),*);
+            }
+            own.push(attribute);
+        }
+        read(&own).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+    }
+
+    /// Whether an option belongs to utoipa's attribute of the same name. Warns if it has no effect.
+    fn is_utoipa(&mut self, module: ModuleId, option: &[TokenTree]) -> bool {
+        if example::of_option(option).is_some() {
+            return true;
+        }
+        let name = option[0].to_string();
+        let value = option.get(2).map(ToString::to_string).unwrap_or_default();
+        let is_ours = match &*name {
+            "nullable" => value == "false",
+            "required" => value != "false",
+            name => KEYS.contains(&name) && value.ends_with(['"', '#']),
+        };
+        let is_foreign =
+            !is_ours && (UTOIPA.split(' ').any(|key| key == name) || self.derives_to_schema());
+        if is_foreign {
+            let finding =
+                Habit::named("#param").finding(&option[0], format_args!("#[schema({name})]"));
+            self.modules.found(module, finding.tolerated(), Reporter::Build);
+        }
+        is_foreign
+    }
+
+    /// Whether the current type derives utoipa's trait.
+    pub(super) fn derives_to_schema(&self) -> bool {
+        let item = self.current.map(|id| self.modules.item(self.origins[id.0].item));
+        item.is_some_and(|item| {
+            any_attributes(&item, |attrs| derives(attrs).any(|name| name == "ToSchema"))
+        })
     }
 
     /// Parses the `#[schema]` attributes of a type or unnamed field, which can't be absent.

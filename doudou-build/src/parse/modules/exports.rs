@@ -9,7 +9,7 @@ const EXPORTS: &[(&[&str], &str)] = &[
     (&["chrono", "chrono::prelude", "chrono::offset"], "FixedOffset Local Utc"),
     (
         &["doudou_rt"],
-        "Base64 Context Download Error EventStream Maybe Result Upload Violations patch",
+        "Base64 Context Download Error EventStream HttpDate Maybe Result Upload Violations patch",
     ),
     (&["rust_decimal", "rust_decimal::prelude"], "Decimal"),
     (&["serde_json", "serde_json::value"], "Map Number Value"),

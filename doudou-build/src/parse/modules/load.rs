@@ -309,7 +309,7 @@ fn files_of(dir: &Path) -> [PathBuf; 2] {
     [dir.with_extension("rs"), dir.join("mod.rs")]
 }
 
-pub(super) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
+pub(crate) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
     if let Some(at) = syntax::too_deep(text) {
         let error =
             Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");

@@ -17,5 +17,6 @@ mod tree;
 
 pub(crate) use crates::{Crates, LocalCrate};
 pub use deferred::{DeferredFile, Outline};
+pub(crate) use load::parse_file;
 pub use syntax::{encoding, segments_of};
 pub use tree::{ItemId, ModuleId, Modules, Resolved};

@@ -148,7 +148,7 @@ pub struct Modules {
     pub(crate) missing: BTreeSet<PathBuf>,
     pub(super) modules: Vec<Module>,
     /// The directory of the crate root.
-    pub(super) crate_dir: PathBuf,
+    pub(crate) crate_dir: PathBuf,
     /// The module of the service.
     pub(super) entry: Option<ModuleId>,
     pub(super) by_path: HashMap<Vec<String>, ModuleId>,

@@ -11,6 +11,7 @@ use crate::parse::attributes::{self, Target};
 use crate::parse::cfg;
 use crate::parse::definitions::enums::{of_variant, variant_name};
 use crate::parse::finding::Finding;
+use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, has, is_marked, last_name, name_span};
 use crate::parse::modules::{ItemId, ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
@@ -47,7 +48,7 @@ impl Types<'_> {
                 module,
                 ty.span(),
                 "this isn't an error type",
-                Some("write an enum with a `#[status]` on each variant".into()),
+                Some(Habit::named("Error").cure.into()),
             );
             return Err(());
         };
@@ -91,6 +92,8 @@ impl Types<'_> {
                     full.join("::")
                 );
                 let help = "write an enum here, with a `#[status]` on each variant and `#[from]` where it wraps";
+                let help =
+                    Habit::of_path(&full.join("::")).map_or(help, |_| Habit::named("Error").cure);
                 self.refuse::<()>(module, ty.span(), message, Some(help.into()));
                 Err(())
             }
@@ -106,7 +109,7 @@ impl Types<'_> {
 
     fn not_an_error<T>(&mut self, module: ModuleId, path: &syn::Path) -> Result<T, ()> {
         let message = format!("`{}` isn't an enum of errors", last_name(path));
-        let help = "write an enum with a `#[status]` on each variant that the caller may see";
+        let help = Habit::named("Error").cure;
         self.refuse::<()>(module, path.span(), message, Some(help.into()));
         Err(())
     }

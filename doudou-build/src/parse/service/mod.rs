@@ -2,7 +2,10 @@
 
 mod envelope;
 mod errors;
+mod implementations;
 mod places;
+mod result;
+mod warnings;
 
 use std::collections::BTreeMap;
 
@@ -12,6 +15,7 @@ use syn::{Item, ItemTrait, TraitItem};
 use super::attributes::operation::OperationSyntax;
 use super::contract::{self, MethodSyntax, ParamSyntax};
 use super::finding::Finding;
+use super::habits::Habit;
 use super::inspect;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::Types;
@@ -46,7 +50,20 @@ pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, I
     }
     if services.is_empty() {
         let start = types.modules.span(module, proc_macro2::Span::call_site());
+        let hidden = types.modules.items(module).iter().find_map(|item| {
+            let words = inspect::words(item);
+            (matches!(**item, Item::Macro(_) | Item::Mod(_))
+                && words.contains("trait")
+                && words.contains("service"))
+            .then(|| item.span())
+        });
         let diagnostic = match others.first() {
+            _ if let Some(span) = hidden => {
+                let message =
+                    "the build script doesn't look for the service in a macro or an inner module";
+                Diagnostic::error(message, types.modules.span(module, span), "")
+                    .with_help(Habit::named("macro_rules").cure)
+            }
             Some((_, other)) => {
                 let span = types.modules.span(module, other.ident.span());
                 Diagnostic::error("no trait here is a service", span, "is it this one?")
@@ -146,6 +163,17 @@ fn read_method(
         Some(route) => (route.verb, route.path.clone(), types.modules.span(module, route.span)),
         None => {
             let (verb, path) = route_of(service, &name, options.route_style);
+            if name.starts_with("patch_") && types.in_signature {
+                let help = format!(
+                    "for PATCH, write `#[patch(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`"
+                );
+                types.tolerate(
+                    module,
+                    sig.ident.span(),
+                    format!("`{name}` has the route `POST {path}`"),
+                    help,
+                );
+            }
             (verb, path, span)
         }
     };
@@ -156,14 +184,7 @@ fn read_method(
     let (context, rest) = read_context(types, module, &syntax.params);
     let types_of_params: Vec<_> =
         rest.iter().map(|param| (param, types.read(module, param.ty))).collect();
-    types.in_result = true;
-    let output = if contract::is_unit(syntax.output) {
-        Some(None)
-    } else {
-        types.read(module, syntax.output).map(Some)
-    };
-    types.in_result = false;
-    let error = read_error(types, module, syntax);
+    let result = types.read_result(module, syntax);
     let mut params = Vec::new();
     for (param, ty) in types_of_params {
         params.push((param, ty?));
@@ -182,7 +203,7 @@ fn read_method(
         };
         rest.iter().zip(&params).find(is_it).map(|(_, param)| param.wire.clone())
     });
-    let output = output?;
+    let (output, error) = result?;
     let operation = &syntax.operation;
     Some(Method {
         ident: sig.ident.to_string(),
@@ -214,7 +235,7 @@ fn read_method(
         params,
         status: success_status(types, syntax.status, output.as_ref()),
         output,
-        error: error.ok()?,
+        error,
         name,
     })
 }
@@ -331,45 +352,6 @@ impl Types<'_> {
         let inner = inner?.join(", ");
         Some(if inner.is_empty() { name } else { format!("{name}<{inner}>") })
     }
-}
-
-/// Resolves a method's error type: `E` of `Result<T, E>` or of the user's `Result` alias, otherwise
-/// the runtime's.
-fn read_error(
-    types: &mut Types<'_>,
-    module: ModuleId,
-    syntax: &MethodSyntax<'_>,
-) -> Result<Option<usize>, ()> {
-    if let Some(error) = syntax.error {
-        return types.read_error(module, error);
-    }
-    let syn::ReturnType::Type(_, result) = &syntax.function.sig.output else { return Ok(None) };
-    let syn::Type::Path(path) = &**result else { return Ok(None) };
-    let segments = segments_of(&path.path);
-    let Some(Resolved::Item(id)) = types.modules.resolve_across(module, &segments) else {
-        return Ok(None);
-    };
-    let Item::Type(alias) = &*types.modules.item(id) else { return Ok(None) };
-    let default = alias.generics.type_params().find_map(|param| param.default.clone());
-    let default = default.map(|(_, ty)| ty);
-    match default.or_else(|| second_argument(&alias.ty)) {
-        // A release didn't read the aliases of other crates.
-        Some(error) if types.modules.dependency(id.0).is_some() => {
-            let known = types.modules.diagnostics.len();
-            types.read_error(id.0, &error).or_else(|()| {
-                let found = types.modules.diagnostics.split_off(known);
-                types.modules.diagnostics.extend(found.into_iter().map(Diagnostic::tolerated));
-                Ok(None)
-            })
-        }
-        Some(error) => types.read_error(id.0, &error),
-        None => Ok(None),
-    }
-}
-
-fn second_argument(ty: &syn::Type) -> Option<syn::Type> {
-    let syn::Type::Path(path) = ty else { return None };
-    arguments(&path.path).nth(1).cloned()
 }
 
 /// Derives a route from a method name: `get_user_posts` is `GET /user/posts`.

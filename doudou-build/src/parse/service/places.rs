@@ -11,6 +11,7 @@ use crate::model::{
 };
 use crate::parse::Options;
 use crate::parse::contract::ParamSyntax;
+use crate::parse::habits::Habit;
 use crate::parse::inspect;
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
@@ -353,10 +354,9 @@ fn misplaced(
             format!("the cookie `{name}` must be a scalar"),
             "take a scalar or an `Option` of one",
         ),
-        Place::Form if encoding == Encoding::Data => refuse(
-            format!("`{name}` can't be written as text"),
-            "take one `#[form]` parameter per field: a scalar, an `Option` or a `Vec` of one",
-        ),
+        Place::Form if encoding == Encoding::Data => {
+            refuse(format!("`{name}` can't be written as text"), Habit::named("Form").cure)
+        }
         Place::Query | Place::Header if encoding == Encoding::Data => refuse(
             format!("`{name}` can't be written as text"),
             "take a scalar, an `Option` or a `Vec` of one; or send it as the JSON body of a POST, PUT or PATCH",

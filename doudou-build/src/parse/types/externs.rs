@@ -13,10 +13,32 @@ use crate::parse::state::{Deferred, Types};
 
 /// Returns the built-in schema of a well-known external type.
 ///
-/// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1 and
-/// `serde_json` 1.
-fn known(name: &str) -> Option<ExternType> {
+/// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1,
+/// bigdecimal 0.4, time 0.3 and `serde_json` 1.
+pub(crate) fn known(name: &str) -> Option<ExternType> {
+    const DATE: &str = "[0-9]{4}-[0-9]{2}-[0-9]{2}";
+    const TIME: &str = "[0-9]{2}:[0-9]{2}:[0-9]{2}";
+    let text = |pattern: &str, example: &str| {
+        Some(of_schema(
+            &json!({"type": "string", "pattern": format!("^{pattern}$"), "example": example}),
+        ))
+    };
     match name {
+        "bigdecimal::BigDecimal" => {
+            text(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?", "12.50")
+        }
+        "doudou_rt::HttpDate" => text(
+            &format!("[A-Za-z]{{3}}, [0-9]{{2}} [A-Za-z]{{3}} [0-9]{{4}} {TIME} GMT"),
+            "Mon, 05 Jan 2026 09:00:00 GMT",
+        ),
+        "time::Date" => known("chrono::NaiveDate"),
+        "time::Time" => text(&format!(r"{TIME}\.[0-9]+"), "09:00:00.0"),
+        "time::PlainDateTime" | "time::PrimitiveDateTime" => {
+            text(&format!(r"{DATE} {TIME}\.[0-9]+"), "2026-01-05 09:00:00.0")
+        }
+        "time::OffsetDateTime" => {
+            text(&format!(r"{DATE} {TIME}\.[0-9]+ [+-]{TIME}"), "2026-01-05 09:00:00.0 +00:00:00")
+        }
         "serde_json::Value" | "serde_json::value::Value" => Some(ExternType::any()),
         "serde_json::Number" | "serde_json::value::Number" => Some(ExternType::number()),
         "serde_json::Map" | "serde_json::map::Map" => Some(ExternType::object()),
@@ -81,6 +103,9 @@ impl Types<'_> {
         self.seen_paths.extend([rust.clone(), name.clone()]);
         let built_in = || known(&name).map(|ty| ExternType { built_in: true, ..ty });
         if let Some(declared) = declared.cloned().or_else(built_in) {
+            if declared.built_in {
+                self.check_serde_format(module, path, &name)?;
+            }
             let arguments = self.spell_arguments(module, path)?;
             let ty = self.extern_type(module, path, &declared, &last)?;
             return made(ty, self.modules.foreign_path(full) + &arguments);
@@ -129,6 +154,24 @@ impl Types<'_> {
             _ => return self.unsupported(module, path, &name),
         };
         self.read_held(module, path, span, holder, &rust)
+    }
+
+    /// Reports a known type whose crate doesn't write it as a client expects.
+    fn check_serde_format(&mut self, module: ModuleId, path: &syn::Path, name: &str) -> Option<()> {
+        let mut missing = self.options.missing_features.iter();
+        if let Some((package, feature)) =
+            missing.find(|(package, _)| name.split("::").next() == Some(package))
+        {
+            let message = format!("`{name}` needs the feature `{feature}` to be sent as text");
+            let help = format!("run `cargo add {package} --features {feature}`");
+            return self.refuse(module, path.span(), message, Some(help));
+        }
+        if name == "time::OffsetDateTime" {
+            let message = "an `OffsetDateTime` is sent as `2026-01-05 09:00:00.0 +00:00:00`, which few clients read";
+            let help = "for RFC 3339, make it a field with `#[serde(with = \"time::serde::rfc3339\")]`; an `Option` needs `default` and `rfc3339::option`";
+            self.tolerate(module, path.span(), message, help);
+        }
+        Some(())
     }
 
     /// Parses the type argument of an option, list or pointer.
@@ -339,7 +382,18 @@ fn canonical(full: &[String]) -> String {
     if let ["chrono" | "rust_decimal", "prelude", _] = full[..] {
         full.remove(1);
     }
-    full.join("::")
+    match full[..] {
+        ["doudou_rt", "db", "sqlx", ..] => {
+            canonical(&Vec::from_iter(full[2..].iter().map(|part| (*part).to_owned())))
+        }
+        ["sqlx", "types", "chrono" | "time" | "uuid", _] => full[2..].join("::"),
+        ["sqlx", "types", "BigDecimal"] => "bigdecimal::BigDecimal".to_owned(),
+        ["sqlx", "types", "Decimal"] => "rust_decimal::Decimal".to_owned(),
+        ["sqlx", "types", "JsonValue"] => "serde_json::Value".to_owned(),
+        ["sqlx", "types", "Uuid"] => "uuid::Uuid".to_owned(),
+        ["actix_web" | "axum" | "hyper", "body" | "web", "Bytes"] => "bytes::Bytes".to_owned(),
+        _ => full.join("::"),
+    }
 }
 
 fn lifetime_of(path: &syn::Path) -> Option<&syn::Lifetime> {

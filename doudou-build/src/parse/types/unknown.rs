@@ -2,6 +2,7 @@
 
 use syn::spanned::Spanned;
 
+use crate::parse::habits::Habit;
 use crate::parse::inspect::last_name;
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
@@ -10,7 +11,10 @@ use crate::parse::state::Types;
 const IMPORTS: [(&str, &[&str]); 13] = [
     ("bytes", &["Bytes"]),
     ("chrono", &["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime", "Utc"]),
-    ("doudou_rt", &["Base64", "Context", "Download", "Error", "EventStream", "Maybe", "Upload"]),
+    (
+        "doudou_rt",
+        &["Base64", "Context", "Download", "Error", "EventStream", "HttpDate", "Maybe", "Upload"],
+    ),
     ("rust_decimal", &["Decimal"]),
     ("serde_json", &["Value"]),
     ("std::borrow", &["Cow"]),
@@ -46,6 +50,11 @@ impl Types<'_> {
             self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
         let help = match (import, similar) {
             (Some((from, _)), _) => format!("write `use {from}::{name};`"),
+            _ if !crate::parse::inspect::types_of(path).is_empty()
+                && let Some(habit) = Habit::find(&name) =>
+            {
+                format!("if it is the `{name}` of axum or actix-web, {}", habit.cure)
+            }
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
             _ if self.modules.has_globs(module) => format!(
                 "declare it, or import it by name (`use …::{name};`): the build script can't \
@@ -97,6 +106,18 @@ impl Types<'_> {
                 "this type is in the package's library, which is another crate: its schema is unknown",
                 "move the service to the library (`pub mod svc;` in lib.rs, not in main.rs), and \
                  start the type's path with `crate::`",
+            ),
+            _ if let Some(habit) = Habit::of_path(name) => {
+                return self.refuse(
+                    module,
+                    path.span(),
+                    format!("`{name}` {}", habit.problem),
+                    Some(habit.cure.into()),
+                );
+            }
+            _ if ["actix", "axum", "tonic"].iter().any(|family| name.starts_with(family)) => (
+                "this type of another framework has no schema",
+                "take the data as a plain type, read the raw request from a `Context`, and keep state in the implementation",
             ),
             _ => {
                 let message =

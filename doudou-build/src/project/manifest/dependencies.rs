@@ -11,8 +11,8 @@ use crate::parse::cfg::{self, Cfg, Features};
 use crate::parse::modules::{Crates, LocalCrate};
 
 /// Crates whose types the service language knows. Their source is never read.
-const KNOWN: &str = "bytes chrono doudou_db doudou_ddl doudou_rt garde rust_decimal serde serde_json \
-                     serde_with url uuid";
+const KNOWN: &str = "bigdecimal bytes chrono doudou_db doudou_ddl doudou_rt garde rust_decimal serde \
+                     serde_json time serde_with url uuid";
 
 /// The entries of one dependency in a manifest, with those that it inherits.
 #[derive(Default)]

@@ -28,16 +28,7 @@ pub fn dependency_names(dir: &Path, packages: &[&str]) -> Vec<String> {
 /// a feature of its own.
 #[must_use]
 pub fn dependency_features(dir: &Path, package: &str) -> Vec<String> {
-    let manifest = Manifest::read(dir);
-    let Some(name) = manifest.dependency(package) else { return Vec::new() };
-    let features = manifest.entries.iter().filter_map(|(key, value)| match &key[..] {
-        [.., dependency, field] if dependency == name && field == "features" => Some(&**value),
-        [table, _] if table == "features" => {
-            value.strip_prefix(name)?.trim_start_matches('?').strip_prefix('/')
-        }
-        _ => None,
-    });
-    features.map(str::to_owned).collect()
+    Manifest::read(dir).features_of(package)
 }
 
 /// Returns the keys and values of `[package.metadata.doudou]` of the package in `dir`.
@@ -72,6 +63,19 @@ impl Manifest {
             }
         }
         manifest
+    }
+
+    /// See [`dependency_features`].
+    pub(crate) fn features_of(&self, package: &str) -> Vec<String> {
+        let Some(name) = self.dependency(package) else { return Vec::new() };
+        let features = self.entries.iter().filter_map(|(key, value)| match &key[..] {
+            [.., dependency, field] if dependency == name && field == "features" => Some(&**value),
+            [table, _] if table == "features" => {
+                value.strip_prefix(name)?.trim_start_matches('?').strip_prefix('/')
+            }
+            _ => None,
+        });
+        features.map(str::to_owned).collect()
     }
 
     fn values<'a>(&'a self, key: &[&str]) -> impl Iterator<Item = &'a str> {

@@ -13,7 +13,7 @@ use super::names::split_item;
 use super::{Fields, MOST_FIELDS};
 use crate::codec::multipart::is_multipart;
 use crate::codec::parameter::{MISSING, cookies};
-use crate::codec::pointer::InBody;
+use crate::codec::pointer::{InBody, without_position};
 use crate::codec::{Multipart, Place, Rejection, form_pairs, is_form, pairs};
 
 /// The name and the text of a field.
@@ -62,7 +62,7 @@ impl Fields {
             }
             // The JSON that a form was converted to means nothing to the client.
             let (place, pointer) = form_place.zip(text("pointer"))?;
-            let plain = detail.rsplit_once(" at line ").map_or(&*detail, |(start, _)| start);
+            let plain = without_position(&detail);
             *sentence = sentence.replacen(&detail, plain, 1);
             finding["detail"] = plain.into();
             let name = field_at(&pointer, &form, &detail)?;

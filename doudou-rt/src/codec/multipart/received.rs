@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::Part;
 use crate::Upload;
 use crate::codec::parameter::{invalid, missing};
+use crate::codec::pointer::without_position;
 use crate::codec::{Place, Rejection, Shape, Slot, conform, strict};
 
 /// The received parts of a body. Reading a part removes it.
@@ -156,7 +157,8 @@ impl Multipart {
 
 fn not_json(name: &str) -> impl Fn((serde_json::Error, String)) -> Rejection {
     move |(error, pointer)| match &*pointer {
-        "" => invalid(Place::Part, name, &error.to_string()),
+        "" if !error.is_data() => invalid(Place::Part, name, &error.to_string()),
+        "" => invalid(Place::Part, name, without_position(&error.to_string())),
         pointer => invalid(Place::Part, name, &format!("at `{pointer}`: {error}")),
     }
 }

@@ -1,0 +1,175 @@
+//! Compares the implementations of a service with its trait.
+//!
+//! They may be in any crate of the package, and parsing all of those at each build would be slow.
+//! So the files are searched as text, and only those with an implementation are parsed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use syn::{FnArg, Ident, ImplItem, Item, ItemTrait, Pat, Signature};
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::{Method, ident_text};
+use crate::parse::habits::Habit;
+use crate::parse::inspect::{last_name, words};
+use crate::parse::modules::parse_file;
+use crate::parse::state::Types;
+use crate::parse::{attributes, cfg};
+
+/// The Rust files of a package, with their texts.
+pub(super) struct Files(Vec<(PathBuf, String)>);
+
+impl Files {
+    pub(super) fn read(folder: &Path) -> Self {
+        let mut files = Vec::new();
+        let mut pending = vec![folder.to_owned()];
+        while let Some(folder) = pending.pop() {
+            for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+                let path = entry.path();
+                if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                    let is_foreign = ["Cargo.toml", "CACHEDIR.TAG", "package.json", "HEAD"]
+                        .iter()
+                        .any(|mark| path.join(mark).exists());
+                    pending.extend((!is_foreign).then_some(path));
+                } else if path.extension().is_some_and(|extension| extension == "rs") {
+                    files.extend(std::fs::read_to_string(&path).ok().map(|text| (path, text)));
+                }
+            }
+        }
+        files.sort();
+        Self(files)
+    }
+
+    /// Lists the types that follow `start` and then `before` on a line, without their paths, each
+    /// with its file.
+    pub(super) fn names_after(&self, start: &str, before: &str) -> Vec<(&str, &Path)> {
+        let mut found = Vec::new();
+        for (path, text) in self.0.iter().filter(|(_, text)| text.contains(start)) {
+            let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+            found.extend(code.filter_map(|line| {
+                let (_, rest) = line.split_once(start)?.1.split_once(before)?;
+                let ty = rest
+                    .split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter))
+                    .next()?;
+                Some((ty.rsplit(':').find(|name| !name.is_empty())?, &**path))
+            }));
+        }
+        found
+    }
+}
+
+impl Types<'_> {
+    pub(super) fn check_implementations(
+        &mut self,
+        service: &ItemTrait,
+        methods: &[Method],
+        files: &Files,
+    ) {
+        let name = ident_text(&service.ident);
+        // Without resolving paths, the implementations of two such traits can't be told apart.
+        if files.names_after("trait ", "").iter().filter(|(other, _)| *other == name).count() > 1 {
+            return;
+        }
+        // Watching a file runs the build script after each of its edits, so that needs a reason.
+        let has_twins = |method: &Method| {
+            BTreeSet::from_iter(method.params.iter().map(|param| &param.ty.rust)).len()
+                < method.params.len()
+        };
+        let is_watched = methods.iter().any(has_twins)
+            || self
+                .options
+                .dependencies
+                .iter()
+                .any(|name| ["actix_web", "async_trait", "tonic"].contains(&&**name));
+        let methods = BTreeMap::from_iter(methods.iter().map(|method| (&*method.name, method)));
+        for (path, text) in
+            files.0.iter().filter(|(_, text)| text.contains(&format!("{name} for ")))
+        {
+            if is_watched {
+                self.modules.sources.watch(path);
+            }
+            let Ok(parsed) = parse_file(text, 0) else { continue };
+            let mut file = None;
+            let mut warn =
+                |at: &Ident, message: String, help: &str| {
+                    file = file.or_else(|| self.modules.sources.read(path).ok());
+                    let span = file.map(|file| Span::new(file, at.span().byte_range()));
+                    self.modules.diagnostics.extend(span.map(|span| {
+                        Diagnostic::error(message, span, "").with_help(help).tolerated()
+                    }));
+                };
+            let mut pending = Vec::from_iter(&parsed.items);
+            while let Some(item) = pending.pop() {
+                if let Item::Mod(module) = item {
+                    pending.extend(module.content.iter().flat_map(|(_, items)| items));
+                }
+                let Item::Impl(block) = item else { continue };
+                let functions = Vec::from_iter(block.items.iter().filter_map(|item| match item {
+                    ImplItem::Fn(function) => {
+                        Some((function, *methods.get(&*ident_text(&function.sig.ident))?))
+                    }
+                    _ => None,
+                }));
+                // tonic generates a trait of the same name from the service's `.proto` file.
+                if block.trait_.as_ref().is_none_or(|(path, _)| last_name(path) != name)
+                    || functions
+                        .iter()
+                        .all(|(function, _)| words(&function.sig.output).contains("Response"))
+                {
+                    continue;
+                }
+                let macros =
+                    block.attrs.iter().filter_map(|attribute| attribute.path().segments.last());
+                for last in macros.filter(|last| last.ident == "async_trait") {
+                    let habit = Habit::named("#async_trait");
+                    warn(&last.ident, format!("`#[async_trait]` {}", habit.problem), habit.cure);
+                }
+                for (function, method) in functions {
+                    let ours = function.attrs.iter().filter(|attribute| {
+                        attributes::is_ours(attribute, attributes::Target::Method)
+                    });
+                    for ident in ours.filter_map(|attribute| attribute.path().get_ident()) {
+                        warn(
+                            ident,
+                            format!("the service doesn't read `#[{ident}]` in an implementation"),
+                            "move it to the method in the trait",
+                        );
+                    }
+                    if let Some((ident, declared)) = swapped(&function.sig, method) {
+                        let order = Vec::from_iter(method.params.iter().map(|param| &*param.name));
+                        let help = format!(
+                            "parameters are passed by position; use the trait's order: `{}`",
+                            order.join("`, `")
+                        );
+                        warn(
+                            ident,
+                            format!(
+                                "the names are swapped: `{ident}` gets the value of `{declared}` in `{}`",
+                                method.name
+                            ),
+                            &help,
+                        );
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Returns a parameter that has the name of another one in the trait, and its own name there.
+fn swapped<'a>(signature: &'a Signature, method: &'a Method) -> Option<(&'a Ident, &'a str)> {
+    let patterns = signature.inputs.iter().filter_map(|input| match input {
+        FnArg::Typed(param) if cfg::hold(&param.attrs) => Some(&*param.pat),
+        _ => None,
+    });
+    let patterns = Vec::from_iter(patterns.skip(method.context.iter().len()));
+    let pairs =
+        patterns.iter().zip(&method.params).filter(|_| patterns.len() == method.params.len());
+    pairs.into_iter().find_map(|(pattern, declared)| {
+        let Pat::Ident(pattern) = pattern else { return None };
+        let own = ident_text(&pattern.ident);
+        let is_own = |name: &str| name.trim_start_matches('_') == own.trim_start_matches('_');
+        (!is_own(&declared.name) && method.params.iter().any(|other| is_own(&other.name)))
+            .then_some((&pattern.ident, &*declared.name))
+    })
+}

@@ -275,6 +275,40 @@ const BODY_KINDS: [::doudou_rt::codec::BodyKind; 17] = [
     ::doudou_rt::codec::BodyKind::NOTHING,
 ];
 
+/// The names and types in the query and the forms of each method.
+mod named_values {
+    use ::doudou_rt::codec::{Fields, Shape};
+
+    pub(super) static PAIRS_GET_GOODS: Fields = Fields::new(&[
+        (&["nameLike"], &Shape::Text),
+        (&["state"], &Shape::Formatted),
+        (&["tags"], &Shape::List(&Shape::Text)),
+        (&["page"], &Shape::Integer(0, 4294967295)),
+        (&["size"], &Shape::Integer(0, 4294967295)),
+    ], &["query"], &[]);
+
+    pub(super) static PAIRS_GOODS_BY_IDS: Fields = Fields::new(&[
+        (&["ids"], &Shape::List(&Shape::Integer(0, 18446744073709551615))),
+    ], &[], &[]);
+
+    pub(super) static PAIRS_RENAME_GOOD: Fields = Fields::new(&[
+        (&["name"], &Shape::Required(&Shape::Text)),
+        (&["dryRun"], &Shape::Bool),
+    ], &[], &[]);
+
+    pub(super) static PARTS_ADD_PICTURES: Fields = Fields::new(&[
+        (&["cover"], &Shape::Required(&Shape::Any)),
+        (&["more"], &Shape::List(&Shape::Any)),
+        (&["licence"], &Shape::Any),
+        (&["caption"], &Shape::Required(&Shape::Text)),
+        (&["details"], &Shape::Required(&Shape::Formatted)),
+    ], &[], &[]);
+
+    pub(super) static PAIRS_WATCH: Fields = Fields::new(&[
+        (&["count"], &Shape::Required(&Shape::Integer(0, 4294967295))),
+    ], &[], &[]);
+}
+
 /// Wire names of the validated fields of `PictureDetails`.
 static NAMES_11: ::doudou_rt::codec::Names = ::doudou_rt::codec::Names {
     fields: &[
@@ -400,19 +434,34 @@ where
             &parts.headers,
             body,
         ).await?;
+        let in_query = match operation {
+            operation::GET_GOODS => Some(&named_values::PAIRS_GET_GOODS),
+            operation::GOODS_BY_IDS => Some(&named_values::PAIRS_GOODS_BY_IDS),
+            operation::WATCH => Some(&named_values::PAIRS_WATCH),
+            _ => None,
+        };
+        if let Some(check) = ::doudou_rt::codec::unread_body(in_query, parts, body) {
+            check.await?;
+        }
         let answer = match operation {
             operation::GET_GOODS => {
-                let query = decode_get_goods(parts)?;
+                let query = decode_get_goods(parts).map_err(|error| {
+                    named_values::PAIRS_GET_GOODS.as_sent(error, parts, &[], None)
+                })?;
                 let result = service.get_goods(query).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
             operation::GOODS_BY_IDS => {
-                let ids = decode_goods_by_ids(parts)?;
+                let ids = decode_goods_by_ids(parts).map_err(|error| {
+                    named_values::PAIRS_GOODS_BY_IDS.as_sent(error, parts, &[], None)
+                })?;
                 let result = service.goods_by_ids(ids).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
             operation::GET_GOOD => {
-                let (id, language, currency) = decode_get_good(parts, captures[0])?;
+                let (id, language, currency) = decode_get_good(parts, captures[0]).map_err(|error| {
+                    ::doudou_rt::codec::Fields::NONE.as_sent(error, parts, &[], None)
+                })?;
                 let result = service.get_good(id, language, currency).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
@@ -432,7 +481,10 @@ where
                 ::doudou_rt::codec::Answer::empty(204, result)
             }
             operation::RENAME_GOOD => {
-                let (id, name, dry_run) = decode_rename_good(parts, captures[0], bytes)?;
+                let (id, name, dry_run) =
+                    decode_rename_good(parts, captures[0], &bytes).map_err(|error| {
+                    named_values::PAIRS_RENAME_GOOD.as_sent(error, parts, &bytes, None)
+                })?;
                 let result = service.rename_good(id, name, dry_run).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
@@ -453,8 +505,9 @@ where
             }
             operation::ADD_PICTURES => {
                 let id = decode_add_pictures(captures[0])?;
-                let form = ::doudou_rt::codec::multipart(
-                    &parts.headers,
+                let mut form = named_values::PARTS_ADD_PICTURES.multipart(
+                    &::doudou_rt::codec::Fields::NONE,
+                    parts,
                     ::std::mem::take(body),
                     &[
                         ::doudou_rt::codec::Part {
@@ -483,8 +536,12 @@ where
                             limit: None,
                         },
                     ],
+                    false,
                 ).await?;
-                let (cover, more, licence, caption, details) = multipart_add_pictures(form)?;
+                let (cover, more, licence, caption, details) =
+                    multipart_add_pictures(&mut form).map_err(|error| {
+                    named_values::PARTS_ADD_PICTURES.as_sent(error, parts, &[], Some(&form))
+                })?;
                 let result = service.add_pictures(id, cover, more, licence, caption, details).await;
                 ::doudou_rt::codec::Answer::json(200, result)
             }
@@ -502,7 +559,9 @@ where
                 let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
                     return Ok(::doudou_rt::codec::Subscriber::finished());
                 };
-                let count = decode_watch(parts)?;
+                let count = decode_watch(parts).map_err(|error| {
+                    named_values::PAIRS_WATCH.as_sent(error, parts, &[], None)
+                })?;
                 let result = service.watch(count).await;
                 return subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?);
             }
@@ -579,8 +638,10 @@ fn decode_get_goods(
     crate::cases::kitchen_sink::svc::catalog::GoodsQuery,
     ::doudou_rt::codec::Rejection,
 > {
+    let mut sent = ::doudou_rt::codec::Slot::all::<5>();
+    named_values::PAIRS_GET_GOODS.read(parts.uri.query(), &[], &mut sent)?;
     let query: crate::cases::kitchen_sink::svc::catalog::GoodsQuery =
-        ::doudou_rt::codec::query(parts.uri.query())?;
+        named_values::PAIRS_GET_GOODS.structure(&sent, 0..5, false)?;
     let mut findings = ::doudou_rt::codec::Findings::new();
     findings.fields(::doudou_rt::codec::Place::Query, &query, &NAMES_0);
     findings.finish()?;
@@ -592,13 +653,13 @@ fn decode_get_goods(
 fn decode_goods_by_ids(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<Vec<u64>, ::doudou_rt::codec::Rejection> {
-    let mut ids = ::std::vec::Vec::new();
-    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query()) {
-        if key == "ids" {
-            ids.push(value.decode(&key)?);
-        }
-    }
-    let ids: Vec<u64> = ::doudou_rt::codec::list(::doudou_rt::codec::Place::Query, "ids", ids)?;
+    let mut sent = ::doudou_rt::codec::Slot::all::<1>();
+    named_values::PAIRS_GOODS_BY_IDS.read(parts.uri.query(), &[], &mut sent)?;
+    let ids: Vec<u64> = ::doudou_rt::codec::list(
+        ::doudou_rt::codec::Place::Query,
+        "ids",
+        sent[0].list().unwrap_or_default(),
+    )?;
     let mut findings = ::doudou_rt::codec::Findings::new();
     findings.check(
         ::doudou_rt::codec::Place::Query,
@@ -628,7 +689,7 @@ fn decode_get_good(
     let currency: Option<crate::cases::kitchen_sink::svc::Currency> = ::doudou_rt::codec::optional(
         ::doudou_rt::codec::Place::Cookie,
         "currency",
-        ::doudou_rt::codec::cookie(&parts.headers, "currency")?,
+        ::doudou_rt::codec::cookie_alike(&parts.headers, "currency")?,
     )?;
     ::doudou_rt::if_validated! {
         currency =>
@@ -696,22 +757,15 @@ fn decode_change_price(
 fn decode_rename_good(
     parts: &::doudou_rt::http::request::Parts,
     id: &str,
-    bytes: ::doudou_rt::codec::Bytes,
+    bytes: &::doudou_rt::codec::Bytes,
 ) -> ::core::result::Result<(u64, String, Option<bool>), ::doudou_rt::codec::Rejection> {
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
-    let mut name = None;
-    let mut dry_run = None;
-    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query())
-        .chain(::doudou_rt::codec::form_fields(&bytes)) {
-        match &*key {
-            "name" => name = Some(value.decode(&key)?),
-            "dryRun" => dry_run = Some(value.decode(&key)?),
-            _ => {}
-        }
-    }
-    let name: String = ::doudou_rt::codec::required(::doudou_rt::codec::Place::Form, "name", name)?;
+    let mut sent = ::doudou_rt::codec::Slot::all::<2>();
+    named_values::PAIRS_RENAME_GOOD.read(parts.uri.query(), bytes, &mut sent)?;
+    let name: String =
+        ::doudou_rt::codec::required(::doudou_rt::codec::Place::Form, "name", sent[0].last())?;
     let dry_run: Option<bool> =
-        ::doudou_rt::codec::optional(::doudou_rt::codec::Place::Query, "dryRun", dry_run)?;
+        ::doudou_rt::codec::optional(::doudou_rt::codec::Place::Query, "dryRun", sent[1].last())?;
     let mut findings = ::doudou_rt::codec::Findings::new();
     findings.check(
         ::doudou_rt::codec::Place::Form,
@@ -755,7 +809,7 @@ fn decode_add_pictures(
 /// Decodes the arguments of `POST /goods/{id}/pictures`.
 #[allow(deprecated)]
 fn multipart_add_pictures(
-    mut form: ::doudou_rt::codec::Multipart,
+    form: &mut ::doudou_rt::codec::Multipart,
 ) -> ::core::result::Result<
     (
         ::doudou_rt::Upload,
@@ -813,14 +867,10 @@ fn decode_get_picture(
 fn decode_watch(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<u32, ::doudou_rt::codec::Rejection> {
-    let mut count = None;
-    for (key, value) in ::doudou_rt::codec::query_fields(parts.uri.query()) {
-        if key == "count" {
-            count = Some(value.decode(&key)?);
-        }
-    }
+    let mut sent = ::doudou_rt::codec::Slot::all::<1>();
+    named_values::PAIRS_WATCH.read(parts.uri.query(), &[], &mut sent)?;
     let count: u32 =
-        ::doudou_rt::codec::required(::doudou_rt::codec::Place::Query, "count", count)?;
+        ::doudou_rt::codec::required(::doudou_rt::codec::Place::Query, "count", sent[0].last())?;
     let mut findings = ::doudou_rt::codec::Findings::new();
     findings.check(
         ::doudou_rt::codec::Place::Query,

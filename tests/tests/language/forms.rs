@@ -89,9 +89,9 @@ async fn a_struct_can_be_only_a_form() {
 async fn a_rejection_has_the_body_of_the_variant_with_its_status() {
     for (form, expected) in [
         ("tags=a", "missing field `name`"),
-        ("name=a&owners[0][ages]=x", "/owners/0/ages/0"),
-        ("name=a&weight=[100,\"kg\"]", "/weight/0"),
-        ("name=a&weight=[1]", "/weight"),
+        ("name=a&owners[0][ages]=x", "form field `owners[0][ages]`"),
+        ("name=a&weight=[100,\"kg\"]", "form field `weight`"),
+        ("name=a&weight=[1]", "form field `weight`"),
     ] {
         let error = post(FORM, form).await.unwrap_err();
         let ClientError::Service(PetError::Invalid(body)) = error else { panic!("{error:?}") };

@@ -9,12 +9,14 @@ mod contract;
 mod document;
 mod forms;
 mod guide;
+mod habits;
 mod matrix;
 mod mistakes;
 mod names;
 mod portable;
 mod queries;
 mod results;
+mod senders;
 mod severity;
 mod style;
 #[path = "build/table.rs"]

@@ -74,9 +74,18 @@ async fn a_wrong_flattened_field_is_named() {
 }
 
 #[tokio::test]
-async fn an_optional_list_without_items_is_absent() {
+async fn an_optional_list_without_items_is_not_taken_for_an_absent_one() {
     let client = QueriesClient::from(client());
-    let lists = client.get_lists(Some(Vec::new()), None, None).await.unwrap();
+    let search = serde_json::from_value(json!({"from": 0, "ids": [], "tags": []})).unwrap();
+    for error in [
+        client.get_lists(Some(Vec::new()), None, None).await.unwrap_err(),
+        client.get_lists(None, Some(Vec::new()), None).await.unwrap_err(),
+        client.get_search(search, None).await.unwrap_err(),
+    ] {
+        assert!(error.to_string().contains("an empty list would arrive as `None`"), "{error}");
+    }
+    assert_eq!(get("/lists?plain=&joined=&filled=").await.unwrap(), json!([[], [], []]));
+    let lists = client.get_lists(None, None, None).await.unwrap();
     assert_eq!(lists, [None, None, Some(vec![7])]);
     let lists = get("/lists?plain=1&plain=2&joined=3,4&filled=5").await.unwrap();
     assert_eq!(lists, json!([[1, 2], [3, 4], [5]]));

@@ -62,6 +62,10 @@ async function requests(api: ProbeClient) {
   );
   await rejects(api.then_({ class: ["a,b"] }), /separator/);
 
+  await rejects(api.deleteSome({ ids: [] }), /empty list "ids"/);
+  await rejects(api.deleteSome({ filter: { tags: [] } }), /empty list "tags"/);
+  equal([await api.deleteSome(), await api.deleteSome({ ids: [1] })], [false, true]);
+
   equal(await api.deleteRecord(), null);
   equal(await api.deleteRecord({ record: {} }), { 'a "b"\\': null, any: null });
   const any = [2 ** 53 - 1, 2n ** 53n, -1.5e300];

@@ -27,6 +27,10 @@ pub trait Probe {
         #[header] class: Vec<String>,
     ) -> Result<String>;
 
+    async fn delete_some(&self, ids: Option<Vec<u8>>, filter: Tags) -> Result<bool> {
+        Ok(ids.is_some() || filter.tags.is_some())
+    }
+
     async fn delete_record(
         &self,
         #[body(media_type = "application/merge-patch+json")] record: Option<Record>,
@@ -185,3 +189,8 @@ pub struct Note {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Noted(pub Note, pub bool);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Tags {
+    pub tags: Option<Vec<String>>,
+}

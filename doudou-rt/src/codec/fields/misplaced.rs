@@ -4,8 +4,8 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::pin::Pin;
 
-use futures_util::future::BoxFuture;
 use http::request::Parts;
 use http_body::Body as _;
 use serde::de::DeserializeOwned;
@@ -20,13 +20,15 @@ use crate::codec::parameter::invalid;
 use crate::codec::{Place, Rejection, Shape, form_pairs, from_json};
 use crate::{Body, Problem};
 
+type Check<'r> = Pin<Box<dyn Future<Output = Result<(), Rejection>> + Send + 'r>>;
+
 /// Returns the check of a body, if one is sent to a method that has only these query parameters.
 #[inline]
 pub fn unread_body<'r>(
     fields: Option<&'static Fields>,
     request: &'r Parts,
     body: &'r mut Body,
-) -> Option<BoxFuture<'r, Result<(), Rejection>>> {
+) -> Option<Check<'r>> {
     let fields = fields?;
     (!body.is_end_stream()).then(|| fields.check_body(request, body))
 }
@@ -41,7 +43,7 @@ impl Fields {
         &'static self,
         request: &'r Parts,
         body: &'r mut Body,
-    ) -> BoxFuture<'r, Result<(), Rejection>> {
+    ) -> Check<'r> {
         Box::pin(async move {
             if is_multipart(&request.headers) {
                 return Self::NONE

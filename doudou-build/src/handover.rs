@@ -181,9 +181,9 @@ pub fn take(out_dir: &Path, item: &ItemTrait) -> Vec<(TokenStream, String)> {
 
 fn flatten(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
     for token in stream {
-        match token {
-            TokenTree::Group(group) => flatten(group.stream(), tokens),
-            single => tokens.push(single),
+        if let TokenTree::Group(group) = &token {
+            flatten(group.stream(), tokens);
         }
+        tokens.push(token);
     }
 }

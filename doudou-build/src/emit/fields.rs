@@ -90,12 +90,23 @@ impl<'a> Table<'a> {
             if param.place == Place::QueryFields {
                 members.extend(fields(service, param).map(|field| {
                     // A custom deserializer may give an empty text a meaning.
-                    let shape =
-                        shape(service, &field.ty.ty, field.required || field.ty.is_declared);
+                    let shape = match field.ty.ty.without_option() {
+                        Type::List(item, _) if field.ty.is_declared => {
+                            format!("&Shape::List({})", shape(service, item, true))
+                        }
+                        ty => shape(service, ty, field.required || field.ty.is_declared),
+                    };
                     member(&field.wire, &field.aliases, &shape)
                 }));
             } else {
-                let is_json = self.is_multipart && service.is_json_part(ty);
+                if param.separator.is_some() && !self.is_multipart {
+                    members.push(member(&param.wire, &[], "&Shape::List(&Shape::Text)"));
+                    continue;
+                }
+                // A JSON part is one value that is never empty.
+                let is_json = self.is_multipart
+                    && service.is_json_part(ty)
+                    && !service.is_text(ty.without_option());
                 let ty = if is_json { &Type::Char } else { ty };
                 members.push(member(&param.wire, &[], &shape(service, ty, is_required)));
             }

@@ -304,13 +304,15 @@ fn read_method_attributes(
 fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<ParamSyntax<'a>> {
     let FnArg::Typed(param) = input else { return None };
     let Pat::Ident(pattern) = &*param.pat else {
-        let habit = match &*param.pat {
-            Pat::TupleStruct(pattern) => Habit::find(&last_name(&pattern.path)),
-            _ => None,
-        };
-        let help =
-            habit.map_or("write `name: Type`; the name is used in the request", |habit| habit.cure);
-        findings.push(Finding::over(&param.pat, "a parameter needs a name", "").with_help(help));
+        findings.push(match &*param.pat {
+            Pat::TupleStruct(pattern)
+                if let Some(habit) = Habit::find(&last_name(&pattern.path)) =>
+            {
+                habit.finding(pattern, last_name(&pattern.path))
+            }
+            other => Finding::over(other, "a parameter needs a name", "")
+                .with_help("write `name: Type`; the name is used in the request"),
+        });
         return None;
     };
     let (mut place, mut limit, mut default) = (None, None, None);

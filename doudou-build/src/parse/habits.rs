@@ -132,7 +132,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             problem: "isn't checked by the server, which runs only garde's rules",
             cure: "derive `garde::Validate`, write `#[garde(range(min = 1))]`, and take the plain type" },
         Habit { theirs: "`#[utoipa::path(…)]`", names: "#path #openapi",
-            problem: "isn't read: the document comes from the trait",
+            problem: "isn't read, because the document comes from the trait",
             cure: "remove it, and write `#[get(\"/users\")]`, `#[tag(\"users\")]`, `#[status(201)]` and a doc comment" },
         Habit { theirs: "`#[schema(example = 7)]`", names: "", problem: "",
             cure: "keep it, or write `#[example(7)]`" },

@@ -41,7 +41,13 @@ fn distance(a: &[char], b: &[char]) -> usize {
 }
 
 /// Whether two names differ at most by ASCII letter case, `_`, `-` and brackets.
+///
+/// A leading `_` counts: frameworks add fields such as `_method` to forms, and browsers protect
+/// cookies that start with `__Host-`.
 pub fn is_alike(one: &str, other: &str) -> bool {
+    if one.starts_with('_') || other.starts_with('_') {
+        return one == other;
+    }
     let [one, other] = [one, other].map(|name| {
         let letters = name.bytes().filter(|byte| !matches!(byte, b'_' | b'-' | b'[' | b']'));
         letters.map(|byte| byte.to_ascii_lowercase())

@@ -49,6 +49,10 @@ impl Serialize for HttpDate {
 impl<'de> Deserialize<'de> for HttpDate {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
+        // Servers send these in `Expires` for a time in the past (RFC 9111, section 5.3).
+        if text == "0" || text == "-1" {
+            return Ok(Self(UNIX_EPOCH));
+        }
         let time = httpdate::parse_http_date(&text).or_else(|_| humantime::parse_rfc3339(&text));
         let wanted = "a date like `Mon, 05 Jan 2026 09:00:00 GMT`";
         time.map(Self::new).map_err(|_| Error::custom(format_args!("`{text}` isn't {wanted}")))

@@ -11,8 +11,8 @@ use serde_json::value::RawValue;
 /// Maximum number of decimal places of a `Decimal`. Any number with this many digits fits.
 const MAX_SCALE: usize = 28;
 
-/// Maximum exponent of a `BigDecimal`. Arithmetic would write out all of its zeros.
-const MAX_EXPONENT: u128 = 1000;
+/// Maximum length and exponent of a `BigDecimal`, whose parsing and arithmetic take quadratic time.
+const MAX_DIGITS: usize = 1000;
 
 /// Returns whether a visitor is that of `BigDecimal` or of `Decimal`, or `None` for any other. The
 /// runtime doesn't depend on their crates, so it can match only names.
@@ -28,16 +28,21 @@ pub(super) fn is_big<V>() -> Option<bool> {
 /// Returns what was expected if a number can't be held exactly. Other errors are left to its parser.
 #[inline]
 pub(super) fn check(text: &str, is_big: bool) -> Result<(), &'static str> {
-    // Only a negative exponent gives a short text too many places.
-    let is_short = text.len() <= MAX_SCALE && !text.bytes().skip(1).any(|byte| byte == b'-');
-    if is_short && !is_big { Ok(()) } else { check_digits(text, is_big) }
+    if is_short(text.as_bytes()) { Ok(()) } else { check_digits(text, is_big) }
 }
 
+/// Whether a text has few digits, and neither an exponent nor an escape.
+#[inline]
+pub(super) fn is_short(text: &[u8]) -> bool {
+    text.len() <= MAX_SCALE && text.iter().all(|byte| *byte <= b'9')
+}
+
+#[cold]
 fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
     let (number, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let exponent: i128 = exponent.parse().unwrap_or_default();
-    if exponent.unsigned_abs() > MAX_EXPONENT {
-        return Err("a decimal with an exponent of at most 1000");
+    if exponent.unsigned_abs() > MAX_DIGITS as u128 || number.len() > MAX_DIGITS {
+        return Err("a decimal whose length and exponent are at most 1000");
     }
     if is_big {
         return Ok(());
@@ -59,7 +64,7 @@ fn refusal<E: Error>(text: &str) -> impl FnOnce(&str) -> E {
 
 /// Checks the text for a visitor that may be that of a decimal.
 #[inline]
-pub(super) fn check_for<V, E: Error>(text: &str) -> Result<(), E> {
+pub(crate) fn check_for<V, E: Error>(text: &str) -> Result<(), E> {
     is_big::<V>().map_or(Ok(()), |is_big| check(text, is_big).map_err(refusal(text)))
 }
 
@@ -87,9 +92,7 @@ pub(super) fn from_json<'de, D: Deserializer<'de>, V: Visitor<'de>>(
 ) -> Result<V::Value, D::Error> {
     let json = <&RawValue>::deserialize(deserializer)?.get();
     match json.as_bytes() {
-        [b'"', text @ .., _] if !text.contains(&b'\\') => {
-            visit(&json[1..=text.len()], is_big, visitor)
-        }
+        [b'"', text @ .., _] if is_short(text) => visitor.visit_str(&json[1..json.len() - 1]),
         [b'"', ..] => {
             visit(&serde_json::from_str::<String>(json).map_err(Error::custom)?, is_big, visitor)
         }

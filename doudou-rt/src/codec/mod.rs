@@ -11,7 +11,7 @@ pub(crate) mod arguments;
 mod authenticate;
 mod body;
 mod conform;
-mod decimal;
+pub(crate) mod decimal;
 mod declared;
 mod download;
 mod events;

@@ -135,7 +135,18 @@ pub fn optional<T: DeserializeOwned>(
     name: &str,
     text: Option<Cow<'_, str>>,
 ) -> Result<Option<T>, Rejection> {
-    text.map(|text| required(place, name, Some(text))).transpose()
+    let Some(text) = text else { return Ok(None) };
+    match required(place, name, Some(text)) {
+        Err(_) if is_date_condition(place, name) => Ok(None),
+        value => value.map(Some),
+    }
+}
+
+/// Whether an invalid value must be ignored (RFC 9110, section 13.1.3). `If-Unmodified-Since` isn't
+/// included, because a write would then run without its condition.
+#[cold]
+fn is_date_condition(place: Place, name: &str) -> bool {
+    place == Place::Header && name.eq_ignore_ascii_case("if-modified-since")
 }
 
 /// Reads the values of a parameter that is a list.
@@ -294,27 +305,33 @@ pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, s
     cookies(headers, name).find(|(sent, _)| *sent == name).map(decode_cookie).transpose()
 }
 
-/// Like [`cookie`], but also accepts other spellings of the name.
+/// Like [`cookie`], but accepts other spellings if the exact name is absent. Beside it, they are
+/// probably the cookies of another application on the host.
 ///
 /// # Errors
 ///
-/// Also 400 for two spellings with different values.
+/// Also 400 for two other spellings with different values.
 pub fn cookie_alike<'h>(
     headers: &'h HeaderMap,
     name: &str,
 ) -> Result<Option<Cow<'h, str>>, Rejection> {
     let mut first = None;
+    let mut differing = None;
     for (sent, value) in cookies(headers, name) {
-        let (first_name, first_value) = *first.get_or_insert((sent, value));
-        if !std::ptr::eq(sent, first_name) && sent != first_name && value != first_value {
-            return Err(conflict(Place::Cookie, sent, first_name));
+        if sent == name {
+            return decode_cookie((sent, value)).map(Some);
         }
+        let (first_name, first_value) = *first.get_or_insert((sent, value));
+        differing = differing
+            .or((sent != first_name && value != first_value).then_some((sent, first_name)));
     }
-    first.map(decode_cookie).transpose()
+    match differing {
+        Some((sent, other)) => Err(conflict(Place::Cookie, sent, other)),
+        None => first.map(decode_cookie).transpose(),
+    }
 }
 
-/// Returns the cookies whose names are like `name`. A name that starts with `_` must be exact,
-/// because browsers protect the prefixes `__Host-` and `__Secure-`.
+/// Returns the cookies whose names are like `name`.
 #[inline]
 pub(super) fn cookies<'h>(
     headers: &'h HeaderMap,
@@ -334,7 +351,7 @@ pub(super) fn cookies<'h>(
             if pair.first().is_some_and(|first| first.eq_ignore_ascii_case(&initial))
                 && let Some(equals) = pair.iter().position(|byte| *byte == b'=')
                 && let Ok(sent) = str::from_utf8(&pair[..equals])
-                && (sent == name || initial != b'_' && is_alike(sent, name))
+                && (sent == name || is_alike(sent, name))
             {
                 return Some((sent, pair[equals + 1..].trim_ascii_end()));
             }

@@ -1,17 +1,14 @@
 //! Splits queries and urlencoded forms into fields.
 
-use super::fields::values::adapt;
 use super::parameter::not_utf8;
-use super::{Place, Rejection, Shape};
+use super::{Place, Rejection};
 use percent_encoding::percent_decode;
 use std::borrow::Cow;
 use std::fmt;
 
 /// The value of a field before decoding. Unknown fields are never decoded, so they cause no error.
 pub struct Encoded<'a> {
-    pub(super) place: Place,
-    /// Whether the field has no `=`, as in `?verbose`. That isn't a blank input.
-    is_bare: bool,
+    place: Place,
     bytes: &'a [u8],
     /// The same bytes, if they are known to be text without escapes.
     plain: Option<&'a str>,
@@ -30,16 +27,6 @@ impl<'a> Encoded<'a> {
             .or_else(|| decode(self.bytes))
             .ok_or_else(|| not_utf8(self.place, name))
     }
-
-    /// Decodes the value for a type of this shape. Returns `None` for a blank input.
-    #[inline]
-    pub(super) fn adapted(
-        self,
-        name: &str,
-        shape: &Shape,
-    ) -> Result<Option<Cow<'a, str>>, Rejection> {
-        Ok(if self.is_bare { Some("".into()) } else { adapt(self.decode(name)?, shape) })
-    }
 }
 
 impl fmt::Debug for Encoded<'_> {
@@ -51,77 +38,46 @@ impl fmt::Debug for Encoded<'_> {
 
 /// Returns the fields of a query whose names are UTF-8.
 pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'_>)> {
-    Pairs::of_query(query)
+    let mut rest = query.unwrap_or_default();
+    std::iter::from_fn(move || {
+        while !rest.is_empty() {
+            // One pass finds the end of the field, its `=` and any escapes.
+            let (mut end, mut equals, mut is_plain) = (0, None, true);
+            for byte in rest.bytes().take_while(|&byte| byte != b'&') {
+                match byte {
+                    b'=' => equals = equals.or(Some(end)),
+                    b'+' | b'%' => is_plain = false,
+                    _ => {}
+                }
+                end += 1;
+            }
+            let field = &rest[..end];
+            rest = rest.get(end + 1..).unwrap_or_default();
+            let found = match equals {
+                Some(at) if is_plain => {
+                    let (name, value) = (&field[..at], &field[at + 1..]);
+                    let (bytes, plain) = (value.as_bytes(), Some(value));
+                    Some((name.into(), Encoded { place: Place::Query, bytes, plain }))
+                }
+                _ => fields(Place::Query, field.as_bytes()).next(),
+            };
+            if found.is_some() {
+                return found;
+            }
+        }
+        None
+    })
 }
 
 /// Returns the fields of a form whose names are UTF-8.
 pub fn form_fields(form: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'_>)> {
-    Pairs::of_form(form)
+    fields(Place::Form, form)
 }
 
-/// The fields of a query or a form.
-pub(super) struct Pairs<'a> {
-    place: Place,
-    bytes: &'a [u8],
-    /// The same bytes, or nothing unless they are UTF-8.
-    text: &'a str,
-    /// The start of the next field.
-    next: usize,
-}
-
-impl<'a> Pairs<'a> {
-    pub(super) fn of_query(query: Option<&'a str>) -> Self {
-        let text = query.unwrap_or_default();
-        Self { place: Place::Query, bytes: text.as_bytes(), text, next: 0 }
-    }
-
-    pub(super) fn of_form(bytes: &'a [u8]) -> Self {
-        Self { place: Place::Form, bytes, text: str::from_utf8(bytes).unwrap_or_default(), next: 0 }
-    }
-
-    /// Reads up to the next `&` or `last`. Also returns the bytes as text if they have no escapes.
-    #[inline]
-    fn piece(&mut self, last: u8) -> (&'a [u8], Option<&'a str>) {
-        const IS_SPECIAL: [bool; 256] = {
-            let mut table = [false; 256];
-            [table[b'&' as usize], table[b'=' as usize]] = [true; 2];
-            [table[b'+' as usize], table[b'%' as usize]] = [true; 2];
-            table
-        };
-        let start = self.next;
-        let mut end = start;
-        let mut is_plain = true;
-        while let Some(&byte) = self.bytes.get(end) {
-            if IS_SPECIAL[usize::from(byte)] {
-                if byte == b'&' || byte == last {
-                    break;
-                }
-                is_plain &= byte == b'=';
-            }
-            end += 1;
-        }
-        self.next = end + 1;
-        (&self.bytes[start..end], self.text.get(start..end).filter(|_| is_plain))
-    }
-}
-
-impl<'a> Iterator for Pairs<'a> {
-    type Item = (Cow<'a, str>, Encoded<'a>);
-
-    #[inline]
-    fn next(&mut self) -> Option<Self::Item> {
-        while self.next < self.bytes.len() {
-            let (name, plain_name) = self.piece(b'=');
-            let is_bare = self.bytes.get(self.next - 1) != Some(&b'=');
-            let (bytes, plain) = if is_bare { (&[][..], None) } else { self.piece(b'&') };
-            if !(is_bare && name.is_empty())
-                && let Some(name) = plain_name.map(Cow::Borrowed).or_else(|| decode(name))
-            {
-                return Some((name, Encoded { place: self.place, is_bare, bytes, plain }));
-            }
-        }
-        None
-    }
+fn fields(place: Place, text: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, Encoded<'_>)> {
+    split(text).filter_map(move |(name, bytes)| {
+        Some((decode(name)?, Encoded { place, bytes, plain: None }))
+    })
 }
 
 /// Returns the encoded names and values.

@@ -47,7 +47,10 @@ impl SecretNames {
     pub(crate) fn contains(&self, name: &str) -> bool {
         const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];
         let is_listed = |name| is_among(name, &self.0);
-        is_listed(name) || name.contains(NESTING) && name.split(NESTING).any(is_listed)
+        is_listed(name)
+            || name.contains(NESTING)
+                && (name.split(NESTING).any(is_listed)
+                    || is_among(&name.replace(['[', ']'], ""), &self.0))
     }
 }
 

@@ -93,10 +93,7 @@ pub(super) fn of_request(policy: &Policy, key: &str, parts: &Parts, body: &[u8])
         }
     }
     for name in sorted(policy.cookies) {
-        let exact = codec::cookie(&parts.headers, name).transpose();
-        if let Some(Ok(value)) =
-            exact.or_else(|| codec::cookie_alike(&parts.headers, name).transpose())
-        {
+        if let Ok(Some(value)) = codec::cookie_alike(&parts.headers, name) {
             digest.add(b'c', name);
             digest.add(b'=', &*value);
         }

@@ -20,6 +20,7 @@ const HABITS: &[(&str, &str, Severity, &str)] = &[
     ("§async fn m(&self, a: &sqlx::PgPool) -> Result<()>;", "", Error, "`self.db`"),
     ("§async fn m(&self, a: tonic::Request<u8>) -> Result<()>;", "", Error, "`.proto(…)`"),
     ("§type WatchStream;", "", Error, "EventStream"),
+    ("§async fn m(&self) -> Result<Self::S>;", "", Error, "an associated type"),
     ("§crud!(User);", "", Error, "without a macro"),
     ("§async fn m(&self) -> impl IntoResponse;", "", Error, "a result enum"),
     ("§async fn m(&self) -> axum::response::Redirect;", "", Error, "`#[status(303)]`"),

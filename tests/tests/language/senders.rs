@@ -71,11 +71,12 @@ async fn every_location_accepts_the_same_spellings() {
         ("ids%5B%5D=2&ids[]=1", json!({"ids": [2, 1]})),
         ("IDS[10]=1&IDS[9]=2", json!({"ids": [2, 1]})),
         ("ids=1&ids[]=1", json!({"ids": [1]})),
-        ("ids=1&ids=&ids=2", json!({"ids": [1, 2]})),
+        ("ids=1&ids=2&ids=", json!({"ids": [1, 2]})),
+        ("maxGrams=1&maxGrams=&fragile=&fragile=on", json!({"fragile": true})),
         ("max_grams=007", json!({"maxGrams": 7})),
         ("max[grams]=7&MAX-GRAMS=7&maxGrams=7", json!({"maxGrams": 7})),
         ("price=12345678901234567.89", json!({"price": "12345678901234567.89"})),
-        ("_=1&utm_source=a&id=1&notes[a]=1&filter=all", json!({})),
+        ("_=1&_fragile=on&utm_source=a&id=1&notes[a]=1&filter=all", json!({})),
     ] {
         for (way, result) in everywhere(pairs).await {
             assert_eq!(result.as_ref(), Ok(&expected), "{way} {pairs}");
@@ -94,6 +95,8 @@ async fn an_error_names_the_field_as_it_was_sent() {
         ("ids=1&ids[]=2", "ids[]"),
         ("ids[]=1&ids[]=x", "ids[]"),
         ("note[]=a&note[]=b", "note[]"),
+        ("ids=1&ids=&ids=2", "ids"),
+        ("ids[]=&ids[]=2", "ids[]"),
         ("Size=Huge", "Size"),
         ("fragile=maybe", "fragile"),
         ("sent=2026-01-31T10:00", "sent"),
@@ -132,8 +135,13 @@ async fn input_that_can_not_be_used_is_refused() {
         ("GET /struct?filter=%5Bobject+Object%5D", FORM, "", "each of its fields"),
         ("GET /query?fragile", FORM, "", "the value is empty"),
         ("GET /twins?user_id=1", FORM, "", "ambiguous"),
-        ("GET /head/a", ("cookie", "maxGrams=1; max_grams=2"), "", "another value"),
+        ("GET /head/a", ("cookie", "MaxGrams=1; max_grams=2"), "", "another value"),
         ("GET /head/a", ("cookie", "max_grams=x"), "", "`max_grams`"),
+        ("POST /columns", FORM, &format!("sum={}", "1".repeat(1001)), "at most 1000"),
+        ("POST /whole", FORM, "scan=a.txt", "multipart/form-data"),
+        ("POST /whole", FORM, "parcel[note]=a", "its own name"),
+        ("POST /parts", PARTS, &parts("price[]=1"), "in one part"),
+        ("POST /amount", JSON, "12345678901234567.89", "expected a string"),
         ("GET /columns?sum=1e999999", FORM, "", "exponent"),
     ] {
         let problem = send(line, header, body).await.expect_err(&format!("{line} {body}"));
@@ -149,6 +157,10 @@ async fn unrelated_and_repeated_input_is_ignored() {
     assert_eq!(send("GET /twins?userid=2&userId=1", FORM, "").await, Ok(json!([1, 2])));
     let cookies = ("cookie", "host-id=1; _Host-id=1; max_grams=2; max_grams=3");
     assert_eq!(send("GET /head/a", cookies, "").await, Ok(json!({"note": "a", "maxGrams": 2})));
+    let cookies = ("cookie", "maxgrams=1; maxGrams=2");
+    assert_eq!(send("GET /head/a", cookies, "").await.unwrap()["maxGrams"], 2);
+    assert_eq!(send("GET /head/a", ("if-modified-since", "0"), "").await, Ok(json!({"note": "a"})));
+    assert_eq!(send("POST /parts?maxGrams=1", PARTS, &parts("maxGrams=")).await, Ok(json!({})));
     let files = send("POST /parts", PARTS, &parts("label=&files[1]=a&files[0]=bb")).await;
     assert_eq!(files, Ok(json!({"files": [2, 1]})));
 }
@@ -176,6 +188,8 @@ async fn a_json_number_is_an_exact_decimal_or_refused() {
             );
         }
     }
+    assert_eq!(send("POST /amount", JSON, "0.30000000000000004").await, Ok(json!(true)));
+    assert_eq!(send("POST /parts", PARTS, &parts("price=.5")).await, Ok(json!({"price": "0.5"})));
     assert_eq!(send("POST /columns", JSON, r#"{"sum": 0.1}"#).await, Ok(json!({"sum": "0.1"})));
 }
 

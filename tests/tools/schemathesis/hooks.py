@@ -7,7 +7,8 @@ import schemathesis
 def filter_case(context, case):
     """Skips a scalar for a form list, because `ids=0` also encodes `[0]`.
     Skips an empty string for a header list, because it also encodes the empty list.
-    Skips a plain value for a file, because both are sent as bytes."""
+    Skips a plain value for a file, because both are sent as bytes.
+    Skips an empty string for an optional query parameter or form field, because it is a blank input."""
     forms = {"application/x-www-form-urlencoded", "multipart/form-data"}
     if case.media_type in forms and isinstance(case.body, dict):
         for body in case.operation.body:
@@ -16,11 +17,22 @@ def filter_case(context, case):
                 return False
             if any(is_list_of_one(properties.get(name, {}), value) for name, value in case.body.items()):
                 return False
+            required = body.definition.get("schema", {}).get("required", [])
+            if any(is_blank(value) and name not in required for name, value in case.body.items()):
+                return False
+    query = case.query if hasattr(case.query, "get") else {}
+    if any(is_blank(query.get(it.name)) and not it.is_required for it in case.operation.query):
+        return False
     empty = {name.lower() for name, value in (case.headers or {}).items() if value == ""}
     for parameter in case.operation.headers:
         if parameter.name.lower() in empty and is_list_of_one(parameter.definition.get("schema", {}), ""):
             return False
     return True
+
+
+def is_blank(value):
+    """Whether a value, or the last item of a list, is an empty string."""
+    return value == "" or isinstance(value, list) and value[-1:] == [""]
 
 
 def is_no_file(schema, value):

@@ -86,6 +86,7 @@ impl Types<'_> {
                 }
                 _ => self.not_an_error(module, &path.path),
             },
+            _ if segments[0] == "Self" => self.not_an_error(module, &path.path),
             Some(Resolved::Extern(full)) if full.len() > 1 => {
                 let message = format!(
                     "`{}` is declared in another crate: its statuses are unknown",

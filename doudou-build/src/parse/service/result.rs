@@ -94,6 +94,9 @@ impl Types<'_> {
             let wrong = |habit| no_result(syntax.function, habit);
             match full.rsplit("::").next().unwrap_or_default() {
                 "Result" => {}
+                // The alias of an unread crate, which this one calls `Result`.
+                _ if matches!(syntax.result, syn::Type::Path(own) if last_name(&own.path) == "Result") =>
+                    {}
                 name if name.ends_with("Result") => {
                     let message = format!("the build script can't find the definition of `{full}`");
                     let help = "declare the alias in this crate and import it by name, or write `Result<T, E>`";

@@ -101,6 +101,10 @@ impl Types<'_> {
                 "give the field the type `T`; in a table, put `#[sqlx(json)]` on it",
             ),
             "str" => ("`str` has no fixed size", "write `String`"),
+            _ if name.starts_with("Self::") => (
+                "an associated type has no schema",
+                "write the type itself; a stream is a `doudou_rt::EventStream<T>`",
+            ),
             _ if !name.contains("::") => return self.unknown(module, path),
             _ if name.split("::").next() == self.modules.library.as_deref() => (
                 "this type is in the package's library, which is another crate: its schema is unknown",

@@ -76,9 +76,10 @@ impl Request {
         let mut request = self.with_parts();
         // Servers treat an empty file name as no file.
         let file_name = upload.file_name().filter(|file_name| !file_name.is_empty());
-        // They also take a part without a name and without bytes for an empty file input.
-        let file_name = file_name.or((upload.size() == 0).then_some("blob"));
-        request.push_part(name, file_name, upload.content_type(), upload.stretch());
+        // Without bytes and headers, the part would be a blank input.
+        let is_blank = file_name.is_none() && upload.size() == 0;
+        let content_type = upload.content_type().or(is_blank.then_some("application/octet-stream"));
+        request.push_part(name, file_name, content_type, upload.stretch());
         request
     }
 

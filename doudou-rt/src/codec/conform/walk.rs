@@ -12,11 +12,21 @@ use std::str::FromStr;
 /// Maximum length of a number with bounds, in bytes. The work limit counts a number as one step.
 const LONGEST_NUMBER: usize = 256;
 
+/// The replacement of a decimal that can't be kept. It isn't a mismatch at once, because serde would
+/// still choose its variant.
+const ROUNDED: &str = "";
+
 /// Returns the tokens of numbers that serde would misread, each with its replacement.
 pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, String)>, Mismatch> {
     let mut walk = Walk { tokens, numbers: Vec::new() };
     walk.visit(shape, Value::at(0))?;
-    Ok(walk.numbers)
+    match walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
+        Some(&(at, _)) => Err(Mismatch {
+            at,
+            fault: Fault::Expected("a string with no more digits than the decimal holds"),
+        }),
+        None => Ok(walk.numbers),
+    }
 }
 
 /// A JSON value, without the keys that enclosing types have taken from it.
@@ -134,22 +144,33 @@ impl<'t> Walk<'t> {
         })
     }
 
-    /// Checks a decimal, and records a number as a string if an `f64` may change it.
+    /// Records a decimal that would be rounded: as a string if that keeps it, or else as [`ROUNDED`].
     fn decimal(&mut self, value: Value<'_>, is_big: bool) -> Outcome {
         let raw = self.tokens.raw(value.at);
-        if !is_big && raw.len() <= f64::DIGITS as usize && !raw[1..].contains(&b'-') {
+        if decimal::is_short(raw)
+            && (raw[0] == b'"' || !is_big && raw.len() <= f64::DIGITS as usize)
+        {
+            return Ok(());
+        }
+        let is_number = matches!(raw[0], b'-' | b'0'..=b'9');
+        if is_number && raw.len() > LONGEST_NUMBER {
+            self.numbers.push((value.at, ROUNDED.to_owned()));
             return Ok(());
         }
         let text = self.tokens.text(value.at).unwrap_or(raw.into());
         let text = String::from_utf8_lossy(&text);
-        if matches!(raw[0], b'-' | b'0'..=b'9') {
-            value.require(
-                raw.len() <= LONGEST_NUMBER,
-                Fault::Expected("a long decimal as a string"),
-            )?;
-            self.numbers.push((value.at, format!("\"{}\"", decimal::trimmed(&text))));
+        let is_numeric = text.bytes().all(|byte| b"0123456789+-._eE".contains(&byte));
+        value.require(is_numeric, Fault::Expected("a decimal"))?;
+        let number = decimal::trimmed(&text);
+        let survives = |float: f64| {
+            !is_big && [float.to_string(), format!("{float:e}")].iter().any(|own| own == number)
+        };
+        if decimal::check(&text, is_big).is_err() {
+            self.numbers.push((value.at, ROUNDED.to_owned()));
+        } else if is_number && text.parse::<i64>().is_err() && !text.parse().is_ok_and(survives) {
+            self.numbers.push((value.at, format!("\"{number}\"")));
         }
-        decimal::check(&text, is_big).map_err(|wanted| value.mismatch(Fault::Expected(wanted)))
+        Ok(())
     }
 
     fn entries<'v>(
@@ -250,6 +271,13 @@ impl<'t> Walk<'t> {
             let matches = self.visit(shape, value).is_ok();
             let numbers = self.numbers.split_off(recorded);
             if matches && numbers.is_empty() {
+                return Ok(());
+            }
+            // As a string, a decimal could select another variant.
+            if matches
+                && let Some((at, _)) = numbers.iter().find(|(_, text)| text.parse::<i64>().is_err())
+            {
+                self.numbers.push((*at, ROUNDED.to_owned()));
                 return Ok(());
             }
             respelled = respelled.or(matches.then_some(numbers));

@@ -8,7 +8,7 @@ use std::pin::Pin;
 
 use http::request::Parts;
 use http_body::Body as _;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::value::RawValue;
 
 use super::values::is_list;
@@ -39,11 +39,7 @@ fn misplaced(name: &str) -> Rejection {
 
 impl Fields {
     #[cold]
-    fn check_body<'r>(
-        &'static self,
-        request: &'r Parts,
-        body: &'r mut Body,
-    ) -> Check<'r> {
+    fn check_body<'r>(&'static self, request: &'r Parts, body: &'r mut Body) -> Check<'r> {
         Box::pin(async move {
             if is_multipart(&request.headers) {
                 return Self::NONE
@@ -63,7 +59,7 @@ impl Fields {
                     let detail = "this method reads no body; send the list in the query of the URL";
                     Err(Problem::new(400).with_detail(detail).into())
                 }
-                [b'[', ..] => Ok(()),
+                json @ [b'[', ..] => from_json::<IgnoredAny>(json).map(drop),
                 form => {
                     self.check_pairs(query, form_pairs(form).map(|(name, text)| (name, [text])))
                 }
@@ -113,7 +109,7 @@ impl Fields {
         query: Option<&str>,
         pairs: impl Iterator<Item = (Cow<'b, str>, impl IntoIterator<Item = Cow<'b, str>>)>,
     ) -> Result<(), Rejection> {
-        let mut sent = BTreeMap::new();
+        let mut sent: BTreeMap<usize, (_, Vec<Cow<'b, str>>)> = BTreeMap::new();
         for (name, texts) in pairs {
             match self.resolve(Place::Query, &name)?.map(|found| found.index) {
                 Some(index) => sent.entry(index).or_insert((name, Vec::new())).1.extend(texts),
@@ -121,6 +117,7 @@ impl Fields {
                 None => {}
             }
         }
+        sent.retain(|index, (_, texts)| *texts != [""] || is_list(self.members[*index].1));
         let mut slots = Vec::from_iter(self.members.iter().map(|_| Slot::Absent));
         self.read(query, &[], &mut slots)?;
         let differing =

@@ -4,6 +4,7 @@
 //! name for a sent one, [`values`] adapts a text to its shape, and [`slots`] collects the results.
 //! [`nested`](super::nested) applies the same rules at each level of a `#[body]` form.
 
+mod index;
 mod misplaced;
 pub(super) mod names;
 mod report;
@@ -15,10 +16,10 @@ use std::ops::Range;
 
 use serde::de::DeserializeOwned;
 
-use super::parameter::{invalid, read_struct};
-use super::urlencoded::Pairs;
-use super::{Encoded, Rejection};
+use super::parameter::{invalid, not_utf8, read_struct};
+use super::{Place, Rejection, urlencoded};
 use crate::body::shape::Member;
+use index::Index;
 pub use misplaced::unread_body;
 pub use slots::Slot;
 use slots::Spellings;
@@ -33,11 +34,10 @@ pub struct Fields {
     /// The names of struct parameters. A client may put one before a field: `filter[ids]`.
     structs: &'static [&'static str],
     /// Names with another meaning, such as those of API keys.
-    reserved: &'static [&'static str],
+    pub(super) reserved: &'static [&'static str],
     /// Whether unknown names are refused.
     is_closed: bool,
-    /// The first letters of all names, by which most unrelated names are skipped.
-    initials: u64,
+    index: Index,
 }
 
 impl Fields {
@@ -50,19 +50,13 @@ impl Fields {
         structs: &'static [&'static str],
         reserved: &'static [&'static str],
     ) -> Self {
-        let mut initials = names::initials(structs);
-        let mut rest = members;
-        while let [(names, _), later @ ..] = rest {
-            initials |= names::initials(names);
-            rest = later;
-        }
-        Self { members, structs, reserved, is_closed: false, initials }
+        Self { members, structs, reserved, is_closed: false, index: Index::new(members, structs) }
     }
 
     /// Refuses unknown names.
     #[must_use]
     pub const fn closed(self) -> Self {
-        Self { is_closed: true, initials: u64::MAX, ..self }
+        Self { is_closed: true, ..self }
     }
 
     /// Puts the fields of a query and of a urlencoded form into one slot for each declared name.
@@ -70,61 +64,100 @@ impl Fields {
     /// # Errors
     ///
     /// 400 for a value that isn't UTF-8, an ambiguous name, and spellings with different values.
+    #[inline]
     pub fn read<'a>(
         &self,
         query: Option<&'a str>,
-        mut form: &'a [u8],
+        form: &'a [u8],
         slots: &mut [Slot<Cow<'a, str>>],
     ) -> Result<(), Rejection> {
         let mut spellings = Spellings::default();
-        let mut last = 0;
-        let mut pairs = Pairs::of_query(query);
-        loop {
-            match pairs.next() {
-                Some((name, value)) => self.add(&name, value, &mut last, slots, &mut spellings)?,
-                None if form.is_empty() => return spellings.settle(self, slots),
-                None => pairs = Pairs::of_form(std::mem::take(&mut form)),
+        if let Some(query) = query {
+            self.read_text(Place::Query, query, slots, &mut spellings)?;
+        }
+        if !form.is_empty() {
+            match str::from_utf8(form) {
+                Ok(text) => self.read_text(Place::Form, text, slots, &mut spellings)?,
+                Err(_) => form
+                    .split(|byte| *byte == b'&')
+                    .try_for_each(|field| self.add(Place::Form, field, slots, &mut spellings))?,
             }
         }
+        spellings.settle(self, slots)
     }
 
-    /// Adds one field. Most clients keep the declared order, so the search begins at the index `last`.
-    #[inline]
-    fn add<'a>(
+    /// Takes the fields that need no change, skips unrelated ones, and adds the rest.
+    fn read_text<'a>(
         &self,
-        name: &str,
-        value: Encoded<'a>,
-        last: &mut usize,
+        place: Place,
+        mut text: &'a str,
         slots: &mut [Slot<Cow<'a, str>>],
         spellings: &mut Spellings<Cow<'a, str>>,
     ) -> Result<(), Rejection> {
-        if self.initials & names::initial(name) == 0 {
-            return Ok(());
+        while !text.is_empty() {
+            let found = self.index.find(self.members, text);
+            if let Some((index, rest)) = found
+                && let Some((value, later)) = index::plain_value(rest)
+                && values::layout(self.members[index].1).is_none()
+                && slots[index].append(value.into())
+            {
+                text = later;
+                continue;
+            }
+            let (field, later) =
+                text.split_at(text.bytes().position(|byte| byte == b'&').unwrap_or(text.len()));
+            if found.is_some() || self.is_closed || self.index.may_mean(field) {
+                self.add(place, field.as_bytes(), slots, spellings)?;
+            }
+            text = later.get(1..).unwrap_or_default();
         }
-        let is_it = |index: &usize| self.name(*index) == name;
-        let found = (*last..self.members.len()).find(is_it).or_else(|| (0..*last).find(is_it));
-        let Some(index) = found else { return self.add_other(name, value, spellings) };
-        *last = index;
-        slots[index].push(value.adapted(name, self.members[index].1)?);
         Ok(())
     }
 
-    #[cold]
-    fn add_other<'a>(
+    /// Adds an encoded field.
+    #[inline(never)]
+    fn add<'a>(
         &self,
-        name: &str,
-        value: Encoded<'a>,
+        place: Place,
+        field: &'a [u8],
+        slots: &mut [Slot<Cow<'a, str>>],
         spellings: &mut Spellings<Cow<'a, str>>,
     ) -> Result<(), Rejection> {
-        let place = value.place;
+        let (name, rest) =
+            field.split_at(field.iter().position(|byte| *byte == b'=').unwrap_or(field.len()));
+        let value = |name: &str, index: usize| match rest.get(1..).map(urlencoded::decode) {
+            Some(Some(text)) => Ok(values::adapt(text, self.members[index].1)),
+            Some(None) => Err(not_utf8(place, name)),
+            // `?verbose` isn't a blank input.
+            None => Ok(Some("".into())),
+        };
+        let mut push = |index: usize| {
+            let name = self.name(index);
+            slots[index]
+                .push(value(name, index)?, self.members[index].1)
+                .map_err(|gap| invalid(place, name, gap))
+        };
+        let exact =
+            |name: &[u8]| self.members.iter().position(|(names, _)| names[0].as_bytes() == name);
+        if let Some(index) = exact(name) {
+            return push(index);
+        }
+        let Some(name) = urlencoded::decode(name).filter(|_| !field.is_empty()) else {
+            return Ok(());
+        };
+        let name = name.trim_start_matches('\u{feff}');
+        if let Some(index) = exact(name.as_bytes()) {
+            return push(index);
+        }
         if let Some(found) = self.resolve(place, name)? {
-            return spellings.push(found, value.adapted(name, self.members[found.index].1)?);
+            return spellings.push(found, value(name, found.index)?);
         }
         // For an object, clients send its JSON, `[object Object]`, or only its keys.
         let is_object = |text: Cow<'_, str>| {
             text.starts_with(['{', '[']) || matches!(self.resolve(place, &text), Ok(Some(_)))
         };
-        if self.is_struct(name) && value.decode(name).is_ok_and(is_object) {
+        if self.is_struct(name) && rest.get(1..).and_then(urlencoded::decode).is_some_and(is_object)
+        {
             return Err(invalid(place, name, "send each of its fields as a parameter"));
         }
         if self.is_closed && !self.reserved.contains(&name) {
@@ -132,6 +165,11 @@ impl Fields {
             return Err(invalid(place, name, &format!("unknown field, expected one of `{known}`")));
         }
         Ok(())
+    }
+
+    /// Whether a name may stand for a declared one. Most unrelated names fail this quick test.
+    pub(super) fn may_mean(&self, name: &str) -> bool {
+        self.index.may_mean(name)
     }
 
     #[inline]

@@ -14,25 +14,18 @@ pub(in crate::codec) struct Found<'n> {
     /// The name without a final `[]` or `[0]`.
     pub(super) stem: &'n str,
     /// The number in those brackets, or the maximum if they are empty.
-    pub(super) position: Option<u32>,
+    pub(in crate::codec) position: Option<u32>,
 }
 
-/// Returns a bit for the first letter of a name, or all bits if it begins otherwise.
-#[inline]
-pub(in crate::codec) const fn initial(name: &str) -> u64 {
-    match name.as_bytes() {
-        [first, ..] if first.is_ascii_alphabetic() => 1 << (*first % 32),
-        _ => u64::MAX,
+/// Refuses a name that is a whole object or list. `curl -d` and jQuery label any text as a form.
+pub(in crate::codec) fn refuse_json(place: Place, name: &str) -> Result<(), Rejection> {
+    if name.trim_ascii_start().trim_start_matches('\'').starts_with(['{', '['])
+        && name.contains(['"', ':', ',', ' '])
+    {
+        // The text isn't quoted, because it may hold secrets.
+        return Err(invalid(place, "{…}", "this is JSON; send `name=value` pairs"));
     }
-}
-
-pub(super) const fn initials(mut names: &[&str]) -> u64 {
-    let mut bits = 0;
-    while let [name, later @ ..] = names {
-        bits |= initial(name);
-        names = later;
-    }
-    bits
+    Ok(())
 }
 
 /// Returns the key of the declared name that equals `sent`, or else of the only one like it.
@@ -40,10 +33,6 @@ pub(in crate::codec) fn choose<K: PartialEq>(
     declared: impl Iterator<Item = (&'static str, K)> + Clone,
     sent: &str,
 ) -> Result<Option<K>, String> {
-    // `curl -d` and jQuery label any text as a form.
-    if sent.trim_start().starts_with(['{', '[']) && sent.contains('"') {
-        return Err("this is JSON; send `name=value` pairs".to_owned());
-    }
     if let Some((_, key)) = declared.clone().find(|(name, _)| *name == sent) {
         return Ok(Some(key));
     }
@@ -72,9 +61,10 @@ impl Fields {
         place: Place,
         name: &'n str,
     ) -> Result<Option<Found<'n>>, Rejection> {
-        if self.reserved.contains(&name) {
+        if !self.may_mean(name) || self.reserved.contains(&name) {
             return Ok(None);
         }
+        refuse_json(place, name)?;
         let members = self.members.iter().enumerate();
         let declared =
             members.flat_map(|(index, (names, _))| names.iter().map(move |name| (*name, index)));
@@ -98,7 +88,11 @@ impl Fields {
         }
         for (at, _) in name.match_indices('[').take(2) {
             if let Some(index) = find(&name[..at])? {
-                let detail = format!("`{}` has no nested fields; send it whole", self.name(index));
+                let json = if place == Place::Part { ", as JSON if it has fields" } else { "" };
+                let detail = format!(
+                    "`{}` isn't read from nested fields; send one value{json}",
+                    self.name(index)
+                );
                 return Err(invalid(place, name, &detail));
             }
         }

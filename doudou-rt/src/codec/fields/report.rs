@@ -4,8 +4,8 @@
 //! valid one pays nothing for this.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-use doudou_text::is_alike;
 use http::request::Parts;
 use serde_json::Value;
 
@@ -18,6 +18,8 @@ use crate::codec::{Multipart, Place, Rejection, form_pairs, is_form, pairs};
 
 /// The name and the text of a field.
 type Sent<'a> = (Cow<'a, str>, Cow<'a, str>);
+
+type Groups<'a> = BTreeMap<String, Vec<&'a Sent<'a>>>;
 
 impl Fields {
     /// Renames the findings. `body` and `parts` are the forms that the request may have.
@@ -40,9 +42,16 @@ impl Fields {
             _ => (None, Vec::new()),
         };
         let query = Vec::from_iter(pairs(request.uri.query()));
-        let sent = Vec::from_iter(form.iter().chain(&query).filter_map(|field| {
-            Some((self.name(self.resolve(Place::Query, &field.0).ok()??.index), field))
-        }));
+        let mut by_declared = Groups::new();
+        for field in form.iter().chain(&query) {
+            if let Ok(Some(found)) = self.resolve(Place::Query, &field.0) {
+                by_declared.entry(self.name(found.index).to_owned()).or_default().push(field);
+            }
+        }
+        let mut by_letters = Groups::new();
+        for field in form.iter().filter(|(name, _)| !name.starts_with('_')) {
+            by_letters.entry(letters(&field.0)).or_default().push(field);
+        }
         rejection.map_findings(|finding, sentence| {
             let text = |key| finding.get(key).and_then(Value::as_str).map(str::to_owned);
             let detail = text("detail")?;
@@ -50,11 +59,12 @@ impl Fields {
                 let name = match &*text("in")? {
                     "path" | "header" => return None,
                     _ if detail == MISSING => return None,
-                    "cookie" => cookies(&request.headers, &declared).next()?.0,
-                    _ => {
-                        let own = sent.iter().filter(|(name, _)| *name == declared);
-                        culprit(own.map(|(_, field)| *field), &detail)?
+                    "cookie" => {
+                        cookies(&request.headers, &declared)
+                            .min_by_key(|(name, _)| *name != declared)?
+                            .0
                     }
+                    _ => culprit(by_declared.get(&declared)?, &detail),
                 };
                 *sentence = sentence.replacen(&format!("`{declared}`"), &format!("`{name}`"), 1);
                 finding["parameter"] = name.into();
@@ -65,7 +75,7 @@ impl Fields {
             let plain = without_position(&detail);
             *sentence = sentence.replacen(&detail, plain, 1);
             finding["detail"] = plain.into();
-            let name = field_at(&pointer, &form, &detail)?;
+            let name = field_at(&pointer, &by_letters, &detail)?;
             *sentence =
                 sentence.replacen(&InBody(&pointer).to_string(), &format!("{place} `{name}`"), 1);
             finding["parameter"] = name.into();
@@ -76,24 +86,23 @@ impl Fields {
 }
 
 /// Returns the name of the field whose text an error quotes, or else of the first one.
-fn culprit<'a>(
-    mut fields: impl Iterator<Item = &'a Sent<'a>> + Clone,
-    detail: &str,
-) -> Option<&'a str> {
+fn culprit<'a>(fields: &[&'a Sent<'a>], detail: &str) -> &'a str {
     let quoted = detail.split('`').nth(1);
-    let found = fields.clone().find(|(_, text)| Some(&**text) == quoted);
-    Some(&found.or_else(|| fields.next())?.0)
+    let found = quoted.and_then(|quoted| fields.iter().find(|(_, text)| text == quoted));
+    &found.unwrap_or(&fields[0]).0
+}
+
+/// Returns the text that all spellings of a path share.
+fn letters(path: &str) -> String {
+    path.replace(['_', '-', '.', '[', ']'], "").to_ascii_lowercase()
 }
 
 /// Returns the name of the field that a JSON pointer leads to.
-fn field_at(pointer: &str, form: &[Sent<'_>], detail: &str) -> Option<String> {
+fn field_at(pointer: &str, form: &Groups<'_>, detail: &str) -> Option<String> {
     let mut steps =
         pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"));
     let first = steps.next()?;
     let path = steps.fold(first, |path, step| format!("{path}[{step}]"));
-    let find = |path: &str| {
-        culprit(form.iter().filter(|(name, _)| is_alike(&name.replace('.', ""), path)), detail)
-            .map(str::to_owned)
-    };
+    let find = |path: &str| Some(culprit(form.get(&letters(path))?, detail).to_owned());
     Some(find(&path).or_else(|| find(split_item(&path)?.0)).unwrap_or(path))
 }

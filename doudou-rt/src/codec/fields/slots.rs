@@ -6,10 +6,13 @@ use super::names::Found;
 use super::values::is_list;
 use super::{Fields, MOST_FIELDS};
 use crate::codec::parameter::invalid;
-use crate::codec::{Place, Rejection};
+use crate::codec::{Place, Rejection, Shape};
 
 /// The error for a list in place of a single value.
 pub(in crate::codec) const NOT_A_LIST: &str = "it takes one value, but several were sent";
+
+/// The error for a blank item of a list. Without it, the later ones would change their positions.
+pub(in crate::codec) const GAP: &str = "a blank item comes before another one";
 
 /// Returns the error for a field whose value differs from that of the spelling `other`.
 pub(in crate::codec) fn conflict(place: Place, name: &str, other: &str) -> Rejection {
@@ -24,8 +27,8 @@ pub enum Slot<T> {
     Absent,
     /// One value, which needs no allocation.
     One(T),
-    /// Any number of values; none if all inputs were blank.
-    Many(Vec<T>),
+    /// Any number of values, and whether a blank input followed them.
+    Many(Vec<T>, bool),
 }
 
 impl<T> Slot<T> {
@@ -35,28 +38,44 @@ impl<T> Slot<T> {
         std::array::from_fn(|_| Self::Absent)
     }
 
-    /// Adds a value, or a blank input.
+    /// Adds a value. Returns `false` instead if a blank input came before it.
     #[inline]
-    pub(in crate::codec) fn push(&mut self, value: Option<T>) {
-        match (&mut *self, value) {
-            (Self::Absent, Some(value)) => *self = Self::One(value),
-            (Self::Many(values), Some(value)) => values.push(value),
-            (Self::Absent, None) => *self = Self::Many(Vec::new()),
-            (Self::One(_), Some(value)) => {
-                let mut values = Vec::with_capacity(4);
+    pub(super) fn append(&mut self, value: T) -> bool {
+        match self {
+            Self::Absent => *self = Self::One(value),
+            Self::Many(values, false) => values.push(value),
+            Self::Many(_, true) => return false,
+            Self::One(_) => {
+                let mut values = Vec::with_capacity(8);
                 values.extend(self.last());
                 values.push(value);
-                *self = Self::Many(values);
+                *self = Self::Many(values, false);
             }
-            (_, None) => {}
         }
+        true
+    }
+
+    /// Adds a value or a blank input, which ends a list and clears anything else.
+    pub(in crate::codec) fn push(
+        &mut self,
+        value: Option<T>,
+        shape: &Shape,
+    ) -> Result<(), &'static str> {
+        if !is_list(shape) && (value.is_none() || matches!(self, Self::Many(_, true))) {
+            *self = Self::Absent;
+        }
+        let Some(value) = value else {
+            *self = Self::Many(self.list().unwrap_or_default(), true);
+            return Ok(());
+        };
+        if self.append(value) { Ok(()) } else { Err(GAP) }
     }
 
     pub(in crate::codec) fn values(&self) -> Option<&[T]> {
         match self {
             Self::Absent => None,
             Self::One(value) => Some(std::slice::from_ref(value)),
-            Self::Many(values) => Some(values),
+            Self::Many(values, _) => Some(values),
         }
     }
 
@@ -71,7 +90,7 @@ impl<T> Slot<T> {
         match std::mem::replace(self, Self::Absent) {
             Self::Absent => None,
             Self::One(value) => Some(value),
-            Self::Many(mut values) => values.pop(),
+            Self::Many(mut values, _) => values.pop(),
         }
     }
 
@@ -81,7 +100,7 @@ impl<T> Slot<T> {
         match std::mem::replace(self, Self::Absent) {
             Self::Absent => None,
             Self::One(value) => Some(vec![value]),
-            Self::Many(values) => Some(values),
+            Self::Many(values, _) => Some(values),
         }
     }
 }
@@ -137,10 +156,12 @@ impl<T: PartialEq> Spellings<T> {
         self.0.sort_by_key(|field| field.position);
         let mut groups = BTreeMap::new();
         for Spelled { index, place, name, value, .. } in self.0 {
-            groups.entry((index, name)).or_insert((place, Vec::new())).1.extend(value);
+            let (_, slot) = groups.entry((index, name.clone())).or_insert((place, Slot::Absent));
+            slot.push(value, fields.members[index].1).map_err(|gap| invalid(place, &name, gap))?;
         }
         let mut sources = BTreeMap::new();
-        for ((index, name), (place, values)) in groups {
+        for ((index, name), (place, mut slot)) in groups {
+            let values = slot.list().unwrap_or_default();
             if values.len() > 1 && name.ends_with("[]") && !is_list(fields.members[index].1) {
                 return Err(invalid(place, &name, NOT_A_LIST));
             }
@@ -148,7 +169,7 @@ impl<T: PartialEq> Spellings<T> {
                 let other = sources.get(&index).map_or(fields.name(index), String::as_str);
                 return Err(conflict(place, &name, other));
             }
-            slots[index] = Slot::Many(values);
+            slots[index] = Slot::Many(values, false);
             sources.insert(index, name);
         }
         Ok(())

@@ -20,12 +20,21 @@ pub(in crate::codec) fn keeps_blank(shape: &Shape) -> bool {
 /// Returns the text to decode, or `None` for a blank input.
 #[inline]
 pub(in crate::codec) fn adapt<'a>(text: Cow<'a, str>, shape: &Shape) -> Option<Cow<'a, str>> {
-    match shape {
+    match layout(shape) {
         _ if text.is_empty() => keeps_blank(shape).then_some(text),
+        Some(layout) => Some(time(text, layout)),
+        None => Some(text),
+    }
+}
+
+/// Returns the layout of a local time.
+#[inline]
+pub(super) fn layout(shape: &Shape) -> Option<&'static str> {
+    match shape {
         Shape::Time(layout)
         | Shape::Required(Shape::Time(layout))
-        | Shape::List(Shape::Time(layout)) => Some(time(text, layout)),
-        _ => Some(text),
+        | Shape::List(Shape::Time(layout)) => Some(layout),
+        _ => None,
     }
 }
 

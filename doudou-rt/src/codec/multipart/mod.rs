@@ -86,6 +86,7 @@ impl<'r> Expected<'r> {
         for ((part, slot), sent) in self.parts.iter().zip(&mut form.slots).zip(&mut sent) {
             let Some(texts) = sent.list() else { continue };
             if part.kind == PartKind::File
+                || self.fields.reserved.contains(&part.name)
                 || self.in_query.resolve(Place::Query, part.name)?.is_some()
             {
                 continue;
@@ -100,7 +101,7 @@ impl<'r> Expected<'r> {
             }
             let is_exact = || super::query_fields(Some(query)).any(|(name, _)| name == part.name);
             match slot.values() {
-                None | Some([]) => *slot = Slot::Many(values),
+                None => *slot = Slot::Many(values, false),
                 Some(own) if own == values || is_exact() => {}
                 Some(_) => {
                     return Err(invalid(
@@ -225,6 +226,25 @@ async fn read_either(
     if !is_multipart(expected.headers) {
         let bytes =
             super::read(BodyKind::ANY_JSON.at_most(limit), expected.headers, &mut body).await?;
+        let form = if !expected.parts.is_empty() && super::is_form(expected.headers) {
+            &*bytes
+        } else {
+            &[]
+        };
+        for (name, value) in
+            super::form_fields(form).filter(|(name, _)| expected.fields.may_mean(name))
+        {
+            if !nested::declares(shape, &name)
+                && expected.fields.resolve(Place::Form, &name)?.is_some()
+                && !value.decode(&name)?.is_empty()
+            {
+                return Err(invalid(
+                    Place::Form,
+                    &name,
+                    "it can only be sent in `multipart/form-data`",
+                ));
+            }
+        }
         return Ok((bytes, expected.complete(expected.empty())?));
     }
     let mut others = Others { shape, limit, size: 0, fields: Vec::new() };
@@ -303,19 +323,33 @@ async fn read(
         if let Some(index) = exact.or(alike.map(|found| found.index)) {
             let shape =
                 fields.members.get(index).map_or(&Shape::Required(&Shape::Any), |member| member.1);
+            let is_item = alike.is_some_and(|found| found.position.is_some())
+                || !form.slots[index].is_absent();
+            if is_item && parts[index].kind == PartKind::Json && !fields.members.is_empty() {
+                return Err(invalid(
+                    Place::Part,
+                    &name,
+                    "send the whole value as JSON in one part",
+                ));
+            }
             let value = receive(&mut reader, head, &parts[index], &name, shape).await?;
+            if value.is_none() && parts[index].kind == PartKind::File {
+                continue;
+            }
             if let Some(found) = alike {
                 spellings.push(found, value)?;
                 form.names.push(name);
             } else {
-                form.slots[index].push(value);
+                form.slots[index]
+                    .push(value, shape)
+                    .map_err(|gap| invalid(Place::Part, &name, gap))?;
             }
         } else if let Some(others) = &mut others
             && !name.is_empty()
             && (is_text || nested::takes(others.shape, &name))
         {
             others.receive(&mut reader, &head, &name).await?;
-        } else if is_text && in_query.resolve(Place::Part, &name)?.is_some() {
+        } else if in_query.resolve(Place::Part, &name)?.is_some() {
             let bytes = collect(&mut reader, &head, &name, LARGEST_VALUE).await?;
             misplaced.push((name.into(), [String::from_utf8_lossy(&bytes).into_owned().into()]));
         } else {
@@ -352,7 +386,8 @@ async fn receive(
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
         let Head { disposition, content_type, .. } = head;
-        if spool.size() == 0 && disposition.file_name.as_deref().map_or(!is_required, str::is_empty)
+        if spool.size() == 0
+            && disposition.file_name.as_deref().map_or(content_type.is_none(), str::is_empty)
         {
             return Ok(None);
         }
@@ -362,7 +397,13 @@ async fn receive(
     }
     let bytes = collect(reader, &head, name, limit).await?;
     if part.kind == PartKind::Json {
-        let bytes = bytes.into();
+        // A number input may send `.5` or `007`, which JSON forbids.
+        let is_text = matches!(shape, Shape::Decimal(_) | Shape::Required(Shape::Decimal(_)))
+            && matches!(
+                bytes.strip_prefix(b"-").unwrap_or(&bytes),
+                [b'.' | b'+', ..] | [b'0', b'0'..=b'9', ..]
+            );
+        let bytes = if is_text { [b"\"", &*bytes, b"\""].concat() } else { bytes }.into();
         input::keep_fields(input::Fields::Json, &bytes);
         return Ok((is_required || !bytes.is_empty()).then_some(Value::Json(bytes)));
     }

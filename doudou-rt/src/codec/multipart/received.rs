@@ -146,7 +146,7 @@ impl Multipart {
     fn last_json(&mut self, name: &str) -> Option<&mut Bytes> {
         match self.slot(name)? {
             Slot::One(Value::Json(bytes)) => Some(bytes),
-            Slot::Many(values) => match values.last_mut()? {
+            Slot::Many(values, _) => match values.last_mut()? {
                 Value::Json(bytes) => Some(bytes),
                 _ => None,
             },

@@ -13,7 +13,8 @@ use doudou_text::is_alike;
 use serde_json::value::RawValue;
 
 use super::fields::MOST_FIELDS;
-use super::fields::slots::{NOT_A_LIST, conflict};
+use super::fields::names::refuse_json;
+use super::fields::slots::{GAP, NOT_A_LIST, conflict};
 use super::fields::values::{boolean, is_list};
 use super::parameter::invalid;
 use super::{Place, Rejection, Shape, form_fields};
@@ -54,6 +55,7 @@ pub fn form_as_json(form: &[u8], shape: &'static Shape) -> Result<Bytes, Rejecti
 }
 
 pub(super) fn to_json(fields: &[Field], shape: &'static Shape) -> Result<Bytes, Rejection> {
+    fields.first().map_or(Ok(()), |field| refuse_json(Place::Form, &field.name))?;
     let entries = Vec::from_iter(fields.iter().map(|field| (&*field.name, field)));
     let json = object(&entries, &Choices::of([shape]), 0)?.into();
     input::keep_fields(Fields::Json, &json);
@@ -120,6 +122,19 @@ fn object(entries: &[Entry<'_>], choices: &Choices, depth: usize) -> Result<Stri
             rest == "[]" && members.declares(name) || rest.is_empty() && !std::ptr::eq(sent, name);
         groups.entry((name, is_own.then_some((sent, rest)))).or_default().push((rest, field));
     }
+    if depth == 0 && !members.is_open() && !groups.keys().any(|(name, _)| members.declares(name)) {
+        let wraps = |(path, field): &&Entry<'_>| {
+            field.text.starts_with("{\"")
+                || matches!(members.alike(step(step(path, None, 0).1, None, 1).0), Ok(Some(_)))
+        };
+        if let Some((name, _)) = entries.iter().find(wraps) {
+            return Err(invalid(
+                Place::Form,
+                name,
+                "send each field of the body under its own name",
+            ));
+        }
+    }
     let mut json = Vec::with_capacity(128);
     let mut push = |name: &str, value: &str| {
         json.push(if json.is_empty() { b'{' } else { b',' });
@@ -161,7 +176,14 @@ fn value(
     let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
     match ends {
         2.. if !takes_list && entries[0].0 == "[]" => return refuse(NOT_A_LIST),
-        _ if ends == entries.len() => return Ok(texts(entries, last, choices)),
+        2.. if !takes_list
+            && let Some((_, other)) = entries
+                .iter()
+                .find(|(_, field)| field.name != last.name && field.text != last.text) =>
+        {
+            return Err(conflict(Place::Form, &last.name, &other.name));
+        }
+        _ if ends == entries.len() => return texts(entries, last, choices),
         0 if depth < MAX_DEPTH => {}
         0 => return refuse("it is nested too deeply; send JSON"),
         _ => return refuse("its value is sent both as a whole and in parts"),
@@ -169,6 +191,9 @@ fn value(
     let mut items: BTreeMap<u32, Vec<Entry<'_>>> = BTreeMap::new();
     for (path, field) in entries {
         let (index, rest) = step(path, None, depth);
+        if index.is_empty() && !choices.has(|shape| !is_list(shape)) {
+            return refuse("number the items, as in `items[0][name]`");
+        }
         let Some(index) = index.parse().ok().filter(|_| takes_list) else {
             return object(entries, choices, depth).map(Some);
         };
@@ -177,12 +202,15 @@ fn value(
     let items = items
         .values()
         .enumerate()
-        .filter_map(|(index, entries)| value(entries, &choices.item(index), depth + 1).transpose());
-    Ok(Some(array(&items.collect::<Result<Vec<_>, _>>()?)))
+        .map(|(index, entries)| value(entries, &choices.item(index), depth + 1));
+    array(items.collect::<Result<_, _>>()?, last).map(Some)
 }
 
-fn array(items: &[String]) -> String {
-    ["[", &items.join(","), "]"].concat()
+/// Joins the items of a list, without the blank ones at its end.
+fn array(mut items: Vec<Option<String>>, last: &Field) -> Result<String, Rejection> {
+    while items.pop_if(|item| item.is_none()).is_some() {}
+    let items: Option<Vec<_>> = items.into_iter().collect();
+    Ok(["[", &items.ok_or_else(|| invalid(Place::Form, &last.name, GAP))?.join(","), "]"].concat())
 }
 
 /// Returns a text without its outer spaces if it is JSON.
@@ -191,11 +219,15 @@ fn as_json(text: &str) -> Option<&str> {
 }
 
 /// Returns the value of the fields with one name: a list of all, or the last one.
-fn texts(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Option<String> {
+fn texts(
+    entries: &[Entry<'_>],
+    last: &Field,
+    choices: &Choices,
+) -> Result<Option<String>, Rejection> {
     let is_repeated = entries.len() > 1 || entries[0].0 == "[]";
     let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
     if !takes_list || !is_repeated && choices.has(|it| !is_list(it)) {
-        return scalar(last, choices);
+        return Ok(scalar(last, choices));
     }
     let has_strings = choices.has(|it| matches!(it, Shape::List(_)))
         && choices.item(0).has(|it| is_text(it) && !matches!(it, Shape::Any));
@@ -204,11 +236,11 @@ fn texts(entries: &[Entry<'_>], last: &Field, choices: &Choices) -> Option<Strin
         && (last.is_json || !has_strings)
         && let Some(whole) = as_json(&last.text).filter(|json| json.starts_with(['[', 'n']))
     {
-        return Some(whole.to_owned());
+        return Ok(Some(whole.to_owned()));
     }
     let items = entries.iter().enumerate();
-    let items = items.filter_map(|(index, (_, field))| scalar(field, &choices.item(index)));
-    Some(array(&Vec::from_iter(items)))
+    let items = items.map(|(index, (_, field))| scalar(field, &choices.item(index)));
+    array(items.collect(), last).map(Some)
 }
 
 /// Returns the value of one field. Text that fits no choice stays text, for the decoder to report.

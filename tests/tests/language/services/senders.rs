@@ -75,9 +75,14 @@ pub trait Senders {
         #[body(media_type = ["application/json", "application/x-www-form-urlencoded", "multipart/form-data"])]
         parcel: Parcel,
         dry: Option<bool>,
+        scan: Option<Upload>,
     ) -> Result<Parcel> {
-        let _ = dry;
+        let _ = (dry, scan);
         Ok(parcel)
+    }
+
+    async fn post_amount(&self, amount: Amount) -> Result<bool> {
+        Ok(matches!(amount, Amount::Exact(_)))
     }
 
     async fn post_flattened(&self, body: Flattened) -> Result<Parcel> {
@@ -161,4 +166,12 @@ pub struct Row {
     pub at: Option<time::PrimitiveDateTime>,
     #[serde(default, with = "time::serde::rfc3339::option")]
     pub sent: Option<time::OffsetDateTime>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Amount {
+    Words(String),
+    Exact(Decimal),
+    Rough(f64),
 }

@@ -169,7 +169,7 @@ part_typescript() {
     # One test builds a package of its own, without the network.
     cargo fetch --locked
     cargo build "${WORKSPACE[@]}" --bin example-svc --example caller --test browser
-    cargo test "${WORKSPACE[@]}" --no-fail-fast --test browser --test command -- --ignored typescript:: web:: gateway:: desk::
+    cargo test "${WORKSPACE[@]}" --no-fail-fast --test browser --test command --test language -- --ignored senders:: typescript:: web:: gateway:: desk::
 }
 
 part_deploy() {

@@ -2,7 +2,7 @@
 # The long tests, and the full form of those that the suite samples. Split a part before it takes
 # half an hour on two cores.
 
-SOAK_PARTS=(server simulator features systems manual packaging protocols gateway tokens edits
+SOAK_PARTS=(server simulator features systems manual packaging protocols gateway tokens large-table edits
     killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers
     pooler{,-sqlx} mysql postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
@@ -43,6 +43,7 @@ soak() {
         ;;
     edits | killed | properties | repeated) DOUDOU_SOAK=500 run_tests --test ddl -- "$1::" ;;
     conversions-*) DOUDOU_SOAK=1 run_tests --test data -- "conversions::on_$database" ;;
+    large-table) DOUDOU_ROWS=5000000 run_tests --test ddl -- --nocapture a_killed_copy ;;
     differential) DOUDOU_ROUNDS=1 run_tests --test data -- differential:: ;;
     tenants) DOUDOU_SOAK=200 run_tests --test data -- tenants:: ;;
     plans) DOUDOU_ROWS=1000000 DOUDOU_WITH_MYSQL=1 run_tests --test data -- per_parent searches_use ;;

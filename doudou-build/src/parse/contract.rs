@@ -195,7 +195,7 @@ pub(crate) fn read_method<'a>(
         check_path(route, &params, &mut wrong);
         match function.sig.inputs.iter().find_map(path_extractor).filter(|_| !wrong.is_empty()) {
             Some(path) if findings.is_empty() => {
-                findings.push(Habit::named("Path").finding(path, "Path"))
+                findings.push(Habit::named("Path").finding(path, "Path"));
             }
             Some(_) => {}
             None => findings.extend(wrong),

@@ -19,7 +19,7 @@ pub(super) struct Habit {
 
 /// The first words of the crates whose types the table names.
 const CRATES: &str =
-    "actix anyhow axum color doudou eyre futures http hyper sea sqlx tokio tonic tower";
+    "actix anyhow axum color doudou eyre futures http hyper prost sea sqlx tokio tonic tower";
 
 /// The habits under their headings in the manual.
 #[rustfmt::skip]
@@ -66,6 +66,9 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`body: String`", names: "String",
             problem: "is one named field here, not the whole body",
             cure: "write `#[body(text)] body: String`, or `#[body(bytes)] body: Vec<u8>`" },
+        Habit { theirs: "`Result<Json<T>, JsonRejection>`", names: "JsonRejection QueryRejection",
+            problem: "is a rejection of another framework",
+            cure: "take the plain type; `#[invalid(422)]` and `#[errors(MyError)]` on the trait set the response to an invalid request" },
         Habit { theirs: "`WebSocketUpgrade`", names: "WebSocketUpgrade WebSocket",
             problem: "needs a handler of its own framework",
             cure: "keep the axum route, and pass its router to `Server::fallback`" },
@@ -97,6 +100,9 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`impl IntoResponse for AppError`, `impl ResponseError`", names: "ResponseError",
             problem: "isn't used by the service, so each of these errors is a 500",
             cure: "derive `doudou_rt::Problem`, and put `#[status(404)]` on each variant that callers may see" },
+        Habit { theirs: "`prost_types::Timestamp`, `prost_types::Duration`", names: "prost::Timestamp prost::Duration prost::Any prost::Struct prost::Value",
+            problem: "doesn't implement serde's traits",
+            cure: "write `chrono::DateTime<Utc>`, `std::time::Duration` or `serde_json::Value`" },
         Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response",
             problem: "is a wrapper of another framework",
             cure: "write the inner type, and take a `Context` for metadata; `.proto(…)` in build.rs serves the trait as gRPC" },
@@ -114,6 +120,9 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`#[actix_web::get(\"/users\")]`, `#[route]`", names: "#route #routes #get #post #put #patch #delete #head",
             problem: "declares no route of the service",
             cure: "write `#[get(\"/users\")]` or the like, without a crate's name, on the method in the trait" },
+        Habit { theirs: "`#[get(\"/users\", wrap = \"Auth\")]`, `route_layer`", names: "wrap",
+            problem: "takes only a path",
+            cure: "write `#[security(bearer)]` for authentication, and add other middleware with `Server::layer`" },
         Habit { theirs: "`Router::nest`, `#[scope(\"/api\")]`", names: "#scope #nest #prefix",
             problem: "adds no prefix to the routes",
             cure: "write the prefix in each route, or set `GDD_ROUTE_ROOT_PATH`" },
@@ -136,7 +145,10 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "remove it, and write `#[get(\"/users\")]`, `#[tag(\"users\")]`, `#[status(201)]` and a doc comment" },
         Habit { theirs: "`#[schema(example = 7)]`", names: "", problem: "",
             cure: "keep it, or write `#[example(7)]`" },
-        Habit { theirs: "`#[schema(minimum = 1)]`, `#[schema(value_type = String)]`, `#[param(…)]`", names: "#param #into_params",
+        Habit { theirs: "`#[into_params(parameter_in = Header)]`", names: "#into_params",
+            problem: "is utoipa's, and doesn't choose where the service reads a value",
+            cure: "take each header as a `#[header]` parameter, and name path parameters in the route; a struct is the query or the body" },
+        Habit { theirs: "`#[schema(minimum = 1)]`, `#[schema(value_type = String)]`, `#[param(…)]`", names: "#param",
             problem: "is utoipa's, and has no effect on the service or its document",
             cure: "write limits as `#[garde(…)]`, names and defaults as `#[serde(…)]`, and another type as `#[schema(as = \"String\")]` with `derive(doudou_rt::Schema)`" },
     ]),
@@ -186,7 +198,7 @@ impl Habit {
     /// Returns the habit that a tuple, a reference or a trait in a signature reveals.
     pub(super) fn of_syntax(ty: &syn::Type) -> Option<&'static Self> {
         let words = super::inspect::words(ty);
-        let telling = "StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection HttpRequest";
+        let telling = "StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection Transaction HttpRequest JsonRejection QueryRejection";
         telling.split(' ').find(|name| words.contains(*name)).and_then(Self::find)
     }
 

@@ -11,10 +11,7 @@ info:
       key: |
         value
       ```
-  license:
-    name: MIT OR Apache-2.0
-    url: https://spdx.org/licenses/
-  version: '0.1.0'
+  version: '0.0.0'
 servers:
   - url: /
 security: []

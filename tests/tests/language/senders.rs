@@ -188,7 +188,9 @@ async fn a_json_number_is_an_exact_decimal_or_refused() {
             );
         }
     }
-    assert_eq!(send("POST /amount", JSON, "0.30000000000000004").await, Ok(json!(true)));
+    for number in ["0.30000000000000004", "1e-07", "1.5E7"] {
+        assert_eq!(send("POST /amount", JSON, number).await, Ok(json!(true)));
+    }
     assert_eq!(send("POST /parts", PARTS, &parts("price=.5")).await, Ok(json!({"price": "0.5"})));
     assert_eq!(send("POST /columns", JSON, r#"{"sum": 0.1}"#).await, Ok(json!({"sum": "0.1"})));
 }

@@ -341,6 +341,9 @@ fn is_rustc(name: &str) -> bool {
 pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding> {
     let text: LitStr = attribute.parse_args().map_err(|_| {
         let name = verb.as_str().to_lowercase();
+        if matches!(&example::options(attribute)[..], [path, _, ..] if path[0].to_string().starts_with('"')) {
+            return super::habits::Habit::named("wrap").finding(attribute, format_args!("#[{name}]"));
+        }
         Finding::over(attribute, format!("`#[{name}]` needs a path"), "")
             .with_help(format!("write `#[{name}(\"/users/{{id}}\")]`"))
     })?;

@@ -86,6 +86,12 @@ impl Types<'_> {
                 _ => {}
             }
             let span = written.name.span();
+            if ["email", "length", "range", "url"].contains(&&*name)
+                && written.arguments.to_string().contains("message =")
+            {
+                let help = "remove it; a `custom(…)` rule can return a text of your own";
+                self.tolerate(module, span, "garde's rules take no `message`", help);
+            }
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
             if !adapted && is_unsatisfiable(&kind) {
                 let message = "no value satisfies this rule: `min` is greater than `max`";

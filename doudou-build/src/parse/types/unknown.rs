@@ -3,7 +3,7 @@
 use syn::spanned::Spanned;
 
 use crate::parse::habits::Habit;
-use crate::parse::inspect::last_name;
+use crate::parse::inspect::{last_name, types_of};
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
 
@@ -50,7 +50,7 @@ impl Types<'_> {
             self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
         let help = match (import, similar) {
             (Some((from, _)), _) => format!("write `use {from}::{name};`"),
-            _ if !crate::parse::inspect::types_of(path).is_empty()
+            _ if !types_of(path).is_empty()
                 && let Some(habit) = Habit::find(&name) =>
             {
                 format!("if it is the `{name}` of axum or actix-web, {}", habit.cure)
@@ -72,7 +72,20 @@ impl Types<'_> {
         path: &syn::Path,
         name: &str,
     ) -> Option<T> {
+        let inner = types_of(path).into_iter().find_map(Habit::of_syntax);
         let (message, help) = match name {
+            "Result" | "doudou_rt::Result" | "std::result::Result" | "std::pin::Pin"
+                if let Some(habit) = inner =>
+            {
+                ("this type has no schema", habit.cure)
+            }
+            "std::sync::Mutex"
+            | "std::sync::RwLock"
+            | "tokio::sync::Mutex"
+            | "tokio::sync::RwLock" => (
+                "a lock has no schema",
+                "if it is state, keep it in the type that implements the service; otherwise write the inner type",
+            ),
             "doudou_rt::Context" => (
                 "a `Context` is always there, and can only be the first parameter",
                 "take it without the `Option` or any other wrapper: `context: Context`",

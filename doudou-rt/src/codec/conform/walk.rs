@@ -160,11 +160,15 @@ impl<'t> Walk<'t> {
         let text = self.tokens.text(value.at).unwrap_or(raw.into());
         let text = String::from_utf8_lossy(&text);
         let is_numeric = text.bytes().all(|byte| b"0123456789+-._eE".contains(&byte));
-        value.require(is_numeric, Fault::Expected("a decimal"))?;
+        let overflows =
+            !is_big && text.parse().is_ok_and(|float: f64| float.abs() > 2_f64.powi(96));
+        value.require(is_numeric && !overflows, Fault::Expected("a decimal"))?;
         let number = decimal::trimmed(&text);
-        let survives = |float: f64| {
-            !is_big && [float.to_string(), format!("{float:e}")].iter().any(|own| own == number)
+        let digits = |number: &str| {
+            let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
+            mantissa.replace(['.', '-'], "").trim_matches('0').to_owned()
         };
+        let survives = |float: f64| !is_big && digits(&format!("{float:e}")) == digits(number);
         if decimal::check(&text, is_big).is_err() {
             self.numbers.push((value.at, ROUNDED.to_owned()));
         } else if is_number && text.parse::<i64>().is_err() && !text.parse().is_ok_and(survives) {

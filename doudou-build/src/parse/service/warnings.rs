@@ -1,6 +1,7 @@
 //! Warns of the habits of other frameworks that build, but don't do what their author expects.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
 
@@ -28,7 +29,11 @@ impl Types<'_> {
         self.warn_of_macros(module, service);
         self.warn_of_supertraits(module, service);
         if self.options.server {
-            let files = Files::read(&self.modules.crate_dir);
+            // Without a root file, the crate's folder is a guess, which may lie outside the package.
+            let root = &*self.modules.crate_dir;
+            let is_crate = ["lib.rs", "main.rs"].iter().any(|name| root.join(name).is_file());
+            let own = self.modules.sources.path(self.modules.file(module)).and_then(Path::parent);
+            let files = Files::read(own.filter(|_| !is_crate).unwrap_or(root));
             self.check_implementations(service, methods, &files);
             self.warn_of_extractors(module, service, methods, &files);
             self.warn_of_responders(&files);

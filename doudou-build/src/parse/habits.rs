@@ -48,7 +48,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`CookieJar`", names: "Cookie Cookies CookieJar PrivateCookieJar SignedCookieJar",
             problem: "holds raw cookies",
             cure: "take `#[cookie] theme: Option<String>`; to set one, give a result struct `#[header] set_cookie: String`" },
-        Habit { theirs: "`State<T>`, `web::Data<T>`", names: "State Data ThinData",
+        Habit { theirs: "`State<T>`, `web::Data<T>`", names: "AppState State Data ThinData",
             problem: "is the server's state, not data of a request",
             cure: "make it a field of the type that implements the service, and use `self`" },
         Habit { theirs: "`Extension<T>`", names: "Extension Extensions ReqData",
@@ -198,7 +198,7 @@ impl Habit {
     /// Returns the habit that a tuple, a reference or a trait in a signature reveals.
     pub(super) fn of_syntax(ty: &syn::Type) -> Option<&'static Self> {
         let words = super::inspect::words(ty);
-        let telling = "StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection Transaction HttpRequest JsonRejection QueryRejection";
+        let telling = "StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection";
         telling.split(' ').find(|name| words.contains(*name)).and_then(Self::find)
     }
 

@@ -82,6 +82,8 @@ async fn every_location_accepts_the_same_spellings() {
             assert_eq!(result.as_ref(), Ok(&expected), "{way} {pairs}");
         }
     }
+    let quoted = parts("file=a").replace("\"file\"", "file; filename=\"a%22.txt\"");
+    assert_eq!(send("POST /name", PARTS, &quoted).await, Ok(json!("a\".txt")));
     let nested = send("GET /struct?filter[ids][]=1&filter.max_grams=2", FORM, "").await;
     assert_eq!(nested, Ok(json!({"ids": [1], "maxGrams": 2})));
 }

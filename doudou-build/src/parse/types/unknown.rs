@@ -132,10 +132,15 @@ impl Types<'_> {
                     Some(habit.cure.into()),
                 );
             }
-            _ if ["actix", "axum", "tonic"].iter().any(|family| name.starts_with(family)) => (
-                "this type of another framework has no schema",
-                "take the data as a plain type, read the raw request from a `Context`, and keep state in the implementation",
-            ),
+            _ if ["actix", "axum", "http::", "hyper::", "tonic", "tower"]
+                .iter()
+                .any(|family| name.starts_with(family)) =>
+            {
+                (
+                    "this type of another framework has no schema",
+                    "take the data as a plain type, read the raw request from a `Context`, and keep state in the implementation",
+                )
+            }
             _ => {
                 let message =
                     format!("`{name}` is declared in another crate: its schema is unknown");
@@ -164,7 +169,8 @@ impl Types<'_> {
             false => "only path dependencies are read",
         };
         format!(
-            "{reason}: {}, or describe the JSON that serde writes for it with `ExternType::schema`",
+            "{reason}. If it implements serde's traits: {}, or describe its JSON with \
+             `ExternType::schema`. Otherwise send a type of your own, and keep state in the implementation",
             call("any()")
         )
     }

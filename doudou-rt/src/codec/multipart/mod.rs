@@ -385,7 +385,11 @@ async fn receive(
             check(name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
-        let Head { disposition, content_type, .. } = head;
+        let Head { mut disposition, content_type, .. } = head;
+        // Browsers and curl write a quote like this.
+        if let Some(name) = disposition.file_name.as_mut().filter(|name| name.contains('%')) {
+            *name = name.replace("%22", "\"");
+        }
         if spool.size() == 0
             && disposition.file_name.as_deref().map_or(content_type.is_none(), str::is_empty)
         {

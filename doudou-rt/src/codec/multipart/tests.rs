@@ -60,7 +60,7 @@ async fn a_form_is_read_however_it_is_cut() {
         assert_eq!(upload.bytes().await.unwrap(), "\r\n\r\n--\r\n-");
         assert_eq!(parts.texts("text"), ["one", ""]);
         assert_eq!(parts.json::<serde_json::Value>("json").unwrap(), json!({ "a": [1] }));
-        assert!(parts.parts.is_empty(), "{parts:?}");
+        assert!(parts.slots.iter().all(Slot::is_absent), "{parts:?}");
     }
 }
 
@@ -117,7 +117,7 @@ async fn bytes_of_any_kind_arrive_as_they_are() {
     for size in [1021, 65_536, body.len()] {
         let uploads = parts(&body, size).await.unwrap().uploads("file");
         assert_eq!(uploads[0].bytes().await.unwrap(), bytes);
-        assert_eq!((uploads[1].size(), uploads[1].file_name()), (0, None));
+        assert_eq!(uploads.len(), 1, "a part without bytes, file name and type is a blank input");
     }
 }
 

@@ -81,6 +81,10 @@ pub trait Senders {
         Ok(parcel)
     }
 
+    async fn post_name(&self, file: Upload) -> Result<Value> {
+        Ok(json!(file.file_name()))
+    }
+
     async fn post_amount(&self, amount: Amount) -> Result<bool> {
         Ok(matches!(amount, Amount::Exact(_)))
     }

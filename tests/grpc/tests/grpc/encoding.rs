@@ -122,7 +122,8 @@ async fn a_value_that_rust_cannot_hold_is_refused_by_name() {
 #[tokio::test]
 async fn a_decimal_is_not_rounded() {
     let sink = Sink::start(&[]);
-    let sample = everything(&mut StdRng::seed_from_u64(0)).proto;
+    let mut samples = seeds(20).map(|(_, mut rng)| everything(&mut rng).proto);
+    let sample = samples.find(|sample| sample.contains("price")).unwrap();
     let long = sample.replace(".50\"", &format!(".{}\"", "1".repeat(30)));
     let answer = sink.rpc("Echo", &long).call().await.is(Code::InvalidArgument);
     assert!(answer.status.message().contains("at most 28 digits"), "{}", answer.status);

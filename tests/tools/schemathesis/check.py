@@ -139,9 +139,7 @@ def schemathesis(address, document, home):
     command = [SCHEMATHESIS, "--config-file", HERE / "schemathesis.toml", "run", home / "openapi.json", "--url", address]
     command += ["--report", "json", "--report-json-path", home / "report.json", "--no-color"]
     command += ["--max-examples", "60" if "DOUDOU_SOAK" in os.environ else "20"]
-    # Only the kitchen sink has the lists and files that need the hooks.
-    hooks = {"SCHEMATHESIS_HOOKS": str(HERE / "hooks.py")} if document["info"]["title"] == "Shop" else {}
-    environment = os.environ | hooks
+    environment = os.environ | {"SCHEMATHESIS_HOOKS": str(HERE / "hooks.py")}
     done = subprocess.run(command, cwd=home, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if not (home / "report.json").is_file():
         raise SystemExit(f"schemathesis failed with status {done.returncode}:\n{done.stdout}{done.stderr}")

@@ -31,8 +31,8 @@ def filter_case(context, case):
 
 
 def is_blank(value):
-    """Whether a value, or its last item or key, is sent as an empty string."""
-    return value in ("", {}, []) or isinstance(value, (list, dict)) and is_blank(list(value)[-1])
+    """Whether a value, or the last item of a list, is an empty string."""
+    return value == "" or isinstance(value, list) and value[-1:] == [""]
 
 
 def is_no_file(schema, value):

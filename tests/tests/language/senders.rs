@@ -82,6 +82,8 @@ async fn every_location_accepts_the_same_spellings() {
             assert_eq!(result.as_ref(), Ok(&expected), "{way} {pairs}");
         }
     }
+    let quoted = parts("file=a").replace("\"file\"", "file; filename=\"a%22.txt\"");
+    assert_eq!(send("POST /name", PARTS, &quoted).await, Ok(json!("a\".txt")));
     let nested = send("GET /struct?filter[ids][]=1&filter.max_grams=2", FORM, "").await;
     assert_eq!(nested, Ok(json!({"ids": [1], "maxGrams": 2})));
 }
@@ -188,7 +190,9 @@ async fn a_json_number_is_an_exact_decimal_or_refused() {
             );
         }
     }
-    assert_eq!(send("POST /amount", JSON, "0.30000000000000004").await, Ok(json!(true)));
+    for number in ["0.30000000000000004", "1e-07", "1.5E7"] {
+        assert_eq!(send("POST /amount", JSON, number).await, Ok(json!(true)));
+    }
     assert_eq!(send("POST /parts", PARTS, &parts("price=.5")).await, Ok(json!({"price": "0.5"})));
     assert_eq!(send("POST /columns", JSON, r#"{"sum": 0.1}"#).await, Ok(json!({"sum": "0.1"})));
 }

@@ -108,11 +108,11 @@ fn virtual_to_stored_recreates_the_column_and_its_index() {
 }
 
 #[test]
-fn narrowing_is_data_loss_and_has_a_row_count_query() {
+fn narrowing_may_fail_and_has_a_row_count_query() {
     let table = |ty: &str| format!("CREATE TABLE `t` (`a` {ty})");
     let plan = plan_on(&mariadb1011(), &[&table("varchar(80)")], &[&table("varchar(40)")]);
     let change = plan.changes().next().unwrap();
-    assert_eq!(change.risk, Risk::LosesData);
+    assert_eq!(change.risk, Risk::MayFail);
     let stake = change.at_stake.as_ref().unwrap();
     assert_eq!(stake.what, "rows longer than 40 characters");
     assert!(stake.query.contains("LEFT(CONVERT(`a` USING latin1), 40)"), "{stake:?}");

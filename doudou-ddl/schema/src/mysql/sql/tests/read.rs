@@ -131,7 +131,7 @@ fn mysql_8_is_read() {
         "`b` text DEFAULT ('te''xt'),",
         "`d` datetime(3) DEFAULT (CURRENT_TIMESTAMP),",
         "`f` varbinary(4) DEFAULT x'ff00fe',",
-        "KEY `g` ((`a` + 1) DESC,`b`(5)),",
+        "KEY `g` ((`a` + 1) DESC, `b` (5)),",
         "CONSTRAINT `t_chk_1` CHECK (`a` > 0) NOT ENFORCED\n",
     ] {
         assert!(sql.contains(line), "{line} in\n{sql}");

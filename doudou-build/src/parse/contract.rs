@@ -246,13 +246,18 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
         );
     }
     if !sig.generics.params.is_empty() {
+        let is_executor = super::inspect::words(sig).iter().any(|word| word.ends_with("Executor"));
         findings.push(
             Finding::over(
                 &sig.generics,
                 format!("`{}` is generic", sig.ident),
                 "a request can't choose type arguments",
             )
-            .with_help("use concrete types"),
+            .with_help(if is_executor {
+                Habit::named("Pool").cure
+            } else {
+                "use concrete types"
+            }),
         );
     }
     let takes_self = sig.receiver().is_some_and(|receiver| {

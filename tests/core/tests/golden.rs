@@ -366,3 +366,31 @@ fn a_mock_implements_the_trait_only_when_it_has_every_method() {
         assert!(text.contains("pub struct AMock {") && !text.contains("for AMock {"), "{text}");
     }
 }
+
+#[test]
+fn anyhow_in_an_implementation_is_reported_only_where_it_cannot_compile() {
+    for (import, output, body, expected) in [
+        ("use anyhow::{Context, Result};", "Result<u8>", "", Some("`Result`")),
+        ("", "Result<u8>", "if true { anyhow::bail!(); }", Some("`bail`")),
+        ("use anyhow::ensure;", "Result<u8>", "ensure!(true);", Some("`ensure`")),
+        ("use anyhow::Result;", "Result<u8, Error>", "bail!();", None),
+        ("use anyhow::Result as Any;", "Result<u8>", "async { anyhow::bail!() }.await?;", None),
+    ] {
+        let [home, out] = [tempdir().unwrap(), tempdir().unwrap()];
+        let service =
+            "#[doudou_rt::service] pub trait A { async fn get_x(&self) -> doudou_rt::Result<u8>; }";
+        let code = format!(
+            "{import} impl A for App {{ async fn get_x(&self) -> {output} {{ {body} Ok(1) }} }}"
+        );
+        std::fs::create_dir(home.path().join("src")).unwrap();
+        for (file, text) in
+            [("svc.rs", service), ("app.rs", &code), ("lib.rs", "mod app; pub mod svc;")]
+        {
+            std::fs::write(home.path().join("src").join(file), text).unwrap();
+        }
+        let builder = doudou_build::configure().root(home.path()).out_dir(out.path());
+        let found = builder.try_compile("svc.rs").unwrap().diagnostics;
+        let names = found.iter().filter_map(|diagnostic| diagnostic.message.split(' ').next());
+        assert_eq!(Vec::from_iter(names), Vec::from_iter(expected), "{code}");
+    }
+}

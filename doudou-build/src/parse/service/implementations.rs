@@ -80,7 +80,7 @@ impl Types<'_> {
                 .options
                 .dependencies
                 .iter()
-                .any(|name| ["actix_web", "async_trait", "tonic"].contains(&&**name));
+                .any(|name| ["actix_web", "anyhow", "async_trait", "tonic"].contains(&&**name));
         let methods = BTreeMap::from_iter(methods.iter().map(|method| (&*method.name, method)));
         for (path, text) in
             files.0.iter().filter(|(_, text)| text.contains(&format!("{name} for ")))
@@ -98,10 +98,12 @@ impl Types<'_> {
                         Diagnostic::error(message, span, "").with_help(help).tolerated()
                     }));
                 };
-            let mut pending = Vec::from_iter(&parsed.items);
-            while let Some(item) = pending.pop() {
-                if let Item::Mod(module) = item {
-                    pending.extend(module.content.iter().flat_map(|(_, items)| items));
+            let mut pending = Vec::from_iter(parsed.items.iter().map(|item| (item, &parsed.items)));
+            while let Some((item, siblings)) = pending.pop() {
+                if let Item::Mod(module) = item
+                    && let Some((_, items)) = &module.content
+                {
+                    pending.extend(items.iter().map(|item| (item, items)));
                 }
                 let Item::Impl(block) = item else { continue };
                 let functions = Vec::from_iter(block.items.iter().filter_map(|item| match item {
@@ -124,6 +126,7 @@ impl Types<'_> {
                     let habit = Habit::named("#async_trait");
                     warn(&last.ident, format!("`#[async_trait]` {}", habit.problem), habit.cure);
                 }
+                let imports = super::anyhow::imports(siblings);
                 for (function, method) in functions {
                     let ours = function.attrs.iter().filter(|attribute| {
                         attributes::is_ours(attribute, attributes::Target::Method)
@@ -134,6 +137,15 @@ impl Types<'_> {
                             format!("the service doesn't read `#[{ident}]` in an implementation"),
                             "move it to the method in the trait",
                         );
+                    }
+                    for ident in super::anyhow::misuses(function, &imports) {
+                        let habit = Habit::named(&ident.to_string());
+                        let problem = if ident == "Result" {
+                            "is anyhow's, unlike the trait's"
+                        } else {
+                            habit.problem
+                        };
+                        warn(&ident, format!("`{ident}` {problem}"), habit.cure);
                     }
                     if let Some((ident, declared)) = swapped(&function.sig, method) {
                         let order = Vec::from_iter(method.params.iter().map(|param| &*param.name));

@@ -1,5 +1,6 @@
 //! Builds the model's methods from the service trait.
 
+mod anyhow;
 mod envelope;
 mod errors;
 mod implementations;

@@ -99,7 +99,7 @@ def lies(program):
         lying["components"]["securitySchemes"] = {"basic": {"type": "http", "scheme": "basic"}}
         for operation, _, lie in LIES:
             lie(lying["paths"][operation.split()[1]])
-        report, output = schemathesis(address, lying, home)
+        report, output = schemathesis(address, lying, home, skips_cases=False)
     found = {(operation, failure["type"]) for failure in report["failures"] for operation in failure["operations"]}
     missed = [f"{failure} of {operation}" for operation, failure, _ in LIES if (operation, failure) not in found]
     if missed:
@@ -134,12 +134,12 @@ def document(address):
         return json.load(answer)
 
 
-def schemathesis(address, document, home):
+def schemathesis(address, document, home, skips_cases=True):
     (home / "openapi.json").write_text(json.dumps(document))
     command = [SCHEMATHESIS, "--config-file", HERE / "schemathesis.toml", "run", home / "openapi.json", "--url", address]
     command += ["--report", "json", "--report-json-path", home / "report.json", "--no-color"]
     command += ["--max-examples", "60" if "DOUDOU_SOAK" in os.environ else "20"]
-    environment = os.environ | {"SCHEMATHESIS_HOOKS": str(HERE / "hooks.py")}
+    environment = os.environ | ({"SCHEMATHESIS_HOOKS": str(HERE / "hooks.py")} if skips_cases else {})
     done = subprocess.run(command, cwd=home, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if not (home / "report.json").is_file():
         raise SystemExit(f"schemathesis failed with status {done.returncode}:\n{done.stdout}{done.stderr}")

@@ -85,6 +85,7 @@ pub(super) fn trimmed(number: &str) -> &str {
 }
 
 /// Reads a JSON string or number.
+#[inline]
 pub(super) fn from_json<'de, D: Deserializer<'de>, V: Visitor<'de>>(
     deserializer: D,
     is_big: bool,

@@ -65,6 +65,7 @@ impl Fields {
     ///
     /// 400 for a value that isn't UTF-8, an ambiguous name, and spellings with different values.
     #[inline]
+    #[inline]
     pub fn read<'a>(
         &self,
         query: Option<&'a str>,
@@ -106,7 +107,13 @@ impl Fields {
             }
             let (field, later) =
                 text.split_at(text.bytes().position(|byte| byte == b'&').unwrap_or(text.len()));
-            if found.is_some() || self.is_closed || self.index.may_mean(field) {
+            if let Some((index, rest)) = found
+                && let Some(encoded @ [_, ..]) = field.as_bytes().get(text.len() - rest.len()..)
+                && values::layout(self.members[index].1).is_none()
+                && urlencoded::decode(encoded).is_some_and(|value| slots[index].append(value))
+            {
+                // The value needed only its escapes decoded.
+            } else if found.is_some() || self.is_closed || self.index.may_mean(field) {
                 self.add(place, field.as_bytes(), slots, spellings)?;
             }
             text = later.get(1..).unwrap_or_default();

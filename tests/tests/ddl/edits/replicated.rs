@@ -162,6 +162,8 @@ async fn widen(project: &mut Project, replica: &str) {
             .unwrap();
         done += more;
     }
+    // The tool copies a table that seems small in one piece.
+    project.sql("ANALYZE TABLE north_item").await.unwrap();
     let db = Db::connect(&project.url).await.unwrap();
     let stop = Arc::new(AtomicBool::new(false));
     let writer = tokio::spawn(write(db.clone(), rows, stop.clone()));

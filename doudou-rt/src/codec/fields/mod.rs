@@ -65,7 +65,6 @@ impl Fields {
     ///
     /// 400 for a value that isn't UTF-8, an ambiguous name, and spellings with different values.
     #[inline]
-    #[inline]
     pub fn read<'a>(
         &self,
         query: Option<&'a str>,

@@ -37,7 +37,7 @@ impl Folder {
             .current_dir(&self.0)
             .env_clear()
             // Windows needs it for sockets.
-            .envs(std::env::var_os("SystemRoot").map(|root| ("SystemRoot", root)))
+            .envs(env::var_os("SystemRoot").map(|root| ("SystemRoot", root)))
             .envs(variables.iter().copied())
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

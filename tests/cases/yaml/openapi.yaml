@@ -11,7 +11,10 @@ info:
       key: |
         value
       ```
-  version: '0.0.0'
+  license:
+    name: MIT OR Apache-2.0
+    url: https://spdx.org/licenses/
+  version: '0.1.0'
 servers:
   - url: /
 security: []

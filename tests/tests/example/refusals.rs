@@ -12,7 +12,7 @@ fn wrong_and_missing_parameters_are_400s_that_name_them() {
     let unsigned = "isn't an unsigned integer";
     for (line, place, parameter, reason) in [
         ("GET /user", "query", "id", "is missing"),
-        ("GET /user?ID=1", "query", "id", "is missing"),
+        ("GET /user?key=1", "query", "id", "is missing"),
         ("GET /user?id=", "query", "id", "is empty"),
         ("GET /user?id=abc", "query", "id", unsigned),
         ("GET /user?id=-1", "query", "id", unsigned),

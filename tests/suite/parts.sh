@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # The parts of the suite. The function `part_NAME` runs the part NAME.
 
-PARTS=(fmt core clippy test migrations orm orm-sqlx released clients grpc schemathesis tokens command import
+PARTS=(fmt core clippy test migrations orm orm-sqlx released clients grpc schemathesis tokens command projects import
     typescript deploy doc documents simulator deny workflows)
 # In a run of the whole suite, these use the processor time that the others leave idle.
 IDLE=(simulator deny)
 # And these, which mostly compile projects, begin together with `test`, which often waits.
-BESIDE=(command import typescript deploy doc documents)
+BESIDE=(command projects import typescript deploy doc documents)
 
 # Clippy is a whole compiler, so one build serves the lints and the tests.
 CLIPPY=(--config 'build.rustc-workspace-wrapper="clippy-driver"' --locked)
@@ -27,7 +27,7 @@ programs_of() {
     core | deny | simulator) echo cc ;;
     clippy | doc | released) echo "$build" ;;
     documents) echo python3 ;;
-    clients | grpc | import | schemathesis) echo "$build curl python3" ;;
+    clients | grpc | import | projects | schemathesis) echo "$build curl python3" ;;
     migrations) echo "$servers pt-online-schema-change" ;;
     orm) echo "$servers chromium" ;;
     orm-sqlx) echo "$servers" ;;
@@ -95,7 +95,7 @@ part_test() {
     install_servers
     # Check that the installed browser can open a page.
     tests/tools/browser/open "data:text/html,<title>ready</title>" | grep -F '"title": "ready"'
-    run_tests_except 'calls command data ddl jobs released cli doudou_ddl parse'
+    run_tests_except 'calls cargo command data ddl jobs released cli doudou_ddl parse'
 }
 
 part_migrations() {
@@ -117,6 +117,11 @@ part_orm-sqlx() {
 part_command() {
     install_command_tools
     PATH=$traefik/bin:$PATH run_tests --test command
+}
+
+part_projects() {
+    cargo fetch --locked
+    run_tests --test cargo
 }
 
 part_released() {

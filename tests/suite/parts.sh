@@ -57,6 +57,25 @@ run_tests() {
     cargo test "${WORKSPACE[@]}" --no-fail-fast "$@"
 }
 
+# While a test compiles a project, every cargo command waits for the target folder's lock. So cargo
+# is asked only once, in advance, how to start the test programs that use databases.
+record_programs() {
+    [[ ! -e $scratch/recorded ]] || return 0
+    DOUDOU_RECORDS=$scratch run_tests --config "target.'cfg(all())'.runner = ['tests/suite/record']" --test={calls,data,ddl,jobs}
+    touch "$scratch/recorded"
+}
+
+# run_programs 'PROGRAM...' [ARGUMENT...]: runs programs of `record_programs`.
+run_programs() {
+    local program status=0
+    install_servers
+    record_programs
+    for program in $1; do
+        bash "$scratch/$program.sh" "${@:2}" || status=$?
+    done
+    return "$status"
+}
+
 # run_tests_except 'PROGRAM...' [OPTION...]: cargo can't exclude a test program, but a runner can.
 run_tests_except() {
     local runner="case \${0##*/} in ${1// /-*|}-*) ;; *) exec \"\$0\" \"\$@\" ;; esac"
@@ -98,20 +117,13 @@ part_test() {
     run_tests_except 'calls cargo command data ddl jobs released cli doudou_ddl parse'
 }
 
-part_migrations() {
-    install_servers
-    run_tests --test ddl
-}
+part_migrations() { run_programs ddl; }
 
-part_orm() {
-    install_servers
-    DOUDOU_PRODUCTION=1 run_tests --test data --test jobs --test calls
-}
+part_orm() { DOUDOU_PRODUCTION=1 run_programs 'data jobs calls'; }
 
 # The skipped tests don't connect to PostgreSQL.
 part_orm-sqlx() {
-    install_servers
-    DB_PIPELINE=false run_tests --test data --test jobs -- --skip={mysql::,sqlite::,on_mariadb,on_mysql,on_sqlite,sqlite_m}
+    DB_PIPELINE=false run_programs 'data jobs' --skip={mysql::,sqlite::,on_mariadb,on_mysql,on_sqlite,sqlite_m}
 }
 
 part_command() {

@@ -10,7 +10,6 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
-/// Returns a manifest whose features are those of `tests/desk`, so that both share one build.
 pub(super) fn manifest() -> String {
     let root = root().display();
     format!(
@@ -19,7 +18,7 @@ name = "edited-structs"
 edition = "2024"
 [dependencies]
 chrono = {{ version = "0.4", features = ["serde"] }}
-doudou-rt = {{ path = "{root}/doudou-rt", features = ["client-tls", "db", "db-postgres", "identity", "logins", "topics"] }}
+doudou-rt = {{ path = "{root}/doudou-rt", features = ["client-tls", "db", "db-postgres", "identity"] }}
 garde = {{ version = "0.23", default-features = false, features = ["derive", "email", "regex"] }}
 lettre = {{ version = "0.11", default-features = false, features = ["builder", "ring", "rustls-native-certs", "smtp-transport", "tokio1-rustls"] }}
 rust_decimal = {{ version = "1", default-features = false, features = ["serde"] }}
@@ -95,7 +94,12 @@ impl Package {
         main += "#[tokio::main(flavor = \"current_thread\")]\n";
         write("src/main.rs", &format!("{main}async fn main() {{\n{}}}", self.reads));
         write("build.rs", &format!("fn main() {{\n{build}}}"));
-        write("Cargo.toml", &manifest());
+        // With all features of `tests/desk`, both share one build. In the manifest of a sync,
+        // these two would add tables.
+        write(
+            "Cargo.toml",
+            &manifest().replace(r#""identity""#, r#""identity", "logins", "topics""#),
+        );
         fs::copy(root().join("Cargo.lock"), folder.join("Cargo.lock")).unwrap();
         let mut cargo = doudou_tests::cargo::command(env!("CARGO_TARGET_TMPDIR"));
         let output =

@@ -101,7 +101,7 @@ impl Folder {
         command.env("BIN", home.join("bin")).env("CALLS", home.join("calls"));
         // A user's shell lacks these. Build scripts such as ring's watch them, and would run again.
         for (name, _) in env::vars_os() {
-            let own = ["CARGO_MANIFEST_", "CARGO_PKG_"];
+            let own = ["CARGO_MANIFEST_", "CARGO_PKG_", "OUT_DIR"];
             if own.iter().any(|start| name.to_string_lossy().starts_with(start)) {
                 command.env_remove(name);
             }

@@ -90,7 +90,7 @@ pub(super) async fn review(
                         let returns = all
                             .iter()
                             .any(|other| other.sign == Sign::Add && other.object == change.object);
-                        // The server names an administrator's rule like ours. Only records tell them apart.
+                        // Unnamed handmade rules get the same names as ours, so this needs the records.
                         let is_doubtful = records.declarations(planned).next().is_some()
                             && Rule::all(actual).any(|other| {
                                 let is_alike = match other {

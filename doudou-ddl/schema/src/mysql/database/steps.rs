@@ -94,7 +94,7 @@ impl Steps {
                     old.is_none() && added_keys(statement, new).next().is_some()
                 })
             {
-                // The table is new, so this copy stops nobody.
+                // The table is new, so this copy blocks no other session.
                 step.cost = Cost::plain(None, Work::Rewrite, None);
             }
             by_sql.insert(statement.sql.clone(), step);

@@ -1,7 +1,7 @@
 //! Keeps a restart from undoing a change that was made with SQL or another tool.
 //!
 //! Such a change leaves no record. But once a part of a table has had a version's form, no postponed
-//! change of that version is left there: any later difference is somebody else's work.
+//! change of that version is left there: any later difference was made outside the sync.
 
 use std::collections::BTreeSet;
 

@@ -221,24 +221,44 @@ impl Dialect for MySql {
             "CASE WHEN event_object_table <> {table} THEN 'code' \
              WHEN action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' THEN 'earlier' ELSE 'after' END"
         );
+        let elsewhere = |kind: &str, [schema, name, code]: [&str; 3]| {
+            select(
+                [
+                    &format!("'{kind}'"),
+                    &format!("CONCAT({schema}, '.', {name})"),
+                    "'elsewhere'",
+                    code,
+                ],
+                &format!(
+                    "{kind}s WHERE {schema} NOT IN (DATABASE(), 'sys', 'mysql', 'information_schema') \
+                     AND INSTR(CAST(LOWER({code}) AS BINARY), CAST(LOWER(DATABASE()) AS BINARY))"
+                ),
+            )
+        };
         let grant = "CONCAT(privilege_type, ' to ', grantee)";
         let is_own = format!("table_schema = DATABASE() AND table_name = {table}");
         [
+            select(["'trigger'", "trigger_name", &timing, "action_statement"], UNMANAGED_TRIGGERS),
             select(
-                ["'trigger'", "trigger_name", &timing, "action_statement"],
-                UNMANAGED_TRIGGERS,
+                ["'view'", "table_name", "'code'", "view_definition"],
+                "views WHERE table_schema = DATABASE()",
             ),
-            select(["'view'", "table_name", "'code'", "view_definition"], "views WHERE table_schema = DATABASE()"),
             select(
-                ["'view'", "CONCAT(table_schema, '.', table_name)", "'code'", "view_definition"],
-                &format!(
-                    "views WHERE table_schema NOT IN (DATABASE(), 'sys', 'mysql', 'information_schema') \
-                     AND INSTR(CAST(view_definition AS BINARY), CAST(CONCAT('`', DATABASE(), '`.`', {table}, '`') AS BINARY))"
-                ),
+                ["'routine'", "routine_name", "'code'", "routine_definition"],
+                "routines WHERE routine_schema = DATABASE()",
             ),
-            select(["'routine'", "routine_name", "'code'", "routine_definition"], "routines WHERE routine_schema = DATABASE()"),
-            select(["'event'", "event_name", "'code'", "event_definition"], "events WHERE event_schema = DATABASE()"),
-            select(["'grant'", grant, "'grant'", "column_name"], &format!("column_privileges WHERE {is_own}")),
+            select(
+                ["'event'", "event_name", "'code'", "event_definition"],
+                "events WHERE event_schema = DATABASE()",
+            ),
+            elsewhere("view", ["table_schema", "table_name", "view_definition"]),
+            elsewhere("trigger", ["event_object_schema", "trigger_name", "action_statement"]),
+            elsewhere("routine", ["routine_schema", "routine_name", "routine_definition"]),
+            elsewhere("event", ["event_schema", "event_name", "event_definition"]),
+            select(
+                ["'grant'", grant, "'grant'", "column_name"],
+                &format!("column_privileges WHERE {is_own}"),
+            ),
             select(
                 ["'grant'", grant, "'code'", "table_name"],
                 &format!(

@@ -49,6 +49,8 @@ pub(super) async fn read(
     for row in connection.query(&format!("reading the objects that use `{table}`"), &query).await? {
         let [kind, name, tie, text] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
         let tie = match &*tie {
+            // Code in another database must qualify the table's name.
+            "elsewhere" if !qualifies(&text, connection.database(), &table.name) => continue,
             "bound" => Tie::Bound,
             "row" => Tie::Row,
             "grant" => Tie::Grant,
@@ -257,4 +259,10 @@ fn names(code: &str, name: &str) -> bool {
     previous
         .zip(words(code))
         .any(|(previous, word)| same_name(word, name) && !same_name(previous, "as"))
+}
+
+/// Whether code names a table together with its database.
+fn qualifies(code: &str, database: &str, table: &str) -> bool {
+    let spaced = |text: &str| format!(" {} ", Vec::from_iter(words(text)).join(" ").to_lowercase());
+    spaced(code).contains(&spaced(&format!("{database}.{table}")))
 }

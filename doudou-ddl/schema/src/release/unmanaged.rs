@@ -148,6 +148,9 @@ impl Release {
         let gone = BTreeSet::from_iter(own.map(|object| &object.title));
         for (subject, objects) in subjects.iter().zip(&found) {
             for &at in &subject.statements {
+                // An online tool drops the old table, and with it the triggers that it can't see.
+                let is_wrapped =
+                    connection.cost(&pass.plan.statements[at]).is_some_and(|cost| cost.is_wrapped);
                 let Statement { sql, changes, .. } = &mut pass.plan.statements[at];
                 for change in changes.clone() {
                     let mut titles =
@@ -157,7 +160,7 @@ impl Release {
                     {
                         titles.extend(self.fired(connection, &subject.stored, name).await?);
                     }
-                    if sql.starts_with("UPDATE")
+                    if (is_wrapped || sql.starts_with("UPDATE"))
                         && !self.ignores_mentions
                         && lacks(connection, "TRIGGER", &subject.stored.name).await
                     {

@@ -142,3 +142,13 @@ async fn a_dropped_and_an_added_column_of_one_type_suggest_a_rename() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_key_is_not_narrowed_below_its_counter_without_a_flag() {
+    for mut project in Project::on("ma").await {
+        let table = "north_item (id bigint PRIMARY KEY AUTO_INCREMENT) AUTO_INCREMENT = 5000000000";
+        project.sql(&format!("CREATE TABLE {table}")).await.unwrap();
+        project.write("mod.rs", "#[derive(Table)] pub struct Item { #[dd(pk, auto)] id: i32 }");
+        project.run("sync").ended(1).prints("--allow-data-loss");
+    }
+}

@@ -95,7 +95,7 @@ async fn pause_backfill(project: &mut Project, url: &str, [stop, resume]: [&str;
 }
 
 /// Syncs as a service does when it starts.
-async fn start_service(project: &Project, fields: &str) {
+pub(super) async fn start_service(project: &Project, fields: &str) {
     declare(project, fields);
     let tables =
         doudou_ddl::parse::declare(&project.root().join("src/domain"), PREFIX, Kind::MySql)

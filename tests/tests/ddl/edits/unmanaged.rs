@@ -2,6 +2,8 @@
 
 use super::consent::declare;
 use super::project::Project;
+use super::replicated::start_service;
+use super::wrapper::{ECHO, wrapped};
 
 /// Returns the SQL for the trigger `watch`, which runs a statement after each event.
 pub(super) fn trigger(letter: char, event: &str, body: &str) -> String {
@@ -191,5 +193,84 @@ async fn a_backfill_is_refused_if_triggers_are_hidden_or_oddly_named() {
         project.sql(&sql.replace("TRIGGER watch", r#"TRIGGER "touch on update""#)).await.unwrap();
         declare(&project, FILLED);
         expect_refusal(&mut project, "sync", "touch on update").await;
+    }
+}
+
+#[tokio::test]
+async fn hidden_triggers_stop_a_wrapper_and_the_rename_of_a_variant() {
+    for server in crate::server::servers() {
+        let mut project = Project::on_mysql(server).await;
+        declare(&project, "a: i32, size: Size");
+        project.run("sync").ended(0);
+        let (name, admin) =
+            (project.value("SELECT DATABASE()").await, server.database("few").await);
+        let grants = format!(
+            "GRANT SELECT ON {}.* TO {{}}; GRANT SELECT, UPDATE, ALTER ON {name}.* TO {{}}",
+            admin.name
+        );
+        let account = admin.account(&grants).await;
+        project.url = format!("{}/{name}", account.url.rsplit_once('/').unwrap().0);
+        let renamed = project.text().replace("S, M", r#"S, #[dd(rename_from = "M")] L"#);
+        project.write("mod.rs", &renamed);
+        project.run("sync").ended(1).prints("only the right TRIGGER shows");
+        declare(&project, "a: i64, size: Size");
+        wrapped(&project, "sync", ECHO).ended(1).prints("only the right TRIGGER shows");
+    }
+}
+
+#[tokio::test]
+async fn code_in_another_database_counts_if_it_names_this_one() {
+    for server in crate::server::servers() {
+        let (mut project, other) = (Project::on_mysql(server).await, server.database("far").await);
+        begin(&mut project).await;
+        other.run("CREATE TABLE north_item (a int)").await.unwrap();
+        let table = format!("`{}` . north_item", project.value("SELECT DATABASE()").await);
+        let update = format!("UPDATE {table} SET a = 1");
+        declare(&project, "b: i32");
+        for (kind, rest) in [
+            ("VIEW", format!("AS SELECT a FROM {table}")),
+            ("TRIGGER", format!("AFTER INSERT ON north_item FOR EACH ROW {update}")),
+            ("PROCEDURE", format!("() {update}")),
+            ("EVENT", format!("ON SCHEDULE EVERY 1 DAY DISABLE DO {update}")),
+        ] {
+            other.run(&format!("CREATE {kind} watch {rest}")).await.unwrap();
+            expect_refusal(&mut project, "sync --allow-drop", ".watch`").await;
+            other.run(&format!("DROP {kind} watch")).await.unwrap();
+        }
+        other.run("CREATE VIEW watch AS SELECT a FROM north_item").await.unwrap();
+        project.run("sync --allow-drop").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_column_that_a_trigger_omits_does_not_become_required() {
+    for mut project in Project::on("map").await {
+        declare(&project, "a: Option<i32>");
+        project.run("sync").ended(0);
+        let body = "INSERT INTO north_item (id) VALUES (1)";
+        let sql = trigger(project.letter, "INSERT ON other", body);
+        project.sql(&format!("CREATE TABLE other (b int); {sql}")).await.unwrap();
+        declare(&project, "a: i32");
+        expect_refusal(&mut project, "sync", "watch").await;
+    }
+}
+
+#[tokio::test]
+async fn a_handmade_primary_key_does_not_go_unasked() {
+    for mut project in Project::on("map").await {
+        project.sql("CREATE TABLE north_item (k int PRIMARY KEY)").await.unwrap();
+        project.write("mod.rs", "#[derive(Table)] pub struct Item { k: i32 }");
+        project.run("sync").ended(1).prints("--allow-drop");
+    }
+}
+
+#[tokio::test]
+async fn a_new_version_keeps_a_column_that_was_widened_by_hand() {
+    for mut project in Project::on("ma").await {
+        start_service(&project, "n: i32").await;
+        project.sql("ALTER TABLE north_item MODIFY n bigint NOT NULL").await.unwrap();
+        start_service(&project, "n: i32, m: Option<i32>").await;
+        project.sql("INSERT INTO north_item (id, n, m) VALUES (1, 5000000000, 1)").await.unwrap();
+        assert_eq!(project.value("SELECT n FROM north_item").await, "5000000000");
     }
 }

@@ -6,7 +6,7 @@ use super::consent::declare;
 use super::project::Project;
 use crate::cli::Run;
 
-const ECHO: &str = "printf <%s> {SCHEMA} {TABLE} {CLAUSES}";
+pub(super) const ECHO: &str = "printf <%s> {SCHEMA} {TABLE} {CLAUSES}";
 
 pub(super) const GUIDE: &str = include_str!("../../../../docs/guides/large-tables.md");
 

@@ -214,7 +214,9 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {
         Ok(Item::Trait(item)) => item,
         Ok(other) => {
-            let error = syn::Error::new_spanned(&other, "`#[service]` belongs on a trait");
+            let message = "`#[service]` got an item that isn't a trait\n\
+                           help: put it on a trait, above any macro that copies or rewrites the trait";
+            let error = syn::Error::new_spanned(&other, message);
             let error = error.to_compile_error();
             return quote!(#error #other).into();
         }

@@ -148,7 +148,16 @@ pub fn strip_attributes(item: &mut ItemTrait) {
     }
 }
 
+/// Reports another framework's guard. Its macro fails on a method without a body, and drops it.
+pub(super) fn guard(attribute: &Attribute) -> Option<Finding> {
+    let name = last_name(attribute.path());
+    let habit = Habit::find(&format!("#{name}"))?;
+    (habit.cure == Habit::named("#protect").cure)
+        .then(|| habit.finding(attribute.path(), format_args!("#[{name}]")))
+}
+
 fn strip_method(function: &mut TraitItemFn) {
+    function.attrs.retain(|attribute| function.default.is_some() || guard(attribute).is_none());
     strip(&mut function.attrs, Target::Method);
     for input in &mut function.sig.inputs {
         if let FnArg::Typed(param) = input {
@@ -182,6 +191,9 @@ pub(crate) fn read_method<'a>(
     function: &'a TraitItemFn,
     inherited: &OperationSyntax,
 ) -> Result<MethodSyntax<'a>, Vec<Finding>> {
+    if function.sig.asyncness.is_none() {
+        return Err(vec![not_async(&function.sig)]);
+    }
     let mut findings = Vec::new();
     check_signature(function, &mut findings);
     let (route, status) = read_method_attributes(function, &mut findings);
@@ -221,9 +233,6 @@ pub(crate) fn read_method<'a>(
                 return Ok(MethodSyntax { function, route, status, params, result, operation });
             }
         }
-        // The advice to write `async fn` covers `impl Future`.
-        ReturnType::Type(_, ty)
-            if function.sig.asyncness.is_none() && matches!(**ty, Type::ImplTrait(_)) => {}
         ReturnType::Type(_, ty) => findings.push(no_result(function, Habit::of_syntax(ty))),
         ReturnType::Default => findings.push(no_result(function, None)),
     }
@@ -237,14 +246,25 @@ fn path_extractor(input: &FnArg) -> Option<&syn::Path> {
     (last_name(&ty.path) == "Path" && !types_of(&ty.path).is_empty()).then_some(&ty.path)
 }
 
+/// Reports a plain `fn`. It may be a helper or a macro's output, so other findings could be untrue.
+fn not_async(sig: &syn::Signature) -> Finding {
+    let (name, output) = (&sig.ident, super::inspect::words(&sig.output));
+    let (message, help) = match output.iter().any(|word| word.ends_with("Future")) {
+        true => (
+            format!("`#[service]` got `{name}` as a `fn` that returns a future"),
+            "write `async fn`; if you did, remove the macro above `#[service]` that rewrites it"
+                .to_owned(),
+        ),
+        false => (
+            format!("`{name}` isn't async"),
+            format!("{}; for a route, write `async fn`", Habit::named("+helper").cure),
+        ),
+    };
+    Finding::new(sig.fn_token.span(), message, "").with_help(help)
+}
+
 fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
     let sig = &function.sig;
-    if sig.asyncness.is_none() {
-        findings.push(
-            Finding::new(sig.fn_token.span(), format!("`{}` isn't async", sig.ident), "")
-                .with_help("write `async fn`"),
-        );
-    }
     if !sig.generics.params.is_empty() {
         let is_executor = super::inspect::words(sig).iter().any(|word| word.ends_with("Executor"));
         findings.push(
@@ -273,6 +293,7 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
     }
     for attribute in &function.attrs {
         findings.extend(attributes::stray(attribute, Target::Method));
+        findings.extend(guard(attribute).filter(|_| function.default.is_none()));
     }
 }
 
@@ -313,8 +334,13 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
             Pat::TupleStruct(pattern)
                 if let Some(habit) = Habit::find(&last_name(&pattern.path)) =>
             {
-                habit.finding(pattern, last_name(&pattern.path))
+                habit.around(&param.ty).finding(pattern, last_name(&pattern.path))
             }
+            Pat::TupleStruct(pattern) => Finding::over(pattern, "a parameter needs a name", "")
+                .with_help(format!(
+                    "write `name: Type`; in place of an extractor, {}",
+                    Habit::named("+FromRequest").cure
+                )),
             other => Finding::over(other, "a parameter needs a name", "")
                 .with_help("write `name: Type`; the name is used in the request"),
         });

@@ -10,7 +10,8 @@ pub(super) struct Habit {
     /// The code in the other framework, for the manual.
     #[cfg_attr(not(test), expect(dead_code))]
     theirs: &'static str,
-    /// The names that reveal it, separated by spaces. That of an attribute starts with `#`.
+    /// The names that reveal it, separated by spaces. That of an attribute starts with `#`, that
+    /// of an attribute's key with `=`, and one that only our code asks for with `+`.
     names: &'static str,
     /// The rest of a sentence that starts with the name.
     pub(super) problem: &'static str,
@@ -27,6 +28,16 @@ const HABITS: &[(&str, &[Habit])] = &[
     ("Handlers", &[
         Habit { theirs: "`Router::new().route(\"/users/{id}\", get(user))`", names: "", problem: "",
             cure: "put `#[get(\"/users/{id}\")]` on a method of the `#[service]` trait" },
+        Habit { theirs: "a handler named `list_users` or `update_user`", names: "", problem: "",
+            cure: "give it a route: without one, only `get_`, `put_` and `delete_` choose another method than POST, and no parameter is in the path" },
+        Habit { theirs: "a helper or accessor, such as `fn pool(&self)`", names: "+helper", problem: "",
+            cure: "every method of the trait is a route, so move a helper to an `impl` block of your own type" },
+        Habit { theirs: "`Either<A, B>`", names: "Either Either3 Either4",
+            problem: "is a choice of another framework",
+            cure: "for a response, return a result enum with a `#[status]` on each variant; for a request, write one method for each format" },
+        Habit { theirs: "an extractor of your own, `#[derive(FromRequest)]`", names: "+FromRequest",
+            problem: "isn't used by the service, so callers can send any value of this type",
+            cure: "take plain data, with `#[header]`, `#[query]` or `#[body]`; the caller is in a `Context<Claims>` with `#[security(bearer)]`, and state is in `self`" },
         Habit { theirs: "`Json<T>`", names: "Json",
             problem: "is a wrapper of another framework",
             cure: "write the inner type: a struct is the JSON body, and a `Result<T>` is sent as JSON" },
@@ -39,10 +50,16 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Form<T>`", names: "Form RawForm",
             problem: "is an extractor",
             cure: "take the struct with `#[body(media_type = \"application/x-www-form-urlencoded\")]`, or one `#[form]` parameter per field" },
-        Habit { theirs: "`Multipart`", names: "Multipart MultipartForm TypedMultipart TempFile",
+        Habit { theirs: "`Multipart`", names: "Multipart MultipartForm TypedMultipart TempFile FieldData",
             problem: "is an extractor",
-            cure: "take a `doudou_rt::Upload` for each file; the other parameters become parts of the form" },
-        Habit { theirs: "`HeaderMap`, `TypedHeader<T>`", names: "HeaderMap HeaderValue Header TypedHeader MetadataMap Host",
+            cure: "take a `doudou_rt::Upload` for each file, with `#[limit(\"1MiB\")]` for its size; the other parameters become parts of the form" },
+        Habit { theirs: "`#[multipart(limit = \"1MB\")]`", names: "#multipart",
+            problem: "isn't used by the service",
+            cure: "take each part as a parameter, such as `#[limit(\"1MiB\")] file: doudou_rt::Upload`" },
+        Habit { theirs: "`TypedHeader<Authorization<Bearer>>`", names: "Authorization Bearer Basic AuthBearer AuthBasic",
+            problem: "holds raw credentials",
+            cure: "put `#[security(bearer)]` or `#[security(basic)]` on the method, and take `context: Context<Claims>` first" },
+        Habit { theirs: "`HeaderMap`, `TypedHeader<T>`", names: "HeaderMap HeaderValue Header TypedHeader MetadataMap Host HeaderName AppendHeaders UserAgent ContentType",
             problem: "holds raw headers",
             cure: "take `#[header] user_agent: String`, or a `Context` for `context.headers()`; a result struct has `#[header]` fields" },
         Habit { theirs: "`CookieJar`", names: "Cookie Cookies CookieJar PrivateCookieJar SignedCookieJar",
@@ -54,10 +71,10 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Extension<T>`", names: "Extension Extensions ReqData",
             problem: "is an extractor",
             cure: "keep state in a field of the implementation; for the caller, use `#[security(bearer)]` and take a `Context<Claims>`" },
-        Habit { theirs: "`claims: Claims`, `impl FromRequestParts`", names: "Claims Session Identity BearerAuth BasicAuth",
+        Habit { theirs: "`claims: Claims`, `impl FromRequestParts`", names: "Claims Session AuthSession AuthDetails Identity BearerAuth BasicAuth",
             problem: "describes the caller",
             cure: "put `#[security(bearer)]` on the method, take `context: Context<Claims>` first, and call `context.principal()`" },
-        Habit { theirs: "`Request`, `HttpRequest`, `ConnectInfo`", names: "Request HttpRequest Parts Method Uri OriginalUri MatchedPath ConnectInfo ConnectionInfo",
+        Habit { theirs: "`Request`, `HttpRequest`, `ConnectInfo`", names: "Request HttpRequest Parts Method Uri OriginalUri NestedPath PeerAddr MatchedPath ConnectInfo ConnectionInfo",
             problem: "is a part of the raw request",
             cure: "take `context: doudou_rt::Context` as the first parameter" },
         Habit { theirs: "`Body`, `web::Payload`", names: "Body Payload",
@@ -66,8 +83,8 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`body: String`", names: "String",
             problem: "is one named field here, not the whole body",
             cure: "write `#[body(text)] body: String`, or `#[body(bytes)] body: Vec<u8>`" },
-        Habit { theirs: "`Result<Json<T>, JsonRejection>`", names: "JsonRejection QueryRejection",
-            problem: "is a rejection of another framework",
+        Habit { theirs: "`Result<Json<T>, JsonRejection>`", names: "JsonRejection QueryRejection PathRejection FormRejection WithRejection",
+            problem: "is for the rejections of another framework",
             cure: "take the plain type; `#[invalid(422)]` and `#[errors(MyError)]` on the trait set the response to an invalid request" },
         Habit { theirs: "`WebSocketUpgrade`", names: "WebSocketUpgrade WebSocket",
             problem: "needs a handler of its own framework",
@@ -80,16 +97,28 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`StatusCode`, `(StatusCode, Json<T>)`", names: "StatusCode NoContent",
             problem: "is a status that the document can't know",
             cure: "return `Result<T>` or `Result<()>`, with `#[status(201)]` on the method or on each variant of a result enum" },
-        Habit { theirs: "`Html<String>`", names: "Html",
+        Habit { theirs: "`impl IntoResponse for Created`, `impl Responder`, `#[response(status = 201)]`", names: "+Responder",
+            problem: "isn't used by the service",
+            cure: "put `#[status(201)]` on the method or on each variant of a result enum; `#[header]` and `#[body(text)]` fields, with `derive(doudou_rt::Schema)`, set headers and another body" },
+        Habit { theirs: "`Ok(Json(user))`, `Ok(Response::new(user))`", names: "+Ok",
+            problem: "makes a response of another framework",
+            cure: "return the plain value, as in `Ok(user)`; its status is `#[status(201)]` in the trait" },
+        Habit { theirs: "`(headers, body)`", names: "+headers", problem: "",
+            cure: "return a `doudou_rt::Download` for bytes or a file, or a result struct with `#[header]` fields; `#[status(201)]` on the method sets the status" },
+        Habit { theirs: "actix-web's `Option<T>` for a 404", names: "", problem: "",
+            cure: "`None` is a 200 with `null`; for a 404, return `Result<T>` and `Error::not_found(\"…\")`" },
+        Habit { theirs: "`String`, `Vec<u8>` or `()` as a response", names: "", problem: "",
+            cure: "the first two are sent as JSON, and `()` is a 204; return a `Download`, or a struct with a `#[body(text)]` field, for a raw body" },
+        Habit { theirs: "`Html<String>`", names: "Html Css JavaScript",
             problem: "is a response of another framework",
             cure: "return a `struct Page(#[body(text, media_type = \"text/html\")] pub String)` that derives `doudou_rt::Schema`" },
         Habit { theirs: "`Redirect`", names: "Redirect",
             problem: "is a response of another framework",
             cure: "put `#[status(303)]` on the method, and return a struct with `#[header] pub location: String`" },
-        Habit { theirs: "`NamedFile`", names: "NamedFile Attachment FileStream",
-            problem: "is a response of another framework",
+        Habit { theirs: "`NamedFile`", names: "NamedFile Attachment FileStream File ReaderStream",
+            problem: "is a file or stream of another library",
             cure: "return `Result<doudou_rt::Download>`" },
-        Habit { theirs: "`Sse<S>`, tonic's `type WatchStream`", names: "Sse Stream BoxStream ReceiverStream Streaming",
+        Habit { theirs: "`Sse<S>`, tonic's `type WatchStream`", names: "Sse Stream BoxStream ReceiverStream UnboundedReceiverStream BroadcastStream JsonLines Streaming",
             problem: "is a stream of another library",
             cure: "return `Result<doudou_rt::EventStream<T>>`; a request can't be a stream, so take a `Vec<T>`" },
         Habit { theirs: "`type AppResult<T> = Result<T, AppError>`", names: "", problem: "",
@@ -97,15 +126,21 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`anyhow::Result<T>`, `Result<T, StatusCode>`, `tonic::Status`", names: "Result Error Report Status",
             problem: "is an error of another library",
             cure: "return `doudou_rt::Result<T>`: `?` converts any error, and `Error::not_found(\"…\")` has a status; or write an enum with a `#[status]` on each variant" },
+        Habit { theirs: "`Err(Status::not_found(…))`, `ErrorNotFound(…)`, `Err(StatusCode::NOT_FOUND)`", names: "+Status",
+            problem: "is another library's error, and doesn't set the status of the response",
+            cure: "write `doudou_rt::Error::not_found(\"…\")` or `Error::new(status, \"…\")`, or return a variant with `#[status]`" },
         Habit { theirs: "`bail!(\"…\")`, `ensure!(…)`", names: "bail ensure",
             problem: "returns anyhow's error without converting it",
             cure: "write `return Err(anyhow!(\"…\").into())`, or an error with a status, such as `Error::not_found(\"…\")`" },
-        Habit { theirs: "`impl IntoResponse for AppError`, `impl ResponseError`", names: "ResponseError",
-            problem: "isn't used by the service, so each of these errors is a 500",
-            cure: "derive `doudou_rt::Problem`, and put `#[status(404)]` on each variant that callers may see" },
+        Habit { theirs: "`impl IntoResponse for AppError`, `impl ResponseError`, `impl From<AppError> for Status`", names: "ResponseError",
+            problem: "isn't used by the service",
+            cure: "derive `doudou_rt::Problem`, and put `#[status(404)]` on each variant that callers may see; the others are a 500, and `#[errors(MyError)]` on the trait sets another body" },
         Habit { theirs: "`prost_types::Timestamp`, `prost_types::Duration`", names: "prost::Timestamp prost::Duration prost::Any prost::Struct prost::Value",
             problem: "doesn't implement serde's traits",
             cure: "write `chrono::DateTime<Utc>`, `std::time::Duration` or `serde_json::Value`" },
+        Habit { theirs: "`#[prost(string, tag = \"1\")]`", names: "#prost",
+            problem: "isn't used by the service",
+            cure: "remove it with prost's derive: JSON follows serde's attributes, and `.proto(…)` in build.rs numbers the fields" },
         Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response",
             problem: "is a wrapper of another framework",
             cure: "write the inner type, and take a `Context` for metadata; `.proto(…)` in build.rs serves the trait as gRPC" },
@@ -117,6 +152,15 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`#[tracing::instrument]`", names: "#instrument",
             problem: "has no effect on a method without a body",
             cure: "move it to the method of the implementation" },
+        Habit { theirs: "`#[protect(\"ADMIN\")]`, `#[has_permissions(…)]`", names: "#protect #has_roles #has_any_role #has_permissions #has_any_permission",
+            problem: "guards only the handlers of other frameworks",
+            cure: "write `#[security(bearer)]` with `#[roles(\"ADMIN\")]` or `#[scopes(\"…\")]` on the method in the trait" },
+        Habit { theirs: "any other attribute macro in the trait", names: "+macro",
+            problem: "isn't an attribute of doudou, and the server, client and document are generated without it",
+            cure: "remove it; a macro for a body belongs in the implementation, and one for the trait below `#[service]`" },
+        Habit { theirs: "`#[options(\"/users\")]`, `any(handler)`", names: "#options #trace #connect #any",
+            problem: "declares no route of the service",
+            cure: "keep an axum route, and pass its router to `Server::fallback`; CORS is middleware" },
         Habit { theirs: "`#[debug_handler]`", names: "#debug_handler",
             problem: "is for axum's handlers",
             cure: "remove it" },
@@ -131,7 +175,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "write the prefix in each route, or set `GDD_ROUTE_ROOT_PATH`" },
         Habit { theirs: "`#[automock]`", names: "#automock",
             problem: "would run before `#[service]` has removed its attributes",
-            cure: "remove it: `.mock(true)` in build.rs generates a mock" },
+            cure: "move it below `#[service]`, or remove it: `.mock(true)` in build.rs generates a mock" },
         Habit { theirs: "a macro that declares the trait or its methods", names: "macro_rules",
             problem: "isn't expanded by the build script",
             cure: "write the trait and its methods without a macro, at the top level of the file" },
@@ -143,6 +187,38 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "validator's `#[validate(range(min = 1))]`, `Valid<T>`", names: "#validate Valid Validated Garde",
             problem: "isn't checked by the server, which runs only garde's rules",
             cure: "derive `garde::Validate`, write `#[garde(range(min = 1))]`, and take the plain type" },
+        Habit { theirs: "`must_match(other = \"password\")`", names: "=must_match", problem: "",
+            cure: "write `#[garde(matches(password))]`" },
+        Habit { theirs: "`nested`", names: "=nested", problem: "",
+            cure: "write `#[garde(dive)]`" },
+        Habit { theirs: "`regex(path = …)`, `pattern = \"…\"`", names: "=regex =pattern", problem: "",
+            cure: "write `#[garde(pattern(\"…\"))]`" },
+        Habit { theirs: "`custom(function = …)`, `schema(function = …)`, `does_not_contain`, `multiple_of`", names: "=custom =schema =does_not_contain =non_control_character =multiple_of", problem: "",
+            cure: "write `#[garde(custom(check))]` on a field, with `fn check(value: &T, _: &()) -> garde::Result`" },
+        Habit { theirs: "`exclusive_min`, `exclusive_maximum`", names: "=exclusive_min =exclusive_max =exclusive_minimum =exclusive_maximum", problem: "",
+            cure: "write inclusive bounds, as in `#[garde(range(min = 1))]`, or a `custom(…)` rule" },
+        Habit { theirs: "`#[schema(read_only)]`", names: "=read_only", problem: "",
+            cure: "leave the field out of the request's type, or write `#[serde(skip_deserializing)]`" },
+        Habit { theirs: "`#[schema(write_only)]`", names: "=write_only", problem: "",
+            cure: "leave the field out of the response's type, or write `#[serde(skip_serializing)]`" },
+        Habit { theirs: "`#[schema(ignore)]`", names: "=ignore", problem: "",
+            cure: "write `#[serde(skip)]`, which also keeps the field from being sent" },
+        Habit { theirs: "`#[schema(deprecated)]`", names: "=deprecated", problem: "",
+            cure: "write `#[deprecated]`" },
+        Habit { theirs: "`#[schema(title = …)]`, `description`", names: "=title =description", problem: "",
+            cure: "write a doc comment" },
+        Habit { theirs: "`#[schema(examples(7))]`, `#[param(example = 7)]`", names: "=example =examples", problem: "",
+            cure: "write `#[example(7)]` with a literal, and derive `doudou_rt::Schema`" },
+        Habit { theirs: "`#[schema(rename = …)]`, `rename_all`, `default`", names: "=rename =rename_all =default", problem: "",
+            cure: "write the key in `#[serde(…)]`, where `default` names a function" },
+        Habit { theirs: "`#[schema(nullable)]`, `#[param(required)]`", names: "=nullable =required", problem: "",
+            cure: "an `Option` may be absent or `null`; write the plain type for a required value" },
+        Habit { theirs: "`#[schema(format = Email)]`, `content_media_type`", names: "=format =content_encoding =content_media_type", problem: "",
+            cure: "use a type or rule with that format, such as `Uuid`, `Base64`, an `Upload` parameter or `#[garde(email)]`" },
+        Habit { theirs: "`#[param(style = Form, explode = false)]`", names: "=style =explode", problem: "",
+            cure: "for a list in one value, take a parameter with `#[query(separator = \",\")]`" },
+        Habit { theirs: "`#[schema(inline)]`, `as = Name`, `no_recursion`, `discriminator`", names: "=inline =as =no_recursion =bound =xml =discriminator =additional_properties", problem: "",
+            cure: "remove it: the schema follows the type's name, its fields and `#[serde(…)]`" },
         Habit { theirs: "`#[utoipa::path(…)]`", names: "#path #openapi",
             problem: "isn't read, because the document comes from the trait",
             cure: "remove it, and write `#[get(\"/users\")]`, `#[tag(\"users\")]`, `#[status(201)]` and a doc comment" },
@@ -166,6 +242,8 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "call `db.execute(sql, (id,))`; for sqlx's own functions, `db.sqlx()` lends a connection" },
         Habit { theirs: "`query_as(sql).bind(id).fetch_all(&pool)`", names: "", problem: "",
             cure: "call `db.query(sql, (id,))`, or without SQL `db.list(user::ID.eq(id))`" },
+        Habit { theirs: "`fetch_one(&pool).await?`", names: "", problem: "",
+            cure: "sqlx's `RowNotFound` is a 500; the data layer's `get` and `one` give a 404" },
         Habit { theirs: "`PgRow`, `#[derive(FromRow)]`", names: "PgRow MySqlRow SqliteRow PgQueryResult MySqlQueryResult SqliteQueryResult",
             problem: "is a raw result of a query",
             cure: "write a struct that derives serde's traits, and `doudou_rt::Table` if it is a table" },
@@ -201,8 +279,28 @@ impl Habit {
     /// Returns the habit that a tuple, a reference or a trait in a signature reveals.
     pub(super) fn of_syntax(ty: &syn::Type) -> Option<&'static Self> {
         let words = super::inspect::words(ty);
-        let telling = "StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection";
+        let has = |names: &str| names.split(' ').any(|name| words.contains(name));
+        if let syn::Type::Tuple(tuple) = ty
+            && (has("HeaderMap HeaderName AppendHeaders TypedHeader Bytes Body")
+                || has("Vec") && has("u8")
+                || tuple.elems.iter().any(|part| matches!(part, syn::Type::Array(pairs) if matches!(*pairs.elem, syn::Type::Tuple(_)))))
+        {
+            return Self::find("+headers");
+        }
+        let telling = "Authorization CookieJar PrivateCookieJar SignedCookieJar StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection PathRejection FormRejection Redirect";
         telling.split(' ').find(|name| words.contains(*name)).and_then(Self::find)
+    }
+
+    /// Returns the habit of a key in an attribute of utoipa or validator.
+    pub(super) fn of_key(key: &str) -> Option<&'static Self> {
+        Self::find(&format!("={key}"))
+    }
+
+    /// Returns the habit of an extractor's content if that has the better cure.
+    pub(super) fn around(&'static self, ty: &impl ToTokens) -> &'static Self {
+        let is_login = self.names.contains("TypedHeader")
+            && super::inspect::words(ty).contains("Authorization");
+        if is_login { Self::named("Authorization") } else { self }
     }
 
     pub(super) fn finding(&self, tokens: &impl ToTokens, name: impl Display) -> Finding {
@@ -210,9 +308,90 @@ impl Habit {
     }
 }
 
+/// Returns the status that the name of an error suggests, in any letter case.
+pub(super) fn status_of(name: &str) -> Option<u16> {
+    const NAMES: [(u16, &str); 14] = [
+        (401, "unauthorized unauthenticated credentials invalidtoken"),
+        (400, "badrequest invalid validation outofrange"),
+        (402, "paymentrequired"),
+        (403, "forbidden denied"),
+        (404, "notfound"),
+        (409, "conflict alreadyexists duplicate aborted"),
+        (410, "gone"),
+        (412, "precondition"),
+        (413, "toolarge"),
+        (422, "unprocessable"),
+        (429, "toomanyrequests ratelimit resourceexhausted"),
+        (501, "notimplemented unimplemented"),
+        (503, "unavailable"),
+        (504, "gatewaytimeout deadlineexceeded"),
+    ];
+    let name = name.replace('_', "").to_lowercase();
+    NAMES.iter().find(|(_, parts)| parts.split(' ').any(|part| name.contains(part))).map(|it| it.0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::HABITS;
+
+    /// Places in the source below, their code, and a part of the only message, or "" for none.
+    #[rustfmt::skip]
+    const KINDS: &[(&str, &str, &str)] = &[
+        ("ITEM", "impl axum::IntoResponse for Out {}", "`#[status(201)]`"),
+        ("ITEM", "impl IntoResponse for In {}", ""),
+        ("ITEM", "impl From<E> for tonic::Status {}", "`#[status(404)]`"),
+        ("ITEM", "impl From<Out> for Status {}", ""),
+        ("ITEM", "impl validator::Validate for In {}", "`garde::Validate`"),
+        ("ITEM", "fn helper() { a.ok_or(StatusCode::GONE) }", "Error::new"),
+        ("ITEM", "fn handler() { a.ok_or(StatusCode::GONE) }", ""),
+        ("VARIANT", "UserNotFound,", "`#[status(404)]`"),
+        ("VARIANT", "// doudou: keep\nFileNotFound,", ""),
+        ("VARIANT", "#[response(status = 404)] NotFound,", "`#[response]` isn't used"),
+        ("VARIANT", "#[status(404)] NotFound, InvalidConfig, Forbidden,", "`#[status(403)]`"),
+        ("DERIVE", "#[derive(FromRequestParts)]", "callers can send any"),
+        ("FIELD", "#[schema(write_only)]", "skip_serializing"),
+        ("FIELD", "#[param(explode = false)]", "separator"),
+        ("FIELD", "#[validate(must_match(other = \"b\"))]", "matches(password)"),
+        ("FIELD", "#[garde(must_match(other = \"b\"))]", "matches(password)"),
+        ("ABOVE", "#[cfg_attr(test, mockall::automock)]", "below `#[service]`"),
+        ("ABOVE", "#[cfg_attr(true, enum_dispatch)]", "generated without it"),
+        ("ABOVE", "#[rustfmt::skip] #[cfg_attr(test, allow(unused))]", ""),
+        ("MEMBER", "#[protect(\"A\")]", "`#[roles("),
+        ("MEMBER", "#[cached::cached]", "in the implementation"),
+        ("MEMBER", "fn pool(&self) -> &PgPool;", "move a helper"),
+        ("MEMBER", "fn f(&self) -> Pin<Box<dyn Future>>;", "macro above"),
+        ("MEMBER", "async fn f(&self, a: axum_extra::TypedHeader<Authorization<B>>) -> Result<()>;", "#[security"),
+        ("MEMBER", "async fn f(&self) -> Result<([(A, B); 1], String)>;", "Download"),
+        ("HANDLER", "#[axum::debug_handler]", "axum's handlers"),
+        ("HANDLER", "#[tracing::instrument]", ""),
+        ("BODY", "Err(Status::not_found(1))?", "Error::not_found"),
+        ("BODY", "a.map_err(error::ErrorBadRequest)", "Error::not_found"),
+        ("BODY", "Err(Error::new(StatusCode::GONE.as_u16(), 1))", ""),
+        ("BODY", "Ok(Json(a))", "the plain value"),
+        ("BODY", "eyre::bail!(1)", "eyre!("),
+    ];
+
+    #[test]
+    fn each_kind_of_habit_gets_its_cure_and_correct_code_gets_nothing() {
+        const SOURCE: &str = "ABOVE #[doudou_rt::service] pub trait T {
+            MEMBER async fn m(&self, a: In) -> Result<Out, E>; }
+            DERIVE #[derive(Serialize, Deserialize, ToSchema)] pub struct In { FIELD a: u8 }
+            pub struct Out {} pub enum E {
+            VARIANT Other }
+            impl T for A { HANDLER async fn m(&self, a: In) { helper(); BODY } } ITEM";
+        for (place, code, text) in KINDS {
+            let source =
+                KINDS.iter().fold(SOURCE.replace(place, code), |all, it| all.replace(it.0, ""));
+            let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+            std::fs::write(dir.path().join("svc.rs"), source).unwrap();
+            let builder = crate::configure().root(dir.path()).out_dir(out.path());
+            let all = builder
+                .try_compile("svc.rs")
+                .map_or_else(|it| it.to_string(), |it| it.diagnostics.to_string());
+            assert_eq!(all.matches("-->").count(), usize::from(!text.is_empty()), "{code}\n{all}");
+            assert!(all.contains(text), "{code}\n{all}");
+        }
+    }
 
     #[test]
     fn the_manual_has_every_habit() {

@@ -291,6 +291,10 @@ pub(crate) fn stray(attribute: &Attribute, target: Target) -> Option<Finding> {
         format!("unknown attribute `#[{name}]`"),
         format!("did you mean `{suggestion}`?"),
     );
+    let finding = match super::habits::Habit::find(&format!("#{name}")) {
+        Some(habit) => finding.with_help(format!("if it is another framework's, {}", habit.cure)),
+        None => finding,
+    };
     (!is_rustc(&name)).then_some(finding)
 }
 

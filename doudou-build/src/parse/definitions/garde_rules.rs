@@ -12,6 +12,7 @@ use crate::model::{LengthUnit, Rule, RuleKind, Rules, Type, closest};
 use crate::parse::attributes::garde::{RuleSyntax, parse_bounds, parse_rules};
 use crate::parse::attributes::pattern;
 use crate::parse::finding::Finding;
+use crate::parse::habits::Habit;
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 
@@ -92,6 +93,26 @@ impl Types<'_> {
                 let help = "remove it; a `custom(…)` rule can return a text of your own";
                 self.tolerate(module, span, "garde's rules take no `message`", help);
             }
+            let tokens =
+                Vec::from_iter(written.arguments.clone().into_iter().map(|it| it.to_string()));
+            for pair in tokens.windows(2).filter(|pair| pair[1] == "=") {
+                let help = match (&*name, &*pair[0]) {
+                    ("range", "exclusive_min" | "exclusive_max") => {
+                        Habit::named("=exclusive_min").cure
+                    }
+                    ("custom", "function") => Habit::named("=custom").cure,
+                    ("matches", "other") => Habit::named("=must_match").cure,
+                    ("contains" | "pattern", "pattern" | "path") => "write the value without a key",
+                    ("email" | "length" | "range" | "url", "code") => "remove it",
+                    _ => continue,
+                };
+                self.tolerate(
+                    module,
+                    span,
+                    format!("garde's `{name}` takes no `{}`", pair[0]),
+                    help,
+                );
+            }
             let Some(kind) = self.read_rule(module, &name, &written, ty) else { continue };
             if !adapted && is_unsatisfiable(&kind) {
                 let message = "no value satisfies this rule: `min` is greater than `max`";
@@ -155,7 +176,9 @@ impl Types<'_> {
             _ => {
                 let span = written.name.span();
                 let mut finding = Finding::new(span, format!("garde has no rule `{name}`"), "");
-                if let Some(suggestion) = closest(name, RULES) {
+                if let Some(habit) = Habit::of_key(name) {
+                    finding = finding.with_help(habit.cure);
+                } else if let Some(suggestion) = closest(name, RULES) {
                     finding = finding.with_help(format!("did you mean `{suggestion}`?"));
                 }
                 self.modules.found(module, finding, Reporter::Build);

@@ -76,7 +76,8 @@ impl Types<'_> {
         if is_foreign {
             let finding =
                 Habit::named("#param").finding(&option[0], format_args!("#[schema({name})]"));
-            self.modules.found(module, finding.tolerated(), Reporter::Build);
+            let cure = Habit::of_key(&name).unwrap_or(Habit::named("#param")).cure;
+            self.modules.found(module, finding.with_help(cure).tolerated(), Reporter::Build);
         }
         is_foreign
     }

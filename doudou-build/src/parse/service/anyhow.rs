@@ -1,4 +1,4 @@
-//! Finds anyhow's `Result`, `bail!` and `ensure!` in a method of a service's implementation.
+//! Finds anyhow's or eyre's `Result`, `bail!` and `ensure!` in a method of a service's implementation.
 //!
 //! None of them compiles there, and rustc's suggestions don't help.
 
@@ -7,13 +7,15 @@ use std::collections::BTreeSet;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Expr, Ident, ImplItemFn, Item, Path, PathArguments, ReturnType, Type, UseTree};
 
+const CRATES: [&str; 3] = ["anyhow", "color_eyre", "eyre"];
+
 /// Returns the names that a module imports from anyhow without renaming them.
 pub(super) fn imports(items: &[Item]) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let mut pending = Vec::new();
     for item in items {
         if let Item::Use(syn::ItemUse { tree: UseTree::Path(path), .. }) = item
-            && path.ident == "anyhow"
+            && CRATES.iter().any(|name| path.ident == name)
         {
             pending.push(&*path.tree);
         }
@@ -21,6 +23,7 @@ pub(super) fn imports(items: &[Item]) -> BTreeSet<String> {
     while let Some(tree) = pending.pop() {
         match tree {
             UseTree::Name(name) => _ = names.insert(name.ident.to_string()),
+            UseTree::Path(path) => pending.push(&path.tree),
             UseTree::Group(group) => pending.extend(&group.items),
             _ => {}
         }
@@ -52,7 +55,7 @@ impl Search<'_> {
         let Some(last) = path.segments.last() else { return };
         let first = path.segments[0].ident.to_string();
         if names.iter().any(|name| last.ident == name)
-            && (first == "anyhow" || self.imports.contains(&first))
+            && (CRATES.contains(&&*first) || self.imports.contains(&first))
         {
             self.found.push(last.ident.clone());
         }

@@ -17,7 +17,7 @@ use crate::parse::state::Types;
 use crate::parse::{attributes, cfg};
 
 /// The Rust files of a package, with their texts.
-pub(super) struct Files(Vec<(PathBuf, String)>);
+pub(super) struct Files(pub(super) Vec<(PathBuf, String)>);
 
 impl Files {
     pub(super) fn read(folder: &Path) -> Self {
@@ -76,11 +76,10 @@ impl Types<'_> {
                 < method.params.len()
         };
         let is_watched = methods.iter().any(has_twins)
-            || self
-                .options
-                .dependencies
-                .iter()
-                .any(|name| ["actix_web", "anyhow", "async_trait", "tonic"].contains(&&**name));
+            || self.options.dependencies.iter().any(|name| {
+                ["actix_web", "anyhow", "async_trait", "axum", "color_eyre", "eyre", "tonic"]
+                    .contains(&&**name)
+            });
         let methods = BTreeMap::from_iter(methods.iter().map(|method| (&*method.name, method)));
         for (path, text) in
             files.0.iter().filter(|(_, text)| text.contains(&format!("{name} for ")))
@@ -89,7 +88,7 @@ impl Types<'_> {
                 self.modules.sources.watch(path);
             }
             let Ok(parsed) = parse_file(text, 0) else { continue };
-            let mut file = None;
+            let (mut file, mut doubtful) = (None, BTreeMap::new());
             let mut warn =
                 |at: &Ident, message: String, help: &str| {
                     file = file.or_else(|| self.modules.sources.read(path).ok());
@@ -120,11 +119,19 @@ impl Types<'_> {
                 {
                     continue;
                 }
-                let macros =
-                    block.attrs.iter().filter_map(|attribute| attribute.path().segments.last());
-                for last in macros.filter(|last| last.ident == "async_trait") {
-                    let habit = Habit::named("#async_trait");
-                    warn(&last.ident, format!("`#[async_trait]` {}", habit.problem), habit.cure);
+                let lists = functions.iter().map(|(function, _)| &function.attrs);
+                for written in lists.chain([&block.attrs]).flatten() {
+                    for attribute in cfg::wrapped(written).iter().chain([written]) {
+                        let name = last_name(attribute.path());
+                        if !["instrument", "automock", "trace"].contains(&&*name)
+                            && !attributes::is_ours(attribute, attributes::Target::Method)
+                            && let Some(habit) = Habit::find(&format!("#{name}"))
+                            && let Some(last) = attribute.path().segments.last()
+                        {
+                            let at = last.ident.span().byte_range();
+                            doubtful.insert((at.start, at.end), (format!("#[{name}]"), habit));
+                        }
+                    }
                 }
                 let imports = super::anyhow::imports(siblings);
                 for (function, method) in functions {
@@ -145,7 +152,14 @@ impl Types<'_> {
                         } else {
                             habit.problem
                         };
-                        warn(&ident, format!("`{ident}` {problem}"), habit.cure);
+                        let library = if text.contains("eyre::") { "eyre" } else { "anyhow" };
+                        let [problem, cure] =
+                            [problem, habit.cure].map(|it| it.replace("anyhow", library));
+                        warn(&ident, format!("`{ident}` {problem}"), &cure);
+                    }
+                    for (ident, name, habit) in super::outcomes::foreign(function, siblings) {
+                        let at = ident.span().byte_range();
+                        doubtful.insert((at.start, at.end), (name, habit));
                     }
                     if let Some((ident, declared)) = swapped(&function.sig, method) {
                         let order = Vec::from_iter(method.params.iter().map(|param| &*param.name));
@@ -163,6 +177,12 @@ impl Types<'_> {
                         );
                     }
                 }
+            }
+            for ((start, end), (name, habit)) in doubtful {
+                file = file.or_else(|| self.modules.sources.read(path).ok());
+                let Some(file) = file else { break };
+                let message = format!("`{name}` {}", habit.problem);
+                self.warn_unless_kept(Span::new(file, start..end), message, habit.cure);
             }
         }
     }

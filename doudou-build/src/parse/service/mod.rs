@@ -4,8 +4,10 @@ mod anyhow;
 mod envelope;
 mod errors;
 mod implementations;
+mod outcomes;
 mod places;
 mod result;
+mod unused;
 mod warnings;
 
 use std::collections::BTreeMap;

@@ -3,21 +3,27 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use syn::parse::Parser;
+use syn::spanned::Spanned;
 use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
 
 use super::implementations::Files;
 use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::types::reachable;
 use crate::model::{Method, Place, Type, is_bytes};
-use crate::parse::attributes::{Target, is_ours};
+use crate::parse::attributes::{Target, is_ours, stray};
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{has, last_name};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
+use crate::parse::{cfg, contract};
 
 /// The usual names of an extractor for the caller, apart from those that end in `Claims`.
 const CALLERS: [&str; 6] =
     ["AuthSession", "AuthUser", "AuthenticatedUser", "CurrentUser", "LoggedInUser", "Principal"];
+
+/// The first names of the attributes of rustc and its tools.
+const BUILT_IN: &str = "allow cfg cfg_attr clippy cold coverage deny deprecated diagnostic doc expect \
+                        forbid inline must_use rust_analyzer rustfmt track_caller warn";
 
 impl Types<'_> {
     pub(crate) fn warn_of_habits(
@@ -36,39 +42,61 @@ impl Types<'_> {
             let files = Files::read(own.filter(|_| !is_crate).unwrap_or(root));
             self.check_implementations(service, methods, &files);
             self.warn_of_extractors(module, service, methods, &files);
-            self.warn_of_responders(&files);
-            self.warn_of_rules(methods);
+            self.warn_of_unused(methods, &files);
         }
     }
 
-    fn warn_of_attribute(&mut self, module: ModuleId, attribute: &Attribute) {
-        let path = attribute.path();
-        if let Some(habit) = Habit::find(&format!("#{}", last_name(path))) {
-            let finding = habit.finding(path, format_args!("#[{}]", segments_of(path).join("::")));
-            self.modules.found(module, finding.tolerated(), Reporter::Build);
+    /// Warns of each attribute that is neither ours nor rustc's, unless `is_exempt` accepts it.
+    fn warn_of_attributes(
+        &mut self,
+        module: ModuleId,
+        list: &[Attribute],
+        target: Target,
+        is_exempt: impl Fn(&Attribute) -> bool,
+    ) {
+        let mut seen = BTreeSet::new();
+        for written in list {
+            let span = self.modules.span(module, written.span());
+            let mut all = vec![written.clone()];
+            if written.path().is_ident("cfg_attr") {
+                // Only the source still has the attributes of other builds, such as that of tests.
+                let text = self.modules.sources.text(span.file).get(span.range());
+                let parsed = Attribute::parse_outer.parse_str(text.unwrap_or_default());
+                all = parsed.iter().flatten().flat_map(cfg::wrapped).collect();
+            }
+            for attribute in &all {
+                let (path, name) = (segments_of(attribute.path()), last_name(attribute.path()));
+                let is_known = name == "service"
+                    || BUILT_IN.split(' ').any(|known| known == path[0])
+                    || is_ours(attribute, target)
+                    || stray(attribute, target).is_some();
+                if !is_known && !is_exempt(attribute) && seen.insert(name.clone()) {
+                    let habit = Habit::find(&format!("#{name}")).unwrap_or(Habit::named("+macro"));
+                    let message = format!("`#[{}]` {}", path.join("::"), habit.problem);
+                    self.warn_unless_kept(span, message, habit.cure);
+                }
+            }
         }
     }
 
     fn warn_of_macros(&mut self, module: ModuleId, service: &ItemTrait) {
-        let mut is_below = false;
-        for attribute in &service.attrs {
-            let name = last_name(attribute.path());
-            is_below |= name == "service";
-            if !(is_below && name == "automock" || is_ours(attribute, Target::Method)) {
-                self.warn_of_attribute(module, attribute);
-            }
-        }
+        let at = service.attrs.iter().position(|it| last_name(it.path()) == "service");
+        let (above, below) = service.attrs.split_at(at.unwrap_or(0));
+        self.warn_of_attributes(module, above, Target::Trait, |_| false);
+        self.warn_of_attributes(module, below, Target::Trait, |it| {
+            last_name(it.path()) == "automock"
+        });
         for item in &service.items {
             let TraitItem::Fn(function) = item else { continue };
-            for attribute in &function.attrs {
-                let works =
-                    function.default.is_some() && last_name(attribute.path()) == "instrument";
-                if !(works
-                    || is_ours(attribute, Target::Method)
-                    || is_ours(attribute, Target::Parameter))
-                {
-                    self.warn_of_attribute(module, attribute);
+            self.warn_of_attributes(module, &function.attrs, Target::Method, |it| {
+                match function.default {
+                    Some(_) => last_name(it.path()) == "instrument",
+                    None => contract::guard(it).is_some(),
                 }
+            });
+            for input in &function.sig.inputs {
+                let FnArg::Typed(param) = input else { continue };
+                self.warn_of_attributes(module, &param.attrs, Target::Parameter, |_| false);
             }
         }
     }
@@ -136,7 +164,7 @@ impl Types<'_> {
                         _ if is_caller => "Claims",
                         Some((_, file)) => {
                             self.modules.sources.watch(file);
-                            "Claims"
+                            "+FromRequest"
                         }
                         None => continue,
                     };
@@ -167,55 +195,6 @@ impl Types<'_> {
             self.modules
                 .diagnostics
                 .push(Diagnostic::error(message, param.span, "").with_help(help).tolerated());
-        }
-    }
-
-    /// Warns of an error enum whose statuses only another framework knows.
-    fn warn_of_responders(&mut self, files: &Files) {
-        let habit = Habit::named("ResponseError");
-        for responder in ["IntoResponse", "ResponseError"] {
-            for (name, file) in files.names_after(responder, " for ") {
-                let Some(error) = self
-                    .errors
-                    .iter()
-                    .find(|error| error.name == name && error.variants.is_empty())
-                else {
-                    continue;
-                };
-                let message = format!("`impl {responder} for {name}` {}", habit.problem);
-                self.modules.diagnostics.push(
-                    Diagnostic::error(message, error.span, "").with_help(habit.cure).tolerated(),
-                );
-                self.modules.sources.watch(file);
-            }
-        }
-    }
-
-    /// Warns of the first rule of another library in each type of a request.
-    fn warn_of_rules(&mut self, methods: &[Method]) {
-        let roots = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty.ty);
-        for number in reachable(roots, &self.defs) {
-            let id = self.origins[number.0].item;
-            let item = self.modules.item(id);
-            let (attrs, fields) = match &*item {
-                Item::Struct(item) => (&item.attrs, Vec::from_iter(&item.fields)),
-                Item::Enum(item) => (
-                    &item.attrs,
-                    item.variants.iter().flat_map(|variant| &variant.fields).collect(),
-                ),
-                _ => continue,
-            };
-            for name in ["validate", "param", "into_params"] {
-                let lists = fields
-                    .iter()
-                    .map(|field| &field.attrs)
-                    .filter(|attrs| name == "validate" || !has(attrs, "garde"));
-                if let Some(attribute) =
-                    lists.chain([attrs]).flatten().find(|attribute| attribute.path().is_ident(name))
-                {
-                    self.warn_of_attribute(id.0, attribute);
-                }
-            }
         }
     }
 }

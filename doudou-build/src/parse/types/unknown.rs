@@ -53,7 +53,7 @@ impl Types<'_> {
             _ if !types_of(path).is_empty()
                 && let Some(habit) = Habit::find(&name) =>
             {
-                format!("if it is the `{name}` of axum or actix-web, {}", habit.cure)
+                format!("if it is the `{name}` of axum or actix-web, {}", habit.around(path).cure)
             }
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
             _ if self.modules.has_globs(module) => format!(
@@ -125,6 +125,7 @@ impl Types<'_> {
                  start the type's path with `crate::`",
             ),
             _ if let Some(habit) = Habit::of_path(name) => {
+                let habit = habit.around(path);
                 return self.refuse(
                     module,
                     path.span(),
@@ -138,7 +139,7 @@ impl Types<'_> {
             {
                 (
                     "this type of another framework has no schema",
-                    "take the data as a plain type, read the raw request from a `Context`, and keep state in the implementation",
+                    "take or return the data as a plain type (raw bytes are `#[body(bytes)]` or a `Download`), read the raw request from a `Context`, and keep state in the implementation",
                 )
             }
             _ => {

@@ -1,0 +1,113 @@
+//! Finds the errors and responses of other frameworks that a method of an implementation makes.
+
+use syn::visit_mut::{self, VisitMut};
+use syn::{Block, Expr, Ident, ImplItem, ImplItemFn, Item, Path};
+
+use crate::parse::habits::{Habit, status_of};
+use crate::parse::inspect::words;
+use crate::parse::modules::segments_of;
+
+/// Searches a method, and the functions of its module that it names, for what they pass to `Ok`,
+/// `Err`, `ok_or` and the like. Returns the place, name and habit of each foreign value.
+pub(super) fn foreign(
+    method: &ImplItemFn,
+    siblings: &[Item],
+) -> Vec<(Ident, String, &'static Habit)> {
+    let mut search = Search(Vec::new());
+    search.visit_block_mut(&mut method.block.clone());
+    let called = words(&method.block);
+    let mut follow = |name: &Ident, block: &Block| {
+        if called.contains(&name.to_string()) {
+            search.visit_block_mut(&mut block.clone());
+        }
+    };
+    for item in siblings {
+        match item {
+            Item::Fn(function) => follow(&function.sig.ident, &function.block),
+            Item::Impl(block) if block.trait_.is_none() => {
+                for item in &block.items {
+                    let ImplItem::Fn(function) = item else { continue };
+                    follow(&function.sig.ident, &function.block);
+                }
+            }
+            _ => {}
+        }
+    }
+    let mut values = Vec::from_iter(search.0.iter().map(|path| (path, true)));
+    if let Some(syn::Stmt::Expr(Expr::Call(call), None)) = method.block.stmts.last()
+        && head(&call.func).is_some_and(|path| path.is_ident("Ok"))
+    {
+        values.extend(call.args.first().and_then(head).map(|path| (path, false)));
+    }
+    let declared = words(&method.sig.output);
+    let habits = values.into_iter().filter_map(|(path, is_error)| {
+        let names = segments_of(path);
+        let habit = match (&Vec::from_iter(names.iter().map(String::as_str))[..], is_error) {
+            (names, _) if names.iter().any(|name| declared.contains(*name)) => return None,
+            (
+                [.., "StatusCode" | "HttpResponse", _]
+                | [.., "Status", "new"]
+                | ["sqlx", _, "RowNotFound"],
+                true,
+            ) => "+Status",
+            ([.., "Status", name], true) if name.starts_with(char::is_lowercase) => {
+                status_of(name).map(|_| "+Status")?
+            }
+            ([name] | [.., "error", name], true) => {
+                status_of(name.strip_prefix("Error")?).map(|_| "+Status")?
+            }
+            (
+                ["Json"]
+                | [.., "axum" | "web", "Json"]
+                | [.., "Response", "new"]
+                | [.., "HttpResponse" | "StatusCode", _],
+                false,
+            ) => "+Ok",
+            _ => return None,
+        };
+        Some((path.segments.last()?.ident.clone(), names.join("::"), Habit::named(habit)))
+    });
+    habits.collect()
+}
+
+/// Returns the constant or constructor that a value starts with.
+fn head(value: &Expr) -> Option<&Path> {
+    match value {
+        Expr::Path(value) => Some(&value.path),
+        Expr::Call(call) => head(&call.func),
+        Expr::Closure(closure) => head(&closure.body),
+        Expr::Tuple(tuple) => head(tuple.elems.first()?),
+        Expr::MethodCall(call)
+            if ["into", "json", "body", "finish"].iter().any(|it| call.method == it) =>
+        {
+            head(&call.receiver)
+        }
+        Expr::Block(value) if let Some(syn::Stmt::Expr(last, None)) = value.block.stmts.last() => {
+            head(last)
+        }
+        _ => None,
+    }
+}
+
+/// Collects the heads of errors.
+struct Search(Vec<Path>);
+
+impl VisitMut for Search {
+    fn visit_expr_mut(&mut self, value: &mut Expr) {
+        let error = match &*value {
+            Expr::Call(call) if head(&call.func).is_some_and(|path| path.is_ident("Err")) => {
+                call.args.first()
+            }
+            Expr::MethodCall(call)
+                if ["ok_or", "ok_or_else", "map_err", "context"]
+                    .iter()
+                    .any(|it| call.method == it) =>
+            {
+                call.args.first()
+            }
+            _ => None,
+        };
+        self.0.extend(error.and_then(head).cloned());
+        visit_mut::visit_expr_mut(self, value);
+    }
+}

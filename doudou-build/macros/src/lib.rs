@@ -215,7 +215,7 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
         Ok(Item::Trait(item)) => item,
         Ok(other) => {
             let message = "`#[service]` got an item that isn't a trait\n\
-                           help: put it on a trait, above any macro that copies or rewrites the trait";
+                           help: remove it here; it belongs on the trait only, above any macro that rewrites that";
             let error = syn::Error::new_spanned(&other, message);
             let error = error.to_compile_error();
             return quote!(#error #other).into();

@@ -158,7 +158,7 @@ fn bodies(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
         diagnostics.push(
             Diagnostic::error("a request can have only one body", param.span, what)
                 .with_secondary(first.span, other)
-                .with_help("combine the parameters into one struct"),
+                .with_help("combine the parameters into one struct, or put `#[query]` on one"),
         );
     }
 }

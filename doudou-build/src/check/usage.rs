@@ -158,7 +158,11 @@ fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
 fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {
     def.missing_derives.contains(&needed).then(|| {
         let message = format!("the generated {side} needs `{needed}` for this type");
-        let help = format!("derive `{}`", def.missing_derives.join("` and `"));
+        let mut help = format!("derive `{}`", def.missing_derives.join("` and `"));
+        if (side, needed) == ("server", "Deserialize") && def.missing_derives.len() > 1 {
+            help += " if callers send it; state belongs in `self`, and an extractor is replaced \
+                     by its content";
+        }
         Diagnostic::error(message, def.span, "").with_help(help)
     })
 }

@@ -179,7 +179,13 @@ impl Segment {
             if index % 2 == 0 {
                 encoded += &canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
             } else if !is_name(part.strip_prefix('*').unwrap_or(part)) {
-                return Err(error(&format!("`{part}` isn't a valid parameter name")));
+                let help = match part.ends_with('?') {
+                    true => "a segment can't be optional: write a second method without it",
+                    false => "write the name of a parameter of the method, as in `{id}`",
+                };
+                return Err(
+                    error(&format!("`{part}` isn't a valid parameter name")).with_help(help)
+                );
             } else if part.len() + 2 == text.len() {
                 return Ok(Self::Param(part.to_owned()));
             } else if part.starts_with('*') {
@@ -214,7 +220,12 @@ impl Segment {
 }
 
 fn forbidden(character: char, at: usize) -> PathError {
-    PathError::new(format!("`{character}` isn't allowed in a path"), at..at + character.len_utf8())
+    let range = at..at + character.len_utf8();
+    let error = PathError::new(format!("`{character}` isn't allowed in a path"), range);
+    match character {
+        '?' => error.with_help("remove the query string; put `#[query]` on its parameters"),
+        _ => error,
+    }
 }
 
 impl fmt::Display for PathTemplate {
@@ -232,11 +243,15 @@ impl fmt::Display for PathTemplate {
 /// Returns a message and help for a segment of `path` in the syntax of another framework.
 fn foreign_syntax(path: &str, segment: &str) -> Option<(&'static str, String)> {
     if ["*", "{**", "{*}", "{+", "<path:"].iter().any(|start| segment.starts_with(start))
-        || ["..>", "..}", ":path}", "*}", "+}"].iter().any(|end| segment.ends_with(end))
+        || ["..>", "..}", ":path}", "*}", "+}", "}*"].iter().any(|end| segment.ends_with(end))
             && !segment.contains(['[', '\\'])
     {
         let help = "write `{*name}` with the name of the parameter";
         return Some(("this isn't the syntax for the rest of a path", help.to_owned()));
+    }
+    if segment.starts_with('{') && segment.split('}').next()?.contains('=') {
+        let help = "write each segment, as in `/shelves/{shelf}`, or `{*name}` for several";
+        return Some(("a parameter can't have a pattern", help.to_owned()));
     }
     foreign_param(segment)?;
     let fixed = path.split('/').map(|segment| {

@@ -97,6 +97,15 @@ pub fn check(item: &ItemTrait) -> Vec<Finding> {
                 );
             }
             other => {
+                let first = other.to_token_stream().into_iter().find_map(|token| match token {
+                    proc_macro2::TokenTree::Ident(word) => Some(word),
+                    _ => None,
+                });
+                if let Some(word) = first.filter(|word| word == "pub") {
+                    let message = "the items of a trait have no visibility of their own";
+                    findings.push(Finding::over(&word, message, "").with_help("remove `pub`"));
+                    continue;
+                }
                 let help = match other {
                     TraitItem::Type(ty) if ty.ident.to_string().ends_with("Stream") => {
                         Habit::named("Stream").cure
@@ -148,16 +157,7 @@ pub fn strip_attributes(item: &mut ItemTrait) {
     }
 }
 
-/// Reports another framework's guard. Its macro fails on a method without a body, and drops it.
-pub(super) fn guard(attribute: &Attribute) -> Option<Finding> {
-    let name = last_name(attribute.path());
-    let habit = Habit::find(&format!("#{name}"))?;
-    (habit.cure == Habit::named("#protect").cure)
-        .then(|| habit.finding(attribute.path(), format_args!("#[{name}]")))
-}
-
 fn strip_method(function: &mut TraitItemFn) {
-    function.attrs.retain(|attribute| function.default.is_some() || guard(attribute).is_none());
     strip(&mut function.attrs, Target::Method);
     for input in &mut function.sig.inputs {
         if let FnArg::Typed(param) = input {
@@ -285,15 +285,18 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
     });
     if !takes_self {
         let span = sig.receiver().map_or_else(|| sig.ident.span(), Spanned::span);
+        let help = match super::inspect::words(&sig.output).contains("Self") {
+            true => Habit::named("+helper").cure,
+            false => {
+                "requests run concurrently: make `&self` the first parameter, and keep mutable state behind a lock or in a database"
+            }
+        };
         findings.push(
-            Finding::new(span, format!("`{}` doesn't take `&self`", sig.ident), "").with_help(
-                "requests run concurrently: make `&self` the first parameter, and keep mutable state behind a lock or in a database",
-            ),
+            Finding::new(span, format!("`{}` doesn't take `&self`", sig.ident), "").with_help(help),
         );
     }
     for attribute in &function.attrs {
         findings.extend(attributes::stray(attribute, Target::Method));
-        findings.extend(guard(attribute).filter(|_| function.default.is_none()));
     }
 }
 
@@ -306,11 +309,10 @@ fn read_method_attributes(
         let Some(name) = attribute.path().get_ident().map(ToString::to_string) else { continue };
         if let Some(verb) = Verb::from_attribute(&name) {
             if route.is_some() {
-                findings.push(Finding::over(
-                    attribute,
-                    "a method can have only one route",
-                    "a second one",
-                ));
+                findings.push(
+                    Finding::over(attribute, "a method can have only one route", "a second one")
+                        .with_help("write a method for each route; one may call the other"),
+                );
             }
             match attributes::route(attribute, verb) {
                 Ok(read) => route = Some(read),
@@ -398,16 +400,24 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
 /// Checks that path placeholders and path parameters correspond one to one.
 fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Finding>) {
     let names: Vec<String> = params.iter().map(ParamSyntax::path_name).collect();
+    let free =
+        Vec::from_iter(names.iter().filter(|name| route.path.params().all(|it| it != *name)));
     for name in route.path.params() {
         if names.iter().any(|other| other == name) {
             continue;
         }
         let message = format!("no parameter is named `{name}`");
         let finding = Finding::new(route.span, message, format!("`{{{name}}}` has no value"));
-        let suggestion = closest(name, names.iter().map(|name| &**name));
+        let suggestion = closest(name, free.iter().map(|name| &***name).filter(|it| it.len() > 1));
         findings.push(match suggestion {
             Some(suggestion) => finding.with_help(format!("did you mean `{{{suggestion}}}`?")),
-            None => finding.with_help(format!("add the parameter: `{name}: u64`")),
+            None if free.is_empty() => {
+                finding.with_help(format!("add the parameter: `{name}: u64`"))
+            }
+            None => finding.with_help(format!(
+                "rename the parameter that it stands for, or add `{name}: u64`; each segment is \
+                 matched by name to one parameter, never to a struct or tuple"
+            )),
         });
     }
     for (param, name) in params.iter().zip(&names) {
@@ -484,7 +494,7 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
         Type::Group(inner) => check_type(&inner.elem, findings),
         Type::Reference(reference) => {
             let owned = match &*reference.elem {
-                Type::Path(path) if path.path.is_ident("str") => "take `String`",
+                Type::Path(path) if path.path.is_ident("str") => "write `String`",
                 Type::Slice(_) => "take a `Vec`",
                 _ => "take the value itself",
             };
@@ -493,6 +503,7 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
         Type::ImplTrait(_) => refuse("`impl Trait` has no schema", "use a concrete type"),
         Type::TraitObject(_) => refuse("`dyn Trait` has no schema", "use a concrete type"),
         Type::FnPtr(_) => refuse("code can't be sent", "send the data that the code would work on"),
+        _ if is_unit(ty) => refuse("`()` carries no data", "remove the parameter"),
         Type::Tuple(_) => refuse("tuples aren't supported", "write a struct"),
         Type::Slice(_) => refuse("slices can't be deserialized", "take a `Vec`"),
         Type::Ptr(_) => refuse("pointers are local to a process", "send the value"),

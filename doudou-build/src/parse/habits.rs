@@ -19,8 +19,7 @@ pub(super) struct Habit {
 }
 
 /// The first words of the crates whose types the table names.
-const CRATES: &str =
-    "actix anyhow axum color doudou eyre futures http hyper prost sea sqlx tokio tonic tower";
+const CRATES: &str = "actix anyhow axum color doudou eyre futures http hyper prost redis reqwest sea sqlx tokio tonic tower utoipa";
 
 /// The habits under their headings in the manual.
 #[rustfmt::skip]
@@ -65,7 +64,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`CookieJar`", names: "Cookie Cookies CookieJar PrivateCookieJar SignedCookieJar",
             problem: "holds raw cookies",
             cure: "take `#[cookie] theme: Option<String>`; to set one, give a result struct `#[header] set_cookie: String`" },
-        Habit { theirs: "`State<T>`, `web::Data<T>`", names: "AppState State Data ThinData",
+        Habit { theirs: "`State<T>`, `web::Data<T>`", names: "AppState State Data ThinData Client Channel Sender",
             problem: "is the server's state, not data of a request",
             cure: "make it a field of the type that implements the service, and use `self`" },
         Habit { theirs: "`Extension<T>`", names: "Extension Extensions ReqData",
@@ -118,7 +117,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`NamedFile`", names: "NamedFile Attachment FileStream File ReaderStream",
             problem: "is a file or stream of another library",
             cure: "return `Result<doudou_rt::Download>`" },
-        Habit { theirs: "`Sse<S>`, tonic's `type WatchStream`", names: "Sse Stream BoxStream ReceiverStream UnboundedReceiverStream BroadcastStream JsonLines Streaming",
+        Habit { theirs: "`Sse<S>`, tonic's `type WatchStream`", names: "Sse Stream BoxStream ReceiverStream UnboundedReceiverStream BroadcastStream JsonLines Receiver UnboundedReceiver Streaming",
             problem: "is a stream of another library",
             cure: "return `Result<doudou_rt::EventStream<T>>`; a request can't be a stream, so take a `Vec<T>`" },
         Habit { theirs: "`type AppResult<T> = Result<T, AppError>`", names: "", problem: "",
@@ -138,10 +137,21 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`prost_types::Timestamp`, `prost_types::Duration`", names: "prost::Timestamp prost::Duration prost::Any prost::Struct prost::Value",
             problem: "doesn't implement serde's traits",
             cure: "write `chrono::DateTime<Utc>`, `std::time::Duration` or `serde_json::Value`" },
+        Habit { theirs: "`Err(AppError::NotFound)?` in a method with another error type", names: "+converted",
+            problem: "has its status only in another framework, and is a 500 here",
+            cure: "declare its enum as the method's error, `Result<T, AppError>`, with `derive(doudou_rt::Problem)` and a `#[status(404)]` on each variant" },
+        Habit { theirs: "`FieldMask`", names: "prost::FieldMask",
+            problem: "doesn't implement serde's traits",
+            cure: "take a struct of `Option` or `doudou_rt::Maybe` fields: an absent field is left unchanged" },
+        Habit { theirs: "`tonic::include_proto!`, a type that a macro declares", names: "+generated", problem: "",
+            cure: "declare the type in this crate without a macro, or correct its path: the build script expands no macros" },
+        Habit { theirs: "`anyhow!(Error::not_found(…))`, a helper that returns `anyhow::Result`", names: "+wrapped",
+            problem: "loses its status in anyhow's error, which is a 500",
+            cure: "return it directly, from a function that returns `doudou_rt::Result<T>`" },
         Habit { theirs: "`#[prost(string, tag = \"1\")]`", names: "#prost",
             problem: "isn't used by the service",
             cure: "remove it with prost's derive: JSON follows serde's attributes, and `.proto(…)` in build.rs numbers the fields" },
-        Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response",
+        Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response IntoRequest",
             problem: "is a wrapper of another framework",
             cure: "write the inner type, and take a `Context` for metadata; `.proto(…)` in build.rs serves the trait as gRPC" },
     ]),
@@ -169,7 +179,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "write `#[get(\"/users\")]` or the like, without a crate's name, on the method in the trait" },
         Habit { theirs: "`#[get(\"/users\", wrap = \"Auth\")]`, `route_layer`", names: "wrap",
             problem: "takes only a path",
-            cure: "write `#[security(bearer)]` for authentication, and add other middleware with `Server::layer`" },
+            cure: "remove the options: the method's name is the route's, `#[security(bearer)]` authenticates, and you add other middleware with `Server::layer`" },
         Habit { theirs: "`Router::nest`, `#[scope(\"/api\")]`", names: "#scope #nest #prefix",
             problem: "adds no prefix to the routes",
             cure: "write the prefix in each route, or set `GDD_ROUTE_ROOT_PATH`" },
@@ -222,6 +232,12 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`#[utoipa::path(…)]`", names: "#path #openapi",
             problem: "isn't read, because the document comes from the trait",
             cure: "remove it, and write `#[get(\"/users\")]`, `#[tag(\"users\")]`, `#[status(201)]` and a doc comment" },
+        Habit { theirs: "`#[derive(OpenApi)]`, `SwaggerUi`", names: "OpenApi",
+            problem: "is utoipa's document, not the service's",
+            cure: "remove it: with `GDD_MANAGE_ENABLE=on`, the document and its page are under `/go-doudou/doc`" },
+        Habit { theirs: "`#[derive(IntoParams)]`", names: "+IntoParams",
+            problem: "derives `IntoParams`, but is read from a JSON body",
+            cure: "give the method a `#[get(\"/users\")]` route, or put `#[query]` on the parameter" },
         Habit { theirs: "`#[schema(example = 7)]`", names: "", problem: "",
             cure: "keep it, or write `#[example(7)]`" },
         Habit { theirs: "`#[into_params(parameter_in = Header)]`", names: "#into_params",
@@ -232,7 +248,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "write limits as `#[garde(…)]`, names and defaults as `#[serde(…)]`, and another type as `#[schema(as = \"String\")]` with `derive(doudou_rt::Schema)`" },
     ]),
     ("sqlx", &[
-        Habit { theirs: "`State<PgPool>`", names: "Db Pool PgPool MySqlPool SqlitePool AnyPool PoolConnection PgConnection MySqlConnection SqliteConnection DatabaseConnection",
+        Habit { theirs: "`State<PgPool>`", names: "Db Executor PgExecutor MySqlExecutor SqliteExecutor Acquire Pool PgPool MySqlPool SqlitePool AnyPool PoolConnection PgConnection MySqlConnection SqliteConnection DatabaseConnection",
             problem: "is a handle of a database, not data of a request",
             cure: "keep a `Db` in a field of the type that implements the service, and use `self.db`" },
         Habit { theirs: "`pool.begin()`, `tx.commit()`", names: "Transaction",
@@ -287,7 +303,12 @@ impl Habit {
         {
             return Self::find("+headers");
         }
-        let telling = "Authorization CookieJar PrivateCookieJar SignedCookieJar StatusCode HeaderMap IntoResponse Responder Stream Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection PathRejection FormRejection Redirect";
+        if matches!(ty, syn::Type::Tuple(tuple) if tuple.elems.first().is_some_and(|first| super::inspect::words(first).contains("u16")))
+            && words.iter().any(|word| word.starts_with(char::is_uppercase))
+        {
+            return Self::find("StatusCode");
+        }
+        let telling = "Authorization CookieJar PrivateCookieJar SignedCookieJar StatusCode HeaderMap IntoResponse Responder Stream Executor PgExecutor MySqlExecutor SqliteExecutor Acquire IntoRequest Db PgPool MySqlPool SqlitePool Pool PgConnection MySqlConnection SqliteConnection AppState Claims Multipart Transaction HttpRequest JsonRejection QueryRejection PathRejection FormRejection Redirect";
         telling.split(' ').find(|name| words.contains(*name)).and_then(Self::find)
     }
 
@@ -315,7 +336,7 @@ pub(super) fn status_of(name: &str) -> Option<u16> {
         (400, "badrequest invalid validation outofrange"),
         (402, "paymentrequired"),
         (403, "forbidden denied"),
-        (404, "notfound"),
+        (404, "notfound nosuch"),
         (409, "conflict alreadyexists duplicate aborted"),
         (410, "gone"),
         (412, "precondition"),
@@ -362,6 +383,22 @@ mod tests {
         ("MEMBER", "fn f(&self) -> Pin<Box<dyn Future>>;", "macro above"),
         ("MEMBER", "async fn f(&self, a: axum_extra::TypedHeader<Authorization<B>>) -> Result<()>;", "#[security"),
         ("MEMBER", "async fn f(&self) -> Result<([(A, B); 1], String)>;", "Download"),
+        ("MEMBER", "pub async fn f(&self) -> Result<()>;", "remove `pub`"),
+        ("MEMBER", "async fn f(&self, a: ()) -> Result<()>;", "remove the parameter"),
+        ("MEMBER", "async fn f(&self, payload: String) -> Result<()>;", "#[body(text)]"),
+        ("MEMBER", "async fn f(&self, form: In) -> Result<()>;", "urlencoded"),
+        ("MEMBER", "async fn f(&self, user_agent: String) -> Result<()>;", "#[header]"),
+        ("MEMBER", "async fn f(&self, a: prost::alloc::string::String) -> Result<()>;", "plain name"),
+        ("MEMBER", "async fn f(&self) -> Result<()> { Ok(()) }", "move a helper"),
+        ("MEMBER", "#[get(\"/{a}*\")] async fn f(&self, a: u8) -> Result<()>;", "{*name}"),
+        ("MEMBER", "#[get(\"/{id}\")] async fn f(&self, book: u8) -> Result<()>;", "rename the parameter"),
+        ("DERIVE", "#[derive(IntoParams)]", "`#[query]`"),
+        ("VARIANT", "Http(StatusCode),", "sent as a 500"),
+        ("ITEM", "impl A { #[get(\"/a\")] async fn a(&self) {} }", "in the trait"),
+        ("ITEM", "fn helper() { Err(Own::A) } impl IntoResponse for Own {}", "as the method's error"),
+        ("ITEM", "fn helper() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", "loses its status"),
+        ("BODY", "Err(anyhow!(Error::not_found(1)).into())", "loses its status"),
+        ("BODY", "let a = Status::not_found(1);", "Error::not_found"),
         ("HANDLER", "#[axum::debug_handler]", "axum's handlers"),
         ("HANDLER", "#[tracing::instrument]", ""),
         ("BODY", "Err(Status::not_found(1))?", "Error::not_found"),

@@ -370,7 +370,9 @@ pub(crate) fn status(
     number.ok().filter(|status| allowed.contains(status)).ok_or_else(|| {
         let (least, most) = (allowed.start(), allowed.end());
         let message = format!("`#[status]` here takes a number from {least} to {most}");
-        let help = statuses::help(attribute).map(str::to_owned);
+        let is_constant = super::inspect::words(attribute).contains("StatusCode");
+        let number = is_constant.then_some("write the constant's number, such as 201 or 404");
+        let help = number.or_else(|| statuses::help(attribute)).map(str::to_owned);
         Finding { help, ..Finding::over(attribute, message, "") }
     })
 }

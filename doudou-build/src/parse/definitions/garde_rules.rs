@@ -180,6 +180,8 @@ impl Types<'_> {
                     finding = finding.with_help(habit.cure);
                 } else if let Some(suggestion) = closest(name, RULES) {
                     finding = finding.with_help(format!("did you mean `{suggestion}`?"));
+                } else {
+                    finding = finding.with_help(format!("the rules are `{}`", RULES.join("`, `")));
                 }
                 self.modules.found(module, finding, Reporter::Build);
                 return None;

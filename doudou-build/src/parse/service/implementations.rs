@@ -81,6 +81,7 @@ impl Types<'_> {
                     .contains(&&**name)
             });
         let methods = BTreeMap::from_iter(methods.iter().map(|method| (&*method.name, method)));
+        let responders = super::unused::responders(files);
         for (path, text) in
             files.0.iter().filter(|(_, text)| text.contains(&format!("{name} for ")))
         {
@@ -103,6 +104,11 @@ impl Types<'_> {
                     && let Some((_, items)) = &module.content
                 {
                     pending.extend(items.iter().map(|item| (item, items)));
+                }
+                for route in stray_routes(item) {
+                    let at = route.span().byte_range();
+                    doubtful
+                        .insert((at.start, at.end), (format!("#[{route}]"), Habit::named("#get")));
                 }
                 let Item::Impl(block) = item else { continue };
                 let functions = Vec::from_iter(block.items.iter().filter_map(|item| match item {
@@ -157,7 +163,9 @@ impl Types<'_> {
                             [problem, habit.cure].map(|it| it.replace("anyhow", library));
                         warn(&ident, format!("`{ident}` {problem}"), &cure);
                     }
-                    for (ident, name, habit) in super::outcomes::foreign(function, siblings) {
+                    for (ident, name, habit) in
+                        super::outcomes::foreign(function, siblings, &responders)
+                    {
                         let at = ident.span().byte_range();
                         doubtful.insert((at.start, at.end), (name, habit));
                     }
@@ -204,4 +212,21 @@ fn swapped<'a>(signature: &'a Signature, method: &'a Method) -> Option<(&'a Iden
         (!is_own(&declared.name) && method.params.iter().any(|other| is_own(&other.name)))
             .then_some((&pattern.ident, &*declared.name))
     })
+}
+
+/// Lists the route attributes of a free function or of inherent methods.
+fn stray_routes(item: &Item) -> impl Iterator<Item = &Ident> {
+    let lists = match item {
+        Item::Fn(function) => vec![&function.attrs],
+        Item::Impl(block) if block.trait_.is_none() => {
+            Vec::from_iter(block.items.iter().filter_map(|item| match item {
+                ImplItem::Fn(function) => Some(&function.attrs),
+                _ => None,
+            }))
+        }
+        _ => Vec::new(),
+    };
+    let names =
+        lists.into_iter().flatten().filter_map(|it| Some(&it.path().segments.last()?.ident));
+    names.filter(|name| crate::model::Verb::from_attribute(&name.to_string()).is_some())
 }

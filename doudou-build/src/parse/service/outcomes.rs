@@ -1,10 +1,12 @@
 //! Finds the errors and responses of other frameworks that a method of an implementation makes.
 
+use std::collections::BTreeSet;
+
 use syn::visit_mut::{self, VisitMut};
-use syn::{Block, Expr, Ident, ImplItem, ImplItemFn, Item, Path};
+use syn::{Block, Expr, Ident, ImplItem, ImplItemFn, Item, Path, Signature};
 
 use crate::parse::habits::{Habit, status_of};
-use crate::parse::inspect::words;
+use crate::parse::inspect::{last_name, words};
 use crate::parse::modules::segments_of;
 
 /// Searches a method, and the functions of its module that it names, for what they pass to `Ok`,
@@ -12,41 +14,53 @@ use crate::parse::modules::segments_of;
 pub(super) fn foreign(
     method: &ImplItemFn,
     siblings: &[Item],
+    responders: &BTreeSet<&str>,
 ) -> Vec<(Ident, String, &'static Habit)> {
-    let mut search = Search(Vec::new());
+    let mut search = Search::default();
     search.visit_block_mut(&mut method.block.clone());
     let called = words(&method.block);
-    let mut follow = |name: &Ident, block: &Block| {
-        if called.contains(&name.to_string()) {
+    let mut follow = |signature: &Signature, block: &Block| {
+        if called.contains(&signature.ident.to_string()) {
+            let known = search.errors.len();
             search.visit_block_mut(&mut block.clone());
+            if words(&signature.output).contains("anyhow") {
+                search.wrapped.extend_from_slice(&search.errors[known..]);
+            }
         }
     };
     for item in siblings {
         match item {
-            Item::Fn(function) => follow(&function.sig.ident, &function.block),
+            Item::Fn(function) => follow(&function.sig, &function.block),
             Item::Impl(block) if block.trait_.is_none() => {
                 for item in &block.items {
                     let ImplItem::Fn(function) = item else { continue };
-                    follow(&function.sig.ident, &function.block);
+                    follow(&function.sig, &function.block);
                 }
             }
             _ => {}
         }
     }
-    let mut values = Vec::from_iter(search.0.iter().map(|path| (path, true)));
+    let mut values = Vec::from_iter(search.errors.iter().map(|path| (path, true)));
     if let Some(syn::Stmt::Expr(Expr::Call(call), None)) = method.block.stmts.last()
         && head(&call.func).is_some_and(|path| path.is_ident("Ok"))
     {
         values.extend(call.args.first().and_then(head).map(|path| (path, false)));
     }
     let declared = words(&method.sig.output);
+    // An alias or a second argument of `Result` may keep the status.
+    let is_plain = !declared
+        .iter()
+        .any(|word| word.ends_with("Error") || word.ends_with("Result") && word != "Result");
     let habits = values.into_iter().filter_map(|(path, is_error)| {
         let names = segments_of(path);
         let habit = match (&Vec::from_iter(names.iter().map(String::as_str))[..], is_error) {
             (names, _) if names.iter().any(|name| declared.contains(*name)) => return None,
+            (names, true) if is_plain && names.iter().any(|name| responders.contains(name)) => {
+                "+converted"
+            }
             (
                 [.., "StatusCode" | "HttpResponse", _]
-                | [.., "Status", "new"]
+                | [.., "Status" | "ValidationError", "new"]
                 | ["sqlx", _, "RowNotFound"],
                 true,
             ) => "+Status",
@@ -67,7 +81,13 @@ pub(super) fn foreign(
         };
         Some((path.segments.last()?.ident.clone(), names.join("::"), Habit::named(habit)))
     });
-    habits.collect()
+    let wrapped = search.wrapped.iter().filter_map(|path| {
+        let names = segments_of(path);
+        let [.., ty, name] = &names[..] else { return None };
+        status_of(name).filter(|_| ty == "Error" && name.starts_with(char::is_lowercase))?;
+        Some((path.segments.last()?.ident.clone(), names.join("::"), Habit::named("+wrapped")))
+    });
+    habits.chain(wrapped).collect()
 }
 
 /// Returns the constant or constructor that a value starts with.
@@ -90,14 +110,29 @@ fn head(value: &Expr) -> Option<&Path> {
 }
 
 /// Collects the heads of errors.
-struct Search(Vec<Path>);
+#[derive(Default)]
+struct Search {
+    errors: Vec<Path>,
+    /// Those that become an error of anyhow.
+    wrapped: Vec<Path>,
+}
 
 impl VisitMut for Search {
+    fn visit_macro_mut(&mut self, call: &mut syn::Macro) {
+        if ["anyhow", "bail"].contains(&&*last_name(&call.path))
+            && let Ok(value) = call.parse_body()
+        {
+            self.wrapped.extend(head(&value).cloned());
+            self.errors.extend(head(&value).cloned());
+        }
+    }
+
     fn visit_expr_mut(&mut self, value: &mut Expr) {
         let error = match &*value {
             Expr::Call(call) if head(&call.func).is_some_and(|path| path.is_ident("Err")) => {
                 call.args.first()
             }
+            Expr::Call(_) if head(value).is_some_and(|path| matches!(&segments_of(path)[..], [.., ty, name] if ty == "Status" && name != "new")) => Some(&*value),
             Expr::MethodCall(call)
                 if ["ok_or", "ok_or_else", "map_err", "context"]
                     .iter()
@@ -107,7 +142,7 @@ impl VisitMut for Search {
             }
             _ => None,
         };
-        self.0.extend(error.and_then(head).cloned());
+        self.errors.extend(error.and_then(head).cloned());
         visit_mut::visit_expr_mut(self, value);
     }
 }

@@ -13,7 +13,7 @@ use crate::model::{Method, Type};
 use crate::parse::attributes::example::options;
 use crate::parse::cfg;
 use crate::parse::habits::{Habit, status_of};
-use crate::parse::inspect::{derive_paths, has, last_name};
+use crate::parse::inspect::{derive_paths, has, last_name, words};
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
 
@@ -168,7 +168,8 @@ impl Types<'_> {
             if has(&variant.attrs, "status") || has_any && PLAIN.iter().all(|plain| name != plain) {
                 continue;
             }
-            let Some(status) = status_of(&name.to_string()) else { continue };
+            let carried = words(&variant.fields).contains("StatusCode").then_some(400);
+            let Some(status) = status_of(&name.to_string()).or(carried) else { continue };
             let message = format!("`{name}` has no `#[status]`, so it is sent as a 500");
             let cure = format!(
                 "derive `doudou_rt::Problem`, and put `#[status({status})]` on the variant"
@@ -184,6 +185,13 @@ struct ForeignImpl<'a> {
     file: &'a Path,
     uses: &'static [Use],
     habit: &'static str,
+}
+
+/// Returns the names of the types that another framework can send as a response.
+pub(super) fn responders(files: &Files) -> BTreeSet<&str> {
+    let mut found = foreign_impls(files);
+    found.retain(|_, impls| impls.iter().any(|it| it.uses.contains(&Use::Error)));
+    found.into_keys().collect()
 }
 
 /// Finds the implementations of other frameworks' traits, by the name of their type.

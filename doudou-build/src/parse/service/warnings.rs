@@ -9,17 +9,21 @@ use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
 
 use super::implementations::Files;
 use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::{Method, Place, Type, is_bytes};
+use crate::model::{Method, Place, Type, Verb, is_bytes};
 use crate::parse::attributes::{Target, is_ours, stray};
+use crate::parse::cfg;
 use crate::parse::habits::Habit;
-use crate::parse::inspect::{has, last_name};
+use crate::parse::inspect::{derive_paths, has, last_name};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
-use crate::parse::{cfg, contract};
 
 /// The usual names of an extractor for the caller, apart from those that end in `Claims`.
 const CALLERS: [&str; 6] =
     ["AuthSession", "AuthUser", "AuthenticatedUser", "CurrentUser", "LoggedInUser", "Principal"];
+
+/// The names of parameters that are probably meant as headers.
+const HEADERS: [&str; 5] =
+    ["accept_language", "authorization", "if_match", "if_none_match", "user_agent"];
 
 /// The first names of the attributes of rustc and its tools.
 const BUILT_IN: &str = "allow cfg cfg_attr clippy cold coverage deny deprecated diagnostic doc expect \
@@ -89,11 +93,20 @@ impl Types<'_> {
         for item in &service.items {
             let TraitItem::Fn(function) = item else { continue };
             self.warn_of_attributes(module, &function.attrs, Target::Method, |it| {
-                match function.default {
-                    Some(_) => last_name(it.path()) == "instrument",
-                    None => contract::guard(it).is_some(),
-                }
+                function.default.is_some() && last_name(it.path()) == "instrument"
             });
+            let name = &function.sig.ident;
+            let has_verb =
+                name.to_string().split('_').next().and_then(Verb::from_attribute).is_some();
+            if function.default.is_some()
+                && function.sig.asyncness.is_some()
+                && !has_verb
+                && !function.attrs.iter().any(|it| is_ours(it, Target::Method))
+            {
+                let span = self.modules.span(module, name.span());
+                let message = format!("`{name}` has a body, but is served to callers too");
+                self.warn_unless_kept(span, message, Habit::named("+helper").cure);
+            }
             for input in &function.sig.inputs {
                 let FnArg::Typed(param) = input else { continue };
                 self.warn_of_attributes(module, &param.attrs, Target::Parameter, |_| false);
@@ -153,6 +166,25 @@ impl Types<'_> {
         {
             let name = &param.name;
             let (message, cure) = match param.ty.ty.without_option() {
+                _ if HEADERS.contains(&&**name) => (
+                    format!("`{name}` isn't read from a header"),
+                    "put `#[header]` on it".to_owned(),
+                ),
+                Type::Named(_) if param.place == Place::Body && name == "form" => (
+                    format!("`{name}` is read from a JSON body"),
+                    Habit::named("Form").cure.to_owned(),
+                ),
+                Type::Named(id)
+                    if param.place == Place::Body
+                        && let Item::Struct(item) =
+                            &*self.modules.item(self.origins[id.0].item)
+                        && derive_paths(&item.attrs)
+                            .iter()
+                            .any(|it| last_name(it) == "IntoParams") =>
+                {
+                    let habit = Habit::named("+IntoParams");
+                    (format!("`{}` {}", item.ident, habit.problem), habit.cure.to_owned())
+                }
                 Type::Named(id) => {
                     let ty = &*self.origins[id.0].name;
                     let extractor = extractors.iter().find(|(name, _)| *name == ty);
@@ -176,7 +208,7 @@ impl Types<'_> {
                         cure,
                     )
                 }
-                ty if name == "body"
+                ty if ["body", "payload", "raw_body", "req_body"].contains(&&**name)
                     && param.place == Place::Form
                     && (*ty == Type::String || is_bytes(&param.ty))
                     && method.params_in(Place::Form).count() == 1 =>

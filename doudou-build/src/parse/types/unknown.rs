@@ -60,9 +60,17 @@ impl Types<'_> {
                 "declare it, or import it by name (`use …::{name};`): the build script can't \
                  see what `*` imports from another crate"
             ),
+            _ if path.segments.len() > 1 || self.has_item_macros(module) => {
+                Habit::named("+generated").cure.to_owned()
+            }
             _ => "declare it in this crate, or import it with `use`".to_owned(),
         };
         self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
+    }
+
+    fn has_item_macros(&self, module: ModuleId) -> bool {
+        let text = self.modules.sources.text(self.modules.file(module));
+        ["macro_rules!", "include_proto!", "include!"].iter().any(|call| text.contains(call))
     }
 
     /// Reports an external type without a schema. `name` is its canonical path.
@@ -113,6 +121,14 @@ impl Types<'_> {
                 "`db::Json<T>` is the type of a column, not of an API",
                 "give the field the type `T`; in a table, put `#[sqlx(json)]` on it",
             ),
+            _ if name.starts_with("prost::alloc::") => (
+                "this is prost's path to a standard type",
+                "write its plain name, such as `String`",
+            ),
+            "std::net::SocketAddr" if self.in_signature => (
+                "`SocketAddr` has no built-in schema",
+                "the caller's address is in a `Context`; for data, add `.extern_type(\"std::net::SocketAddr\", ExternType::string())` in build.rs",
+            ),
             "str" => ("`str` has no fixed size", "write `String`"),
             _ if name.starts_with("Self::") => (
                 "an associated type has no schema",
@@ -133,6 +149,10 @@ impl Types<'_> {
                     Some(habit.cure.into()),
                 );
             }
+            _ if name.starts_with("sqlx::postgres::types::") => (
+                "this is the type of a column, not of an API",
+                "give the API a struct with plain types, such as `Duration` or `Decimal`, and convert the row",
+            ),
             _ if ["actix", "axum", "http::", "hyper::", "tonic", "tower"]
                 .iter()
                 .any(|family| name.starts_with(family)) =>

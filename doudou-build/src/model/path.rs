@@ -105,7 +105,8 @@ impl PathTemplate {
         text.match_indices('/').find_map(|(at, _)| {
             let segment = text[at + 1..].split('/').next()?;
             let (message, help) = foreign_syntax(text, segment)?;
-            let message = format!("`{segment}` matches only this very text: {message}");
+            let literal = if segment.ends_with("}*") { "*" } else { segment };
+            let message = format!("`{literal}` matches only this very text: {message}");
             Some(PathError::new(message, at + 1..at + 1 + segment.len()).with_help(help))
         })
     }

@@ -276,7 +276,7 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
             .with_help(if is_executor {
                 Habit::named("Pool").cure
             } else {
-                "use concrete types"
+                "use concrete types, and no lifetimes"
             }),
         );
     }

@@ -19,7 +19,7 @@ pub(super) struct Habit {
 }
 
 /// The first words of the crates whose types the table names.
-const CRATES: &str = "actix anyhow axum color doudou eyre futures http hyper prost redis reqwest sea sqlx tokio tonic tower utoipa";
+const CRATES: &str = "actix anyhow axum color doudou eyre futures http hyper maud prost redis reqwest sea sqlx tokio tonic tower utoipa";
 
 /// The habits under their headings in the manual.
 #[rustfmt::skip]
@@ -43,13 +43,13 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Path(id): Path<u64>`", names: "Path",
             problem: "is an extractor",
             cure: "take `id: u64` for each `{id}` in the route" },
-        Habit { theirs: "`Query<T>`", names: "Query OptionalQuery RawQuery",
+        Habit { theirs: "`Query<T>`", names: "Query QsQuery OptionalQuery RawQuery",
             problem: "is an extractor",
             cure: "take the struct with `#[query]`, or one parameter for each value" },
         Habit { theirs: "`Form<T>`", names: "Form RawForm",
             problem: "is an extractor",
             cure: "take the struct with `#[body(media_type = \"application/x-www-form-urlencoded\")]`, or one `#[form]` parameter per field" },
-        Habit { theirs: "`Multipart`", names: "Multipart MultipartForm TypedMultipart TempFile FieldData",
+        Habit { theirs: "`Multipart`", names: "Multipart MultipartForm TypedMultipart TempFile Field FieldData",
             problem: "is an extractor",
             cure: "take a `doudou_rt::Upload` for each file, with `#[limit(\"1MiB\")]` for its size; the other parameters become parts of the form" },
         Habit { theirs: "`#[multipart(limit = \"1MB\")]`", names: "#multipart",
@@ -70,12 +70,15 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Extension<T>`", names: "Extension Extensions ReqData",
             problem: "is an extractor",
             cure: "keep state in a field of the implementation; for the caller, use `#[security(bearer)]` and take a `Context<Claims>`" },
-        Habit { theirs: "`claims: Claims`, `impl FromRequestParts`", names: "Claims Session AuthSession AuthDetails Identity BearerAuth BasicAuth",
+        Habit { theirs: "`claims: Claims`, `impl FromRequestParts`", names: "Claims AuthDetails BearerAuth BasicAuth",
             problem: "describes the caller",
             cure: "put `#[security(bearer)]` on the method, take `context: Context<Claims>` first, and call `context.principal()`" },
-        Habit { theirs: "`Request`, `HttpRequest`, `ConnectInfo`", names: "Request HttpRequest Parts Method Uri OriginalUri NestedPath PeerAddr MatchedPath ConnectInfo ConnectionInfo",
+        Habit { theirs: "`Session`, `Identity`", names: "Session AuthSession Identity",
+            problem: "is the session of another framework",
+            cure: "put `#[security(api_key(cookie = \"session\"))]` on the method, and take the caller from a `Context`; the feature `logins` stores sessions" },
+        Habit { theirs: "`Request`, `HttpRequest`, `ConnectInfo`", names: "Request HttpRequest ServiceRequest Parts Method Uri OriginalUri NestedPath PeerAddr MatchedPath ConnectInfo ConnectionInfo",
             problem: "is a part of the raw request",
-            cure: "take `context: doudou_rt::Context` as the first parameter" },
+            cure: "take `context: doudou_rt::Context` as the first parameter; as data, write a `String`" },
         Habit { theirs: "`Body`, `web::Payload`", names: "Body Payload",
             problem: "is a raw body",
             cure: "take `#[body(bytes)] data: Vec<u8>` or an `Upload`, or return a `Download`" },
@@ -85,7 +88,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Result<Json<T>, JsonRejection>`", names: "JsonRejection QueryRejection PathRejection FormRejection WithRejection",
             problem: "is for the rejections of another framework",
             cure: "take the plain type; `#[invalid(422)]` and `#[errors(MyError)]` on the trait set the response to an invalid request" },
-        Habit { theirs: "`WebSocketUpgrade`", names: "WebSocketUpgrade WebSocket",
+        Habit { theirs: "`WebSocketUpgrade`, `ServeDir`", names: "WebSocketUpgrade WebSocket Router ServeDir ServeFile Files",
             problem: "needs a handler of its own framework",
             cure: "keep the axum route, and pass its router to `Server::fallback`" },
     ]),
@@ -93,7 +96,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`impl IntoResponse`, `HttpResponse`", names: "IntoResponse Responder Response HttpResponse",
             problem: "is a response without a schema",
             cure: "return `Result<T>` with the body's type; a result struct adds headers, and a result enum has several statuses" },
-        Habit { theirs: "`StatusCode`, `(StatusCode, Json<T>)`", names: "StatusCode NoContent",
+        Habit { theirs: "`StatusCode`, `(StatusCode, Json<T>)`", names: "StatusCode NoContent tonic::Code",
             problem: "is a status that the document can't know",
             cure: "return `Result<T>` or `Result<()>`, with `#[status(201)]` on the method or on each variant of a result enum" },
         Habit { theirs: "`impl IntoResponse for Created`, `impl Responder`, `#[response(status = 201)]`", names: "+Responder",
@@ -108,7 +111,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "`None` is a 200 with `null`; for a 404, return `Result<T>` and `Error::not_found(\"…\")`" },
         Habit { theirs: "`String`, `Vec<u8>` or `()` as a response", names: "", problem: "",
             cure: "the first two are sent as JSON, and `()` is a 204; return a `Download`, or a struct with a `#[body(text)]` field, for a raw body" },
-        Habit { theirs: "`Html<String>`", names: "Html Css JavaScript",
+        Habit { theirs: "`Html<String>`", names: "Html Markup Css JavaScript",
             problem: "is a response of another framework",
             cure: "return a `struct Page(#[body(text, media_type = \"text/html\")] pub String)` that derives `doudou_rt::Schema`" },
         Habit { theirs: "`Redirect`", names: "Redirect",
@@ -140,6 +143,12 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`Err(AppError::NotFound)?` in a method with another error type", names: "+converted",
             problem: "has its status only in another framework, and is a 500 here",
             cure: "declare its enum as the method's error, `Result<T, AppError>`, with `derive(doudou_rt::Problem)` and a `#[status(404)]` on each variant" },
+        Habit { theirs: "`sse::Event`", names: "axum::Event actix::Event",
+            problem: "is an event without a schema",
+            cure: "name the type of the data, as in `EventStream<Note>`" },
+        Habit { theirs: "`use anyhow::Context`", names: "anyhow::Context",
+            problem: "is a trait for errors, not the context of a request",
+            cure: "take a `doudou_rt::Context`, and import anyhow's `as _`" },
         Habit { theirs: "`FieldMask`", names: "prost::FieldMask",
             problem: "doesn't implement serde's traits",
             cure: "take a struct of `Option` or `doudou_rt::Maybe` fields: an absent field is left unchanged" },
@@ -151,7 +160,7 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`#[prost(string, tag = \"1\")]`", names: "#prost",
             problem: "isn't used by the service",
             cure: "remove it with prost's derive: JSON follows serde's attributes, and `.proto(…)` in build.rs numbers the fields" },
-        Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response IntoRequest",
+        Habit { theirs: "tonic's `Request<T>` and `Response<T>`", names: "tonic::Request tonic::Response IntoRequest Protobuf",
             problem: "is a wrapper of another framework",
             cure: "write the inner type, and take a `Context` for metadata; `.proto(…)` in build.rs serves the trait as gRPC" },
     ]),
@@ -179,7 +188,10 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "write `#[get(\"/users\")]` or the like, without a crate's name, on the method in the trait" },
         Habit { theirs: "`#[get(\"/users\", wrap = \"Auth\")]`, `route_layer`", names: "wrap",
             problem: "takes only a path",
-            cure: "remove the options: the method's name is the route's, `#[security(bearer)]` authenticates, and you add other middleware with `Server::layer`" },
+            cure: "remove the options; write `#[security(bearer)]`, `#[status(201)]` or `#[tag(\"users\")]` as attributes of their own, and add other middleware with `Server::layer`" },
+        Habit { theirs: "`from_fn(middleware)`, `Next`", names: "Next #layer #middleware #wrap #interceptor #route_layer",
+            problem: "is for middleware, which isn't part of the trait",
+            cure: "pass a tower layer to `Server::layer`; `#[annotation(…)]` on a method gives it data" },
         Habit { theirs: "`Router::nest`, `#[scope(\"/api\")]`", names: "#scope #nest #prefix",
             problem: "adds no prefix to the routes",
             cure: "write the prefix in each route, or set `GDD_ROUTE_ROOT_PATH`" },
@@ -234,7 +246,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "remove it, and write `#[get(\"/users\")]`, `#[tag(\"users\")]`, `#[status(201)]` and a doc comment" },
         Habit { theirs: "`#[derive(OpenApi)]`, `SwaggerUi`", names: "OpenApi",
             problem: "is utoipa's document, not the service's",
-            cure: "remove it: with `GDD_MANAGE_ENABLE=on`, the document and its page are under `/go-doudou/doc`" },
+            cure: "remove it: the document has the trait's name, doc comments, `#[tag]` and `#[security]`, and `GDD_MANAGE_ENABLE=on` shows it at `/go-doudou/doc`" },
         Habit { theirs: "`#[derive(IntoParams)]`", names: "+IntoParams",
             problem: "derives `IntoParams`, but is read from a JSON body",
             cure: "give the method a `#[get(\"/users\")]` route, or put `#[query]` on the parameter" },
@@ -288,7 +300,7 @@ impl Habit {
     pub(super) fn of_path(path: &str) -> Option<&'static Self> {
         let family = path.split([':', '_']).next()?;
         let (_, name) = path.rsplit_once("::")?;
-        CRATES.split(' ').find(|known| *known == family)?;
+        CRATES.split(' ').find(|known| *known == family || path.starts_with("serde_qs::"))?;
         Self::find(&format!("{family}::{name}")).or_else(|| Self::find(name))
     }
 
@@ -333,11 +345,11 @@ impl Habit {
 pub(super) fn status_of(name: &str) -> Option<u16> {
     const NAMES: [(u16, &str); 14] = [
         (401, "unauthorized unauthenticated credentials invalidtoken"),
-        (400, "badrequest invalid validation outofrange"),
+        (400, "badrequest invalid validation outof insufficient"),
         (402, "paymentrequired"),
         (403, "forbidden denied"),
-        (404, "notfound nosuch"),
-        (409, "conflict alreadyexists duplicate aborted"),
+        (404, "notfound nosuch missing"),
+        (409, "conflict exists taken duplicate aborted"),
         (410, "gone"),
         (412, "precondition"),
         (413, "toolarge"),
@@ -386,12 +398,18 @@ mod tests {
         ("MEMBER", "pub async fn f(&self) -> Result<()>;", "remove `pub`"),
         ("MEMBER", "async fn f(&self, a: ()) -> Result<()>;", "remove the parameter"),
         ("MEMBER", "async fn f(&self, payload: String) -> Result<()>;", "#[body(text)]"),
-        ("MEMBER", "async fn f(&self, form: In) -> Result<()>;", "urlencoded"),
+        ("MEMBER", "async fn f(&self, form: InForm) -> Result<()>;", "urlencoded"),
+        ("MEMBER", "async fn f(&self, form: In) -> Result<()>;", ""),
+        ("ITEM", "#[derive(utoipa::OpenApi)] struct Doc;", "utoipa's document"),
+        ("ITEM", "#[actix_web::get(\"/a\")] async fn a() {}", "in the trait"),
         ("MEMBER", "async fn f(&self, user_agent: String) -> Result<()>;", "#[header]"),
         ("MEMBER", "async fn f(&self, a: prost::alloc::string::String) -> Result<()>;", "plain name"),
         ("MEMBER", "async fn f(&self) -> Result<()> { Ok(()) }", "move a helper"),
         ("MEMBER", "#[get(\"/{a}*\")] async fn f(&self, a: u8) -> Result<()>;", "{*name}"),
         ("MEMBER", "#[get(\"/{id}\")] async fn f(&self, book: u8) -> Result<()>;", "rename the parameter"),
+        ("MEMBER", "/// GET /books\nasync fn f(&self) -> Result<()>;", "`POST /f`"),
+        ("MEMBER", "/// GET /f?a=1\nasync fn get_f(&self) -> Result<()>;", ""),
+        ("VARIANT", "Json(#[from] JsonRejection),", "`#[invalid(422)]`"),
         ("DERIVE", "#[derive(IntoParams)]", "`#[query]`"),
         ("VARIANT", "Http(StatusCode),", "sent as a 500"),
         ("ITEM", "impl A { #[get(\"/a\")] async fn a(&self) {} }", "in the trait"),
@@ -413,7 +431,7 @@ mod tests {
         const SOURCE: &str = "ABOVE #[doudou_rt::service] pub trait T {
             MEMBER async fn m(&self, a: In) -> Result<Out, E>; }
             DERIVE #[derive(Serialize, Deserialize, ToSchema)] pub struct In { FIELD a: u8 }
-            pub struct Out {} pub enum E {
+            pub struct Out {} pub struct InForm {} pub enum E {
             VARIANT Other }
             impl T for A { HANDLER async fn m(&self, a: In) { helper(); BODY } } ITEM";
         for (place, code, text) in KINDS {

@@ -24,6 +24,7 @@ pub(super) fn imports(items: &[Item]) -> BTreeSet<String> {
         match tree {
             UseTree::Name(name) => _ = names.insert(name.ident.to_string()),
             UseTree::Path(path) => pending.push(&path.tree),
+            UseTree::Glob(_) => names.extend(["bail", "ensure"].map(str::to_owned)),
             UseTree::Group(group) => pending.extend(&group.items),
             _ => {}
         }

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use syn::{FnArg, Ident, ImplItem, Item, ItemTrait, Pat, Signature};
 
 use crate::diagnostics::{Diagnostic, Span};
-use crate::model::{Method, ident_text};
+use crate::model::{Method, Verb, ident_text};
 use crate::parse::habits::Habit;
-use crate::parse::inspect::{last_name, words};
+use crate::parse::inspect::{derive_paths, last_name, words};
 use crate::parse::modules::parse_file;
 use crate::parse::state::Types;
 use crate::parse::{attributes, cfg};
@@ -82,8 +82,14 @@ impl Types<'_> {
             });
         let methods = BTreeMap::from_iter(methods.iter().map(|method| (&*method.name, method)));
         let responders = super::unused::responders(files);
-        for (path, text) in
-            files.0.iter().filter(|(_, text)| text.contains(&format!("{name} for ")))
+        let declares_strays = |text: &str| {
+            text.contains(&format!("trait {name}"))
+                && ["OpenApi", "\n#[get", "\n#[post", "actix"].iter().any(|it| text.contains(it))
+        };
+        for (path, text) in files
+            .0
+            .iter()
+            .filter(|(_, text)| text.contains(&format!("{name} for ")) || declares_strays(text))
         {
             if is_watched {
                 self.modules.sources.watch(path);
@@ -105,10 +111,9 @@ impl Types<'_> {
                 {
                     pending.extend(items.iter().map(|item| (item, items)));
                 }
-                for route in stray_routes(item) {
-                    let at = route.span().byte_range();
-                    doubtful
-                        .insert((at.start, at.end), (format!("#[{route}]"), Habit::named("#get")));
+                for (ident, name, habit) in strays(item) {
+                    let at = ident.span().byte_range();
+                    doubtful.insert((at.start, at.end), (name, Habit::named(habit)));
                 }
                 let Item::Impl(block) = item else { continue };
                 let functions = Vec::from_iter(block.items.iter().filter_map(|item| match item {
@@ -154,7 +159,7 @@ impl Types<'_> {
                     for ident in super::anyhow::misuses(function, &imports) {
                         let habit = Habit::named(&ident.to_string());
                         let problem = if ident == "Result" {
-                            "is anyhow's, unlike the trait's"
+                            "is anyhow's, whose error has no status"
                         } else {
                             habit.problem
                         };
@@ -214,8 +219,9 @@ fn swapped<'a>(signature: &'a Signature, method: &'a Method) -> Option<(&'a Iden
     })
 }
 
-/// Lists the route attributes of a free function or of inherent methods.
-fn stray_routes(item: &Item) -> impl Iterator<Item = &Ident> {
+/// Lists the routes and documents that an item declares outside the trait: the place, name and
+/// habit of each.
+fn strays(item: &Item) -> Vec<(Ident, String, &'static str)> {
     let lists = match item {
         Item::Fn(function) => vec![&function.attrs],
         Item::Impl(block) if block.trait_.is_none() => {
@@ -224,9 +230,15 @@ fn stray_routes(item: &Item) -> impl Iterator<Item = &Ident> {
                 _ => None,
             }))
         }
+        Item::Struct(item)
+            if derive_paths(&item.attrs).iter().any(|it| last_name(it) == "OpenApi") =>
+        {
+            return vec![(item.ident.clone(), item.ident.to_string(), "OpenApi")];
+        }
         _ => Vec::new(),
     };
     let names =
         lists.into_iter().flatten().filter_map(|it| Some(&it.path().segments.last()?.ident));
-    names.filter(|name| crate::model::Verb::from_attribute(&name.to_string()).is_some())
+    let routes = names.filter(|name| Verb::from_attribute(&name.to_string()).is_some());
+    routes.map(|name| (name.clone(), format!("#[{name}]"), "#get")).collect()
 }

@@ -166,9 +166,13 @@ fn read_method(
         Some(route) => (route.verb, route.path.clone(), types.modules.span(module, route.span)),
         None => {
             let (verb, path) = route_of(service, &name, options.route_style);
-            if name.starts_with("patch_") && types.in_signature {
+            if let Some(meant) =
+                ["patch", "head"].iter().find(|verb| name.starts_with(&format!("{verb}_")))
+                && types.in_signature
+            {
                 let help = format!(
-                    "for PATCH, write `#[patch(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`"
+                    "for {}, write `#[{meant}(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`",
+                    meant.to_uppercase()
                 );
                 types.tolerate(
                     module,

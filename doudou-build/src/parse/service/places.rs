@@ -382,7 +382,7 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
     if !matches!(ty.ty, Type::Named(id) if matches!(defs[id.0].kind, TypeKind::Struct(_))) {
         return refuse(
             format!("`{name}` can't be written as query parameters"),
-            "take a struct of scalars, or choose POST; for unknown keys or all headers, take a `Context`",
+            "take a struct of scalars, without an `Option` around it, or choose POST; for unknown keys or all headers, take a `Context`",
         );
     }
     let data = flat_fields(&ty.ty, defs).into_iter().find(|field| {

@@ -165,10 +165,21 @@ impl Types<'_> {
         let has_any = item.variants.iter().any(|variant| has(&variant.attrs, "status"));
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             let name = &variant.ident;
-            if has(&variant.attrs, "status") || has_any && PLAIN.iter().all(|plain| name != plain) {
+            let types = words(&variant.fields);
+            if let Some(ty) = types.iter().find(|ty| ty.ends_with("Rejection")) {
+                let message = format!("the service never makes a `{ty}`");
+                let span = self.modules.span(module, name.span());
+                self.warn_unless_kept(span, message, Habit::named("JsonRejection").cure);
                 continue;
             }
-            let carried = words(&variant.fields).contains("StatusCode").then_some(400);
+            let carried = ["Status", "StatusCode", "ValidationErrors"]
+                .iter()
+                .any(|ty| types.contains(*ty))
+                .then_some(400);
+            let is_plain = carried.is_some() || PLAIN.iter().any(|plain| name == plain);
+            if has(&variant.attrs, "status") || has_any && !is_plain {
+                continue;
+            }
             let Some(status) = status_of(&name.to_string()).or(carried) else { continue };
             let message = format!("`{name}` has no `#[status]`, so it is sent as a 500");
             let cure = format!(

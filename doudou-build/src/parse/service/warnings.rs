@@ -47,6 +47,9 @@ impl Types<'_> {
             self.check_implementations(service, methods, &files);
             self.warn_of_extractors(module, service, methods, &files);
             self.warn_of_unused(methods, &files);
+            for method in methods {
+                self.warn_of_documented_route(method);
+            }
         }
     }
 
@@ -114,6 +117,26 @@ impl Types<'_> {
         }
     }
 
+    /// Warns if only a doc comment, such as `GET /books`, states a method's route.
+    fn warn_of_documented_route(&mut self, method: &Method) {
+        let mut words = method.docs.split([' ', '\n', '`', '?', ',']).filter(|it| !it.is_empty());
+        let (Some(verb), Some(path)) = (words.next(), words.next()) else { return };
+        let (verb, path) = (verb.to_lowercase(), path.trim_end_matches(['.', ':']));
+        let Some(meant) = Verb::from_attribute(&verb).filter(|_| path.starts_with('/')) else {
+            return;
+        };
+        let is_true = meant == method.verb && path.ends_with(&method.path.to_string());
+        if method.route_span == method.span && !is_true {
+            let message = format!(
+                "`{}` has the route `{} {}`, unlike its comment",
+                method.name,
+                method.verb.as_str(),
+                method.path
+            );
+            self.warn_unless_kept(method.span, message, &format!("write `#[{verb}({path:?})]`"));
+        }
+    }
+
     fn warn_of_supertraits(&mut self, module: ModuleId, service: &ItemTrait) {
         let is_async = |item: &TraitItem| matches!(item, TraitItem::Fn(function) if function.sig.asyncness.is_some());
         for bound in &service.supertraits {
@@ -170,10 +193,16 @@ impl Types<'_> {
                     format!("`{name}` isn't read from a header"),
                     "put `#[header]` on it".to_owned(),
                 ),
-                Type::Named(_) if param.place == Place::Body && name == "form" => (
-                    format!("`{name}` is read from a JSON body"),
-                    Habit::named("Form").cure.to_owned(),
-                ),
+                Type::Named(id)
+                    if param.place == Place::Body
+                        && name == "form"
+                        && self.origins[id.0].name.contains("Form") =>
+                {
+                    (
+                        format!("`{name}` is read from a JSON body"),
+                        Habit::named("Form").cure.to_owned(),
+                    )
+                }
                 Type::Named(id)
                     if param.place == Place::Body
                         && let Item::Struct(item) =

@@ -55,14 +55,17 @@ impl Types<'_> {
             {
                 format!("if it is the `{name}` of axum or actix-web, {}", habit.around(path).cure)
             }
+            (None, Some(similar)) if self.has_item_macros(module) => {
+                format!("unless you meant `{similar}`, {}", Habit::named("+generated").cure)
+            }
+            (None, None) if path.segments.len() > 1 || self.has_item_macros(module) => {
+                Habit::named("+generated").cure.to_owned()
+            }
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
             _ if self.modules.has_globs(module) => format!(
                 "declare it, or import it by name (`use …::{name};`): the build script can't \
                  see what `*` imports from another crate"
             ),
-            _ if path.segments.len() > 1 || self.has_item_macros(module) => {
-                Habit::named("+generated").cure.to_owned()
-            }
             _ => "declare it in this crate, or import it with `use`".to_owned(),
         };
         self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
@@ -111,7 +114,7 @@ impl Types<'_> {
             }
             "Result" | "doudou_rt::Result" | "std::result::Result" => (
                 "a `Result` can only be the return type of a method",
-                "declare an enum for the outcomes, or return `Result<T, E>`",
+                "write the plain type, also for the events of a stream, or declare an enum for the outcomes",
             ),
             "std::num::NonZero" => ("`NonZero` needs an integer type", "write `NonZero<u32>`"),
             "doudou_rt::db::Json" | "doudou_db::Json" if self.in_signature => {

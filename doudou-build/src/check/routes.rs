@@ -32,7 +32,12 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         let path = unnamed(method);
         let first = *routes.entry((method.verb, path.clone())).or_insert(method);
         if !std::ptr::eq(first, method) {
-            let help = "rename one of them, or give it a path of its own: `#[get(\"/…\")]`";
+            let help = match [first, method].iter().any(|it| it.route_span == it.span) {
+                true => "rename one of them, or give it a path of its own: `#[get(\"/…\")]`",
+                false => {
+                    "change one of the paths: routes aren't tried in order, or told apart by types"
+                }
+            };
             diagnostics.push(conflict(first, method, "the same route", "again", help));
             continue;
         }

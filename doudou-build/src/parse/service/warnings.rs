@@ -49,6 +49,7 @@ impl Types<'_> {
             self.warn_of_unused(methods, &files);
             for method in methods {
                 self.warn_of_documented_route(method);
+                self.warn_of_raw_result(method);
             }
         }
     }
@@ -134,6 +135,27 @@ impl Types<'_> {
                 method.path
             );
             self.warn_unless_kept(method.span, message, &format!("write `#[{verb}({path:?})]`"));
+        }
+    }
+
+    /// Warns of bytes, and of a text that is named like a file, which axum would send as they are.
+    fn warn_of_raw_result(&mut self, method: &Method) {
+        const FORMATS: [&str; 8] =
+            ["csv", "html", "metrics", "robots", "svg", "txt", "xml", "yaml"];
+        let Some(output) = &method.output else { return };
+        let names = format!("{}{}", method.name, method.path);
+        let is_raw = match output.ty {
+            Type::String => names.split(['_', '/', '.']).any(|word| FORMATS.contains(&word)),
+            Type::Bytes => false,
+            _ => is_bytes(output),
+        };
+        if is_raw {
+            let habit = Habit::named("+raw");
+            self.warn_unless_kept(
+                output.span,
+                format!("this result {}", habit.problem),
+                habit.cure,
+            );
         }
     }
 

@@ -142,7 +142,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             problem: "doesn't implement serde's traits",
             cure: "write `chrono::DateTime<Utc>`, `std::time::Duration` or `serde_json::Value`" },
         Habit { theirs: "`Err(AppError::NotFound)?` in a method with another error type", names: "+converted",
-            problem: "has its status only in another framework, and is a 500 here",
+            problem: "loses its status in `doudou_rt::Error`, and is a 500",
             cure: "declare its enum as the method's error, `Result<T, AppError>`, with `derive(doudou_rt::Problem)` and a `#[status(404)]` on each variant" },
         Habit { theirs: "`sse::Event`", names: "axum::Event actix::Event",
             problem: "is an event without a schema",
@@ -248,6 +248,9 @@ const HABITS: &[(&str, &[Habit])] = &[
         Habit { theirs: "`#[derive(OpenApi)]`, `SwaggerUi`", names: "OpenApi",
             problem: "is utoipa's document, not the service's",
             cure: "remove it: the document has the trait's name, doc comments, `#[tag]` and `#[security]`, and `GDD_MANAGE_ENABLE=on` shows it at `/go-doudou/doc`" },
+        Habit { theirs: "`#[doc(hidden)]`, a handler that `paths(…)` omits", names: "+hidden",
+            problem: "doesn't hide the method in the OpenAPI document",
+            cure: "write `#[hidden]`" },
         Habit { theirs: "`#[derive(IntoParams)]`", names: "+IntoParams",
             problem: "derives `IntoParams`, but is read from a JSON body",
             cure: "give the method a `#[get(\"/users\")]` route, or put `#[query]` on the parameter" },
@@ -417,7 +420,11 @@ mod tests {
         ("DERIVE", "#[derive(IntoParams)]", "`#[query]`"),
         ("VARIANT", "Http(StatusCode),", "sent as a 500"),
         ("ITEM", "impl A { #[get(\"/a\")] async fn a(&self) {} }", "in the trait"),
-        ("ITEM", "fn helper() { Err(Own::A) } impl IntoResponse for Own {}", "as the method's error"),
+        ("ITEM", "fn plain() { Err(Own::A) } impl IntoResponse for Own {}", "as the method's error"),
+        ("ITEM", "fn plain() { Err(Own::A { id }) } #[derive(Debug, Problem)] pub enum Own {}", "as the method's error"),
+        ("ITEM", "fn helper() { Err(Own::A) } #[derive(Debug, Problem)] pub enum Own {}", ""),
+        ("MEMBER", "#[doc(hidden)]", "`#[hidden]`"),
+        ("PATTERN", "Path(id): Path<u8>", "the trait's parameter"),
         ("ITEM", "fn helper() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", "loses its status"),
         ("BODY", "Err(anyhow!(Error::not_found(1)).into())", "loses its status"),
         ("BODY", "let a = Status::not_found(1);", "Error::not_found"),
@@ -433,11 +440,12 @@ mod tests {
     #[test]
     fn each_kind_of_habit_gets_its_cure_and_correct_code_gets_nothing() {
         const SOURCE: &str = "ABOVE #[doudou_rt::service] pub trait T {
-            MEMBER async fn m(&self, a: In) -> Result<Out, E>; }
+            MEMBER async fn m(&self, a: In) -> Result<Out, E>; async fn n(&self) -> Result<()>; }
             DERIVE #[derive(Serialize, Deserialize, ToSchema)] pub struct In { FIELD a: u8 }
             pub struct Out {} pub struct InForm {} pub enum E {
             VARIANT Other }
-            impl T for A { HANDLER async fn m(&self, a: In) { helper(); BODY } } ITEM";
+            impl T for A { HANDLER async fn m(&self, a: In) { helper(); BODY }
+            async fn n(&self, PATTERN) { plain() } } ITEM";
         for (place, code, text) in KINDS {
             let source =
                 KINDS.iter().fold(SOURCE.replace(place, code), |all, it| all.replace(it.0, ""));

@@ -146,6 +146,24 @@ impl Types<'_> {
                 }
                 let imports = super::anyhow::imports(siblings);
                 for (function, method) in functions {
+                    let lost = if method.error.is_none() { &responders } else { &BTreeSet::new() };
+                    for input in &function.sig.inputs {
+                        if let FnArg::Typed(param) = input
+                            && let Pat::TupleStruct(pattern) = &*param.pat
+                            && let Some(last) = pattern.path.segments.last()
+                            && ["Extension", "Form", "Json", "Path", "Query", "State"]
+                                .iter()
+                                .any(|it| last.ident == it)
+                            && method
+                                .params
+                                .iter()
+                                .all(|own| !own.ty.rust.contains(&last.ident.to_string()))
+                        {
+                            let help =
+                                "copy the trait's parameter, as in `id: u64`; state is in `self`";
+                            warn(&last.ident, format!("`{}` is an extractor", last.ident), help);
+                        }
+                    }
                     let ours = function.attrs.iter().filter(|attribute| {
                         attributes::is_ours(attribute, attributes::Target::Method)
                     });
@@ -168,9 +186,7 @@ impl Types<'_> {
                             [problem, habit.cure].map(|it| it.replace("anyhow", library));
                         warn(&ident, format!("`{ident}` {problem}"), &cure);
                     }
-                    for (ident, name, habit) in
-                        super::outcomes::foreign(function, siblings, &responders)
-                    {
+                    for (ident, name, habit) in super::outcomes::foreign(function, siblings, lost) {
                         let at = ident.span().byte_range();
                         doubtful.insert((at.start, at.end), (name, habit));
                     }

@@ -11,6 +11,7 @@ use crate::parse::modules::segments_of;
 
 /// Searches a method, and the functions of its module that it names, for what they pass to `Ok`,
 /// `Err`, `ok_or` and the like. Returns the place, name and habit of each foreign value.
+/// `responders` are the types whose statuses the method would lose.
 pub(super) fn foreign(
     method: &ImplItemFn,
     siblings: &[Item],
@@ -47,15 +48,14 @@ pub(super) fn foreign(
         values.extend(call.args.first().and_then(head).map(|path| (path, false)));
     }
     let declared = words(&method.sig.output);
-    // An alias or a second argument of `Result` may keep the status.
-    let is_plain = !declared
-        .iter()
-        .any(|word| word.ends_with("Error") || word.ends_with("Result") && word != "Result");
     let habits = values.into_iter().filter_map(|(path, is_error)| {
         let names = segments_of(path);
         let habit = match (&Vec::from_iter(names.iter().map(String::as_str))[..], is_error) {
             (names, _) if names.iter().any(|name| declared.contains(*name)) => return None,
-            (names, true) if is_plain && names.iter().any(|name| responders.contains(name)) => {
+            (names @ [.., last], true)
+                if last.starts_with(char::is_uppercase)
+                    && names.iter().any(|name| responders.contains(name)) =>
+            {
                 "+converted"
             }
             (
@@ -94,6 +94,7 @@ pub(super) fn foreign(
 fn head(value: &Expr) -> Option<&Path> {
     match value {
         Expr::Path(value) => Some(&value.path),
+        Expr::Struct(value) => Some(&value.path),
         Expr::Call(call) => head(&call.func),
         Expr::Closure(closure) => head(&closure.body),
         Expr::Tuple(tuple) => head(tuple.elems.first()?),

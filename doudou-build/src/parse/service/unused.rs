@@ -198,11 +198,16 @@ struct ForeignImpl<'a> {
     habit: &'static str,
 }
 
-/// Returns the names of the types that another framework can send as a response.
+/// Returns the names of the types that have statuses, here or in another framework.
 pub(super) fn responders(files: &Files) -> BTreeSet<&str> {
     let mut found = foreign_impls(files);
     found.retain(|_, impls| impls.iter().any(|it| it.uses.contains(&Use::Error)));
-    found.into_keys().collect()
+    let derives = files.0.iter().flat_map(|(_, text)| text.split("derive(").skip(1));
+    let own = derives.filter_map(|rest| {
+        let (_, item) = rest.split_once(')').filter(|(list, _)| list.contains("Problem"))?;
+        item.split_once("enum ")?.1.split([' ', '<', '{']).next()
+    });
+    found.into_keys().chain(own).collect()
 }
 
 /// Finds the implementations of other frameworks' traits, by the name of their type.

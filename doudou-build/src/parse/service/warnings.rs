@@ -13,7 +13,7 @@ use crate::model::{Method, Place, Type, Verb, is_bytes};
 use crate::parse::attributes::{Target, is_ours, stray};
 use crate::parse::cfg;
 use crate::parse::habits::Habit;
-use crate::parse::inspect::{derive_paths, has, last_name};
+use crate::parse::inspect::{derive_paths, has, last_name, words};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 
@@ -99,6 +99,21 @@ impl Types<'_> {
             self.warn_of_attributes(module, &function.attrs, Target::Method, |it| {
                 function.default.is_some() && last_name(it.path()) == "instrument"
             });
+            let hides = |it: &&Attribute| {
+                it.path().is_ident("doc")
+                    && it.meta.require_list().is_ok_and(|list| words(list).contains("hidden"))
+            };
+            if let Some(attribute) = function.attrs.iter().find(hides)
+                && !has(&function.attrs, "hidden")
+            {
+                let (span, habit) =
+                    (self.modules.span(module, attribute.span()), Habit::named("+hidden"));
+                self.warn_unless_kept(
+                    span,
+                    format!("`#[doc(hidden)]` {}", habit.problem),
+                    habit.cure,
+                );
+            }
             let name = &function.sig.ident;
             let has_verb =
                 name.to_string().split('_').next().and_then(Verb::from_attribute).is_some();

@@ -94,6 +94,11 @@ impl Types<'_> {
         self.warn_of_attributes(module, below, Target::Trait, |it| {
             last_name(it.path()) == "automock"
         });
+        // Only among methods without a body does one with a body look like a helper.
+        let has_declarations = service
+            .items
+            .iter()
+            .any(|item| matches!(item, TraitItem::Fn(it) if it.default.is_none()));
         for item in &service.items {
             let TraitItem::Fn(function) = item else { continue };
             self.warn_of_attributes(module, &function.attrs, Target::Method, |it| {
@@ -119,6 +124,7 @@ impl Types<'_> {
                 name.to_string().split('_').next().and_then(Verb::from_attribute).is_some();
             if function.default.is_some()
                 && function.sig.asyncness.is_some()
+                && has_declarations
                 && !has_verb
                 && !function.attrs.iter().any(|it| is_ours(it, Target::Method))
             {

@@ -34,6 +34,7 @@ mod manage;
 pub mod mcp;
 mod metrics;
 pub mod mock;
+pub mod overload;
 mod path;
 mod recording;
 pub mod registry;

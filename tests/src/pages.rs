@@ -9,6 +9,8 @@ mod guides_cluster {}
 mod guides_errors {}
 #[doc = include_str!("../../docs/guides/middleware.md")]
 mod guides_middleware {}
+#[doc = include_str!("../../docs/guides/overload.md")]
+mod guides_overload {}
 #[doc = include_str!("../../docs/guides/settings.md")]
 mod guides_settings {}
 #[doc = include_str!("../../docs/guides/state.md")]

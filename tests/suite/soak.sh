@@ -3,7 +3,7 @@
 # half an hour on two cores.
 
 SOAK_PARTS=(server simulator features systems manual packaging protocols gateway tokens large-table edits
-    killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers
+    killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
     pooler{,-sqlx} mysql postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
@@ -51,6 +51,7 @@ soak() {
         DOUDOU_ROUNDS=10 run_tests --test calls -- proof::topics
         PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/features/Cargo.toml --locked --test relay
         ;;
+    cancels) DOUDOU_SOAK=1 DOUDOU_WITH_MYSQL=1 run_tests --test data -- kept:: ;;
     drivers) run_tests --test data -- --ignored altered_sqlx:: ;;
     pooler-sqlx)
         DB_PIPELINE=false run_tests --test calls

@@ -57,6 +57,11 @@ impl Current {
         of_current.ok().flatten().unwrap_or_else(|| deadline::of(headers))
     }
 
+    /// Returns the deadline of the current request.
+    pub(crate) fn own_deadline() -> Option<Instant> {
+        CURRENT.try_with(|current| current.try_borrow().ok()?.deadline).ok().flatten()
+    }
+
     /// Exchanges this context with the thread's. Call it before and after each poll of a handler,
     /// even after a panic.
     #[inline]

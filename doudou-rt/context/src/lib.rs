@@ -1,4 +1,4 @@
-//! The current request of a service: its id, trace, deadline and recording.
+//! The current request of a service: its id, trace, deadline, recording and place in queues.
 //!
 //! The server sets it around each poll of a handler. Logs, the client and the data layer read it.
 //!
@@ -7,6 +7,7 @@
 
 mod current;
 pub mod deadline;
+pub mod overload;
 mod random;
 pub mod recording;
 mod trace;

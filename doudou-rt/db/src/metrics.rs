@@ -81,7 +81,7 @@ pub fn gather() -> Vec<MetricFamily> {
     let (open, idle) = sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1));
     metrics.connections.with_label_values(&["idle"]).set(idle as i64);
     metrics.connections.with_label_values(&["busy"]).set(open.saturating_sub(idle) as i64);
-    let full = pools.iter().filter_map(Weak::upgrade).filter(|pool| pool.is_full());
+    let full = pools.iter().filter_map(Weak::upgrade).filter(|pool| pool.is_exhausted());
     metrics.full.set(full.count() as i64);
     metrics.registry.gather()
 }

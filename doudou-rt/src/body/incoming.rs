@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
+use doudou_context::overload::Ticket;
 use http::Method;
 use http::request::Parts;
 use http::uri::PathAndQuery;
@@ -312,7 +313,11 @@ impl Body for Incoming {
         if this.source.size_hint().lower() > this.remaining {
             return Poll::Ready(Some(Err(this.too_large().into())));
         }
-        match this.source.poll_frame(context) {
+        let poll = this.source.poll_frame(context);
+        if poll.is_pending() {
+            Ticket::update(|ticket| ticket.waits_harmlessly = true);
+        }
+        match poll {
             Poll::Ready(Some(Ok(frame))) => {
                 let length = frame.data_ref().map_or(0, |bytes| bytes.len() as u64);
                 if let Some(pace) = &mut this.pace {

@@ -133,12 +133,13 @@ impl Attempt {
     fn new(answer: Result<Answer, ClientError<Problem>>, failure: Option<Failure>) -> Self {
         let outcome = match (failure, &answer) {
             (Some(Failure::Unreachable), _) => Some(Outcome::Unreachable),
-            // The node is closing or at its stream limit, which says nothing about its health.
-            (Some(Failure::Unprocessed), _) => None,
+            // A shutdown, a stream limit or a busy callee says nothing about the node's health.
+            (Some(Failure::Unprocessed | Failure::ShedFurtherOn), _) => None,
             (Some(Failure::Broken | Failure::TimedOut), _) => {
                 Some(Outcome::Failed { retry_after: None })
             }
             (Some(Failure::Unavailable(retry_after)), _) => Some(Outcome::Failed { retry_after }),
+            (Some(Failure::Shed), _) => Some(Outcome::Busy),
             (Some(Failure::TooMany(_)), _) | (None, Ok(_)) => Some(Outcome::Success),
             (None, Err(error)) => error.answered().map(|status| {
                 if status.is_server_error() {

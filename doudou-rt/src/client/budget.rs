@@ -10,6 +10,9 @@ use tokio::time::Instant;
 /// that cannot multiply the load: the node did not process the request, the node was ejected or
 /// removed during the attempt, or the retry waits for `Retry-After`.
 ///
+/// A call that a node has shed is retried only on another node, within the budget. If that sheds it
+/// too, the budget is half of `percent` for the next 10 seconds.
+///
 /// ```
 /// use doudou_rt::client::Retries;
 ///
@@ -47,6 +50,9 @@ impl Default for Retries {
 /// The credit that one extra attempt costs. A call earns `percent`.
 const COST: i64 = 100;
 
+/// The seconds for which the budget is reduced after a retry was shed.
+const OVERLOAD: u64 = 10;
+
 /// Lock-free counters of extra attempts. Concurrent calls may overdraw them slightly.
 #[derive(Debug)]
 pub(super) struct Budget {
@@ -57,24 +63,44 @@ pub(super) struct Budget {
     credit: AtomicI64,
     /// Extra attempts in the current second.
     added: AtomicU64,
+    /// The second from which the budget is no longer reduced.
+    overloaded_until: AtomicU64,
 }
 
 impl Budget {
     pub(super) fn new(retries: Retries, now: Instant) -> Self {
-        Self { retries, start: now, second: 0.into(), credit: 0.into(), added: 0.into() }
+        Self {
+            retries,
+            start: now,
+            second: 0.into(),
+            credit: 0.into(),
+            added: 0.into(),
+            overloaded_until: 0.into(),
+        }
     }
 
     /// Adds the credit that one call earns to the budget.
     pub(super) fn request(&self, now: Instant) {
         self.age(now);
-        self.credit.fetch_add(self.retries.percent.into(), Ordering::Relaxed);
+        let credit = self.retries.percent >> u8::from(self.is_overloaded());
+        self.credit.fetch_add(credit.into(), Ordering::Relaxed);
+    }
+
+    /// Reduces the budget, because a retry was shed.
+    pub(super) fn note_overload(&self, now: Instant) {
+        self.overloaded_until.store((now - self.start).as_secs() + OVERLOAD, Ordering::Relaxed);
+    }
+
+    fn is_overloaded(&self) -> bool {
+        self.second.load(Ordering::Relaxed) < self.overloaded_until.load(Ordering::Relaxed)
     }
 
     /// Takes one extra attempt from the budget. Returns `false` if it is spent.
     pub(super) fn take(&self, now: Instant) -> bool {
         self.age(now);
         let may = self.credit.load(Ordering::Relaxed) >= COST
-            || self.added.load(Ordering::Relaxed) < u64::from(self.retries.per_second);
+            || !self.is_overloaded()
+                && self.added.load(Ordering::Relaxed) < u64::from(self.retries.per_second);
         if may {
             // Both allowances are charged, so that they do not add up.
             self.credit.fetch_sub(COST, Ordering::Relaxed);

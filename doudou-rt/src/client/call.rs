@@ -1,9 +1,12 @@
 //! The future returned by client methods.
 
 use super::exchange::ReadMode;
+use super::failure::Failure;
 use super::{Answer, ClientError, Request, resume};
 use crate::codec::Shape;
+use crate::overload::{MIDWAY, X_OVERLOADED};
 use crate::{Problem, ProblemType};
+use doudou_context::overload::{Resource, Ticket, Verdict, harmless};
 use std::fmt;
 use std::hash::Hash;
 use std::pin::Pin;
@@ -41,10 +44,48 @@ pub(super) enum Reads {
     Other,
 }
 
+/// The side effect that a call may have, which keeps the calling request from being shed.
+#[derive(Clone, Copy, PartialEq)]
+enum Effect {
+    None,
+    /// It is retried only after attempts that had no effect.
+    Once,
+    Repeatable,
+}
+
+impl Effect {
+    fn begin(request: &Request) -> Self {
+        let method = request.http_method();
+        if method.is_safe() {
+            return Self::None;
+        }
+        Ticket::update(Ticket::add_effect);
+        if request.options().is_idempotent(method) { Self::Repeatable } else { Self::Once }
+    }
+
+    /// Tells the calling request if the call has failed because of an overload.
+    #[cold]
+    fn fail(self, error: &ClientError<Problem>) {
+        let Some((status, headers)) = error.answered().zip(error.headers()) else { return };
+        if !Failure::of_answer(status, headers).is_some_and(Failure::is_overload) {
+            return;
+        }
+        let is_only_attempt = !matches!(error, ClientError::Retried { .. });
+        let is_undone = headers[X_OVERLOADED] != MIDWAY
+            && (self == Self::Once || self == Self::Repeatable && is_only_attempt);
+        Ticket::update(|ticket| {
+            ticket.overload = Some((Resource::Callee, Verdict::Delayed));
+            if is_undone {
+                ticket.remove_effect();
+            }
+        });
+    }
+}
+
 enum State {
     /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
-    Running(Exchange),
+    Running(Exchange, Effect),
     /// A mock answers the call, at its first poll. A strict mock also knows why it can't be stored.
     Mocked(Exchange, #[cfg_attr(not(feature = "jobs"), allow(dead_code))] Option<Box<str>>),
 }
@@ -199,13 +240,17 @@ impl<T, E: ProblemType> Future for Call<T, E> {
         if let State::Waiting(request, mode) = &mut self.state {
             let mode = *mode;
             if let Some(request) = request.take() {
-                self.state = State::Running(resume::begin(request, mode));
+                let effect = Effect::begin(&request);
+                self.state = State::Running(resume::begin(request, mode), effect);
             }
         }
-        let (State::Running(exchange) | State::Mocked(exchange, _)) = &mut self.state else {
+        let (State::Running(exchange, _) | State::Mocked(exchange, _)) = &mut self.state else {
             return Poll::Pending;
         };
-        let mut answer = ready!(exchange.as_mut().poll(context));
+        let mut answer = ready!(Pin::new(&mut harmless(exchange)).poll(context));
+        if let (Err(error), State::Running(_, effect)) = (&answer, &self.state) {
+            effect.fail(error);
+        }
         if let Ok(answer) = &mut answer {
             (answer.shape, answer.is_kept) = (self.shape, self.keeps_response);
         }

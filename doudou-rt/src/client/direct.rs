@@ -78,6 +78,8 @@ impl DirectCall {
             attempts += 1;
             let attempt = timeout_at(deadline, self.attempt()).await;
             let (answer, failure) = attempt.map_err(|_| ClientError::TimedOut { attempts })?;
+            // There is neither another node nor a budget for a call that was shed.
+            let failure = failure.filter(|failure| !failure.is_overload());
             let wait = failure.map(|it| it.retry_after().unwrap_or_else(|| backoff(attempts)));
             match wait.filter(|wait| attempts < KEYED_ATTEMPTS && *wait < deadline - Instant::now())
             {

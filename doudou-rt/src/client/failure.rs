@@ -6,6 +6,8 @@ use std::time::{Duration, SystemTime};
 use http::header::{HeaderMap, RETRY_AFTER};
 use http::{Method, StatusCode};
 
+use crate::overload::{HERE, X_OVERLOADED};
+
 /// A failure that may be retryable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Failure {
@@ -21,12 +23,21 @@ pub(super) enum Failure {
     Unavailable(Option<Duration>),
     /// The response was a 429, or a 409 for an idempotency key, with this `Retry-After` delay.
     TooMany(Duration),
+    /// The node has shed the request, which had no effect.
+    Shed,
+    /// A service behind the node is overloaded. Only its direct caller retries.
+    ShedFurtherOn,
 }
 
 impl Failure {
     /// Classifies a response. Returns `None` if a retry would not help.
     pub(super) fn of_answer(status: StatusCode, headers: &HeaderMap) -> Option<Self> {
         match status {
+            _ if status.is_server_error()
+                && let Some(place) = headers.get(X_OVERLOADED) =>
+            {
+                Some(if place == HERE { Self::Shed } else { Self::ShedFurtherOn })
+            }
             StatusCode::BAD_GATEWAY
             | StatusCode::SERVICE_UNAVAILABLE
             | StatusCode::GATEWAY_TIMEOUT => Some(Self::Unavailable(retry_after(headers))),
@@ -72,6 +83,10 @@ impl Failure {
     /// Returns whether even a non-idempotent request may be retried.
     pub(super) fn is_safe(self) -> bool {
         matches!(self, Self::Unreachable | Self::Unprocessed)
+    }
+
+    pub(super) fn is_overload(self) -> bool {
+        matches!(self, Self::Shed | Self::ShedFurtherOn)
     }
 
     /// Returns the delay that the server asked for, unless it is zero.

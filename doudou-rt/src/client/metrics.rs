@@ -222,7 +222,7 @@ impl From<Failure> for AttemptResult {
             Failure::Unprocessed => Self::Unprocessed,
             Failure::Broken => Self::Broken,
             Failure::TimedOut => Self::TimedOut,
-            Failure::Unavailable(_) => Self::Failed,
+            Failure::Unavailable(_) | Failure::Shed | Failure::ShedFurtherOn => Self::Failed,
             Failure::TooMany(_) => Self::Answered,
         }
     }

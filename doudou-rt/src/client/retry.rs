@@ -210,6 +210,9 @@ impl<'a> Attempts<'a> {
     async fn retry(&mut self, failure: Failure, is_outdated: bool) -> Option<Pick> {
         let CallSpec { nodes, deadline, idempotent, .. } = self.spec;
         let left = *deadline - Instant::now();
+        if failure.is_overload() {
+            return (failure == Failure::Shed && !left.is_zero()).then(|| self.elsewhere())?;
+        }
         if !self.has_attempts_left() || !(*idempotent || failure.is_safe()) || left.is_zero() {
             return None;
         }
@@ -234,6 +237,16 @@ impl<'a> Attempts<'a> {
             sleep(wait).await;
         }
         nodes.try_pick(&self.pick_request())
+    }
+
+    /// Picks another node for a call that was shed.
+    fn elsewhere(&self) -> Option<Pick> {
+        let nodes = &self.spec.nodes;
+        if self.count() > 1 {
+            nodes.budget.note_overload(Instant::now());
+        }
+        let pick = self.has_attempts_left().then(|| nodes.try_pick(&self.pick_request()))??;
+        (self.is_untried(&pick) && nodes.take_from_budget(false)).then_some(pick)
     }
 
     fn add_retry(&mut self, pick: Pick) {

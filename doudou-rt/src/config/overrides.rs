@@ -69,6 +69,11 @@ impl Overrides {
         Ok(is_on.then(|| limit.unwrap_or(8 << 20)))
     }
 
+    /// Reads `GDD_LOAD_SHEDDING`.
+    pub(crate) fn sheds_load(&self) -> Result<bool, ConfigError> {
+        Ok(self.parsed("GDD_LOAD_SHEDDING", parse::switch)?.unwrap_or(false))
+    }
+
     /// Reads `GDD_HEALTH_ENABLE`.
     pub(crate) fn health_enabled(&self) -> Result<bool, ConfigError> {
         Ok(self.parsed("GDD_HEALTH_ENABLE", parse::switch)?.unwrap_or(true))

@@ -178,6 +178,8 @@ pub const VARIABLES: &[Variable] = &[
         "maximum size of a request head, in bytes; more than 100 HTTP/1 headers need a value above the default"),
     variable!("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
         "maximum number of open connections; further ones wait in the backlog; 0 is unlimited"),
+    fieldless!("GDD_LOAD_SHEDDING", SWITCH, "off", parse::switch,
+        "refuses the excess of a lasting overload with a 503; new projects have it on"),
     variable!("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
         "serves the management pages and metrics under `/go-doudou/`"),
     fieldless!("GDD_HEALTH_ENABLE", SWITCH, "on", parse::switch,

@@ -3,6 +3,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 
+use doudou_context::overload::Ticket;
 use doudou_context::recording::Scope;
 use tokio::task::JoinHandle;
 
@@ -12,6 +13,7 @@ use super::Current;
 ///
 /// The task's log lines and calls have the request's id and trace. Its spans are recorded until
 /// the request is answered. It doesn't inherit the deadline, because it may outlive the request.
+/// The request isn't [shed](crate::overload) afterwards.
 ///
 /// ```
 /// # #[tokio::main] async fn main() {
@@ -26,6 +28,7 @@ pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
+    Ticket::update(Ticket::add_effect);
     let (mut current, mut scope) = (Current { deadline: None, ..Current::get() }, Scope::get());
     tokio::spawn(async move {
         let mut future = pin!(future);

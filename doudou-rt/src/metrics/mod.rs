@@ -7,6 +7,7 @@ mod shared;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use doudou_context::overload::{Resource, Verdict};
 use http::StatusCode;
 use process::Process;
 use prometheus::core::Collector;
@@ -31,6 +32,7 @@ pub(crate) struct Metrics {
     /// One entry per route, plus a last one for unmatched requests.
     routes: Box<[(IntCounter, Histogram)]>,
     by_status: IntCounterVec,
+    overloaded: IntCounterVec,
     /// Counters for the statuses 100 to 999, created on first use.
     statuses: Box<[OnceLock<IntCounter>]>,
     connections: IntGauge,
@@ -53,12 +55,19 @@ impl Metrics {
         let times = HistogramVec::new(times.buckets(config.metrics_buckets.clone()), &labels)?;
         let by_status = Opts::new("response_status", "Responses by their status.");
         let by_status = IntCounterVec::new(by_status, &["status"])?;
+        let overloaded = Opts::new(
+            "http_requests_overloaded_total",
+            "Requests that an overload shed or delayed.",
+        );
+        let overloaded =
+            IntCounterVec::new(overloaded, &["path", "method", "resource", "outcome"])?;
         let connections = IntGauge::new("http_connections_open", "Connections that are open.")?;
 
         let registry = Registry::new();
         registry.register(Box::new(requests.clone()))?;
         registry.register(Box::new(times.clone()))?;
         registry.register(Box::new(by_status.clone()))?;
+        registry.register(Box::new(overloaded.clone()))?;
         registry.register(Box::new(connections.clone()))?;
         registry.register(Box::new(app_info(services)?))?;
         if let Some(process) = Process::new()? {
@@ -77,6 +86,7 @@ impl Metrics {
                 .chain([series(UNMATCHED)])
                 .collect::<prometheus::Result<_>>()?,
             by_status,
+            overloaded,
             statuses: (100..1000).map(|_| OnceLock::new()).collect(),
             connections,
         })
@@ -97,6 +107,24 @@ impl Metrics {
         if let Some(counter) = self.statuses.get(usize::from(status.as_u16() - 100)) {
             counter.get_or_init(|| self.by_status.with_label_values(&[status.as_str()])).inc();
         }
+    }
+
+    /// Counts a request that has met an overload. `route` has its path and its method.
+    pub(crate) fn observe_overload(
+        &self,
+        route: Option<[&str; 2]>,
+        resource: Resource,
+        verdict: Verdict,
+    ) {
+        let [path, method] = route.unwrap_or(UNMATCHED);
+        let resource = match resource {
+            Resource::Pool => "pool",
+            Resource::Writer => "writer",
+            Resource::Cpu => "cpu",
+            Resource::Callee => "callee",
+        };
+        let outcome = if verdict == Verdict::Shed { "shed" } else { "delayed" };
+        self.overloaded.with_label_values(&[path, method, resource, outcome]).inc();
     }
 
     /// Counts a connection as open until the returned guard is dropped.

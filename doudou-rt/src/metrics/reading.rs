@@ -25,6 +25,7 @@ impl Reading {
         families.extend(doudou_db::gather());
         families.retain(|family| FAMILIES.contains(&family.name()));
         families.extend(server.iter().flat_map(|metrics| metrics.by_status.collect()));
+        families.extend(server.iter().flat_map(|metrics| metrics.overloaded.collect()));
         families.retain(|family| !family.get_metric().is_empty());
         Self::parse(&TextEncoder::new().encode_to_string(&families).unwrap_or_default())
     }

@@ -133,6 +133,7 @@ impl Listening {
         let tools = crate::mcp::Endpoint::new(&services.router.tools, &overrides)?;
         let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
+        let sheds_load = overrides.sheds_load()?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -229,6 +230,9 @@ impl Listening {
             );
             if let Some(records) = &records {
                 pipeline.record_to(records.recorder.clone());
+            }
+            if sheds_load {
+                pipeline.shed_load();
             }
             if !reads_ids {
                 pipeline.keep_ids_from_requests();

@@ -322,6 +322,14 @@ impl<S> Server<S> {
         self
     }
 
+    /// Sets whether the excess of a lasting [overload](crate::overload) gets a 503, instead of
+    /// `GDD_LOAD_SHEDDING`. Default: off.
+    #[must_use]
+    pub fn load_shedding(mut self, shed: bool) -> Self {
+        self.options.overrides.set_switch("GDD_LOAD_SHEDDING", shed);
+        self
+    }
+
     /// Runs the [jobs](mod@crate::jobs) of a worker that are stored in `db`. It may be called
     /// several times.
     ///

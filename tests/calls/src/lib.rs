@@ -1,7 +1,8 @@
-//! The services that the tests of idempotency keys, stored calls and topics use.
+//! The services that the tests of idempotency keys, stored calls, topics and overload use.
 #![allow(missing_docs, missing_debug_implementations)]
 
 pub mod bank;
+pub mod busy;
 pub mod desk;
 pub mod domain;
 pub mod owned;

@@ -17,10 +17,11 @@ pub(super) const PRODUCTION: &str = "prod";
 pub(super) const GOSSIP_KEY: &str = "GDD_MEM_SECRET_KEY";
 
 /// The variables of `.env` that describe the service itself, and so apply in every profile.
-const INHERITED: [&str; 11] = [
+const INHERITED: [&str; 12] = [
     "DB_PREFIX",
     "DB_TIMEOUT_MS",
     "GDD_GRACE_TIMEOUT",
+    "GDD_LOAD_SHEDDING",
     "GDD_MANAGE_PORT",
     "GDD_MEM_CLUSTER",
     "GDD_MEM_PORT",
@@ -50,7 +51,7 @@ const OWN: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
 /// The variables of the data layer.
-const DATABASE: [&str; 21] = [
+const DATABASE: [&str; 22] = [
     "DATABASE_URL",
     "DB_BACKFILL_REPLICAS",
     "DB_BLOCKING_ROWS",
@@ -65,6 +66,7 @@ const DATABASE: [&str; 21] = [
     "DB_PREFIX",
     "DB_ROLLBACK_WINDOW",
     "DB_SCHEMA",
+    "DB_SHARE_READS",
     "DB_SLOW_MS",
     "DB_SYNC",
     "DB_TENANT_ROLE",

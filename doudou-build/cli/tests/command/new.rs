@@ -11,7 +11,7 @@ fn existing_files_stay() {
     assert_eq!(folder.read("shop/.env"), "mine");
     assert!(folder.has("shop/.git"));
     assert_has(&folder.read("shop/Cargo.toml"), &["wide-columns = true"]);
-    assert_has(&folder.read("shop/Dockerfile"), &[" DB_TIMEOUT_MS=30000\n"]);
+    assert_has(&folder.read("shop/Dockerfile"), &[" GDD_LOAD_SHEDDING=on DB_TIMEOUT_MS=30000\n"]);
     folder.run(0, r#"grep -F "rust:$(rustc -V | cut -d' ' -f2 | grep -v -e -)" shop/Dockerfile"#);
     folder.write("shop/.gitignore", "/target");
     folder.expect(
@@ -64,7 +64,10 @@ fn names_are_checked() {
                 "doudou new {name} && cd {name} && cargo fmt --check && doudou generate --check"
             ),
         );
-        assert_has(&folder.read(&format!("{name}/.env")), &["\nDB_TIMEOUT_MS=30000\n"]);
+        assert_has(
+            &folder.read(&format!("{name}/.env")),
+            &["\nDB_TIMEOUT_MS=30000\n", "\nGDD_LOAD_SHEDDING=on\n"],
+        );
         assert_has(&folder.read(&format!("{name}/src/svc.rs")), &[&format!("trait {service} ")]);
     }
 }

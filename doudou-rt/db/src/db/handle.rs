@@ -4,13 +4,12 @@ use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use doudou_context::recording::{self, Kind};
 
 use super::lease::{Lease, Slot};
 use super::merged::Unmergeable;
-use super::queue::Queue;
 use super::running::Started;
 use super::session::Session;
 #[cfg(feature = "pipeline")]
@@ -22,6 +21,9 @@ use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
 use crate::sql::{TenantTables, View};
+
+/// The time after which a readiness check no longer waits for a connection of a full pool.
+const CHECK_WAIT: Duration = Duration::from_millis(250);
 
 tokio::task_local! {
     /// Identities of the handles on which the running transactions were begun. Using one inside the
@@ -52,7 +54,6 @@ pub(super) struct Shared {
     pub(super) pool: Arc<Pool>,
     pub(super) options: Options,
     pub(super) uses_returning: bool,
-    pub(super) queue: Queue,
     #[cfg(feature = "pipeline")]
     pub(super) lanes: Lanes,
     pub(super) unmergeable: Unmergeable,
@@ -92,7 +93,6 @@ impl Db {
             pool,
             options,
             uses_returning: true,
-            queue: Queue::default(),
             #[cfg(feature = "pipeline")]
             lanes: Lanes::default(),
             unmergeable: Unmergeable::default(),
@@ -134,6 +134,8 @@ impl Db {
     /// It fails if the database does not answer, and with [`Error::ReadOnly`] if a server that
     /// accepted writes no longer does. A replica that never accepted any passes.
     ///
+    /// If all connections stay in use, it opens one more, so a busy pool doesn't make it fail.
+    ///
     /// On a server, this call starts to open the pool's connections, up to 10, and the check waits
     /// for them. If a login is refused or slow, they are opened on demand instead.
     pub fn ready(&self) -> impl Fn() -> Check + Clone + Send + Sync + use<> {
@@ -145,14 +147,29 @@ impl Db {
             let db = db.clone();
             Box::pin(async move {
                 Arc::clone(&db.0.shared.pool).warm().await;
-                let check = async || db.session("").await?.lease.connection()?.check().await;
-                match check().await {
+                match db.check().await {
                     // A new connection may reach the new primary.
-                    Err(Error::ReadOnly) => check().await,
+                    Err(Error::ReadOnly) => db.check().await,
                     result => result,
                 }
             })
         }
+    }
+
+    async fn check(&self) -> Result<()> {
+        let pool = &self.0.shared.pool;
+        let is_full = pool.is_full();
+        let aside = async {
+            tokio::time::sleep(CHECK_WAIT).await;
+            // A task of its own finishes the login, also if a connection becomes free meanwhile.
+            tokio::spawn(Arc::clone(pool).check_aside()).await
+        };
+        let session = tokio::select! {
+            biased;
+            session = self.session("") => session,
+            Ok(Some(result)) = aside, if is_full => return result,
+        };
+        session?.lease.connection()?.check().await
     }
 
     /// Closes the pool, after waiting for the connections that are in use.
@@ -208,7 +225,7 @@ impl Db {
             (lease, depth)
         } else {
             let start = Instant::now();
-            let connection = pool.acquire(start, writes).await;
+            let connection = pool.acquire(start, writes, self.tenant_id()).await;
             record_wait(start, connection.is_ok());
             (Lease::Pooled(connection?), 0)
         };

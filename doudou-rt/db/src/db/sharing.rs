@@ -1,4 +1,4 @@
-//! Lets the reads of a busy pool share round trips.
+//! Lets the reads of a busy pool share round trips, with `DB_SHARE_READS`.
 //!
 //! The reads with one text wait in a lane. A task gets a connection and takes them along, each with
 //! its own arguments and rows. They need the same locks, so a locked table stops no read of another
@@ -275,8 +275,11 @@ impl Db {
     /// Puts a query into its lane, if the pool is busy and the query only reads.
     pub(super) fn join_lane(&self, build: Build<'_>) -> Result<Option<Waiting>> {
         let shared = &*self.0.shared;
+        if !shared.options.share_reads {
+            return Ok(None);
+        }
         let view = self.0.view.as_ref();
-        let is_full = shared.pool.is_full();
+        let is_full = shared.pool.is_exhausted();
         if !(is_full || shared.lanes.spend_credit())
             || !shared.pool.source.shares_reads()
             || Pool::serves_background()

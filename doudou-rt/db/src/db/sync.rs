@@ -141,7 +141,9 @@ impl Db {
             tokio::spawn(
                 async move { Box::pin(db.run_sync(&mut sync, steps)).await.map(|()| sync) },
             );
-        task.await.map_err(failed)?
+        let result = task.await;
+        self.0.shared.pool.source.forget_statements();
+        result.map_err(failed)?
     }
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.

@@ -5,12 +5,17 @@
 
 use std::time::Duration;
 
+use doudou_context::overload::{Ticket, harmless};
 use doudou_context::recording::{self, Kind};
+use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::link::{Attempt, Cancel, Damage, Link, Outcome, Script, Step};
-use super::pool::Place;
+use super::hints::Hints;
+use super::link::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Step};
+use super::pool::{Place, Pool};
+use super::running::{self, Running};
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::{Effect, Statement};
@@ -19,12 +24,12 @@ use crate::sql::{Effect, Statement};
 const STOP_WAIT: Duration = Duration::from_millis(500);
 /// The time for which the answer to a write is awaited after its limit, while it is cancelled.
 const CANCEL_WAIT: Duration = Duration::from_secs(5);
-/// The time after which the rollback of a dropped transaction is stopped like a statement.
-const ROLLBACK_WAIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Connection {
-    /// `None` after a statement took too long.
+    /// `None` after a statement took too long, and while a [`Running`] one has them.
     held: Option<(Box<dyn Link>, Place)>,
+    /// Ends a [`Running`] statement whose future was dropped.
+    recovery: Option<BoxFuture<'static, ()>>,
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
     state: State,
@@ -45,13 +50,33 @@ enum State {
     },
 }
 
+/// Leaves a statement to [`Connection::recovery`] if its future is dropped.
+struct Watched<'a, T: Send + 'static>(Option<Running<T>>, &'a mut Option<BoxFuture<'static, ()>>);
+
+impl<T: Send + 'static> Drop for Watched<'_, T> {
+    fn drop(&mut self) {
+        if let Some(running) = self.0.take() {
+            *self.1 = Some(Box::pin(running.recover(None)));
+        }
+    }
+}
+
+/// Ends a statement that has exceeded its limit, and returns its error.
+async fn time_out<T: Send + 'static>(running: Running<T>, commits: bool) -> Error {
+    let (sender, is_undone) = oneshot::channel();
+    let stopping = tokio::spawn(running.recover(Some(sender)));
+    let is_undone = !commits || matches!(timeout(CANCEL_WAIT, is_undone).await, Ok(Ok(true)));
+    let _ = timeout(STOP_WAIT, stopping).await;
+    if is_undone { Error::Timeout } else { Error::Unconfirmed }
+}
+
 /// Cancels a write that has exceeded its limit. Only an error as its answer shows that it has no
 /// effect. A success may have skipped the wait for a synchronous standby.
-async fn cancel<T>(mut write: Attempt<'_, T>, canceller: &dyn Cancel) -> Error {
+async fn cancel<T>(mut write: Attempt<'_, T>, canceller: &dyn Cancel, pool: &Pool) -> Error {
     let answer = async {
         tokio::select! {
             answer = &mut write => Some(answer),
-            false = canceller.cancel() => None,
+            false = pool.cancel(canceller) => None,
         }
     };
     match timeout(CANCEL_WAIT, answer).await {
@@ -70,6 +95,7 @@ impl Connection {
     pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
         Self {
             held: Some((link, place)),
+            recovery: None,
             depth: 0,
             state: State::Ready,
             is_lent: false,
@@ -95,15 +121,17 @@ impl Connection {
         let held = self.held.as_mut().filter(|_| self.state == State::Ready);
         let (link, place) = held.ok_or(Error::Aborted)?;
         self.state = State::Unknown;
-        let result = match place.0.timeout {
-            None => Ok(work(&mut **link).await),
+        let result = match place.pool.timeout {
+            None => Ok(harmless(work(&mut **link)).await),
             Some(limit) => {
                 let commits = writes && self.depth == 0;
                 let canceller = commits.then(|| link.canceller()).flatten();
                 let mut running = work(&mut **link);
-                match (timeout(limit, &mut running).await, canceller) {
+                match (timeout(limit, harmless(&mut running)).await, canceller) {
                     (Ok(result), _) => Ok(result),
-                    (Err(_), Some(canceller)) => Err(Box::pin(cancel(running, &*canceller)).await),
+                    (Err(_), Some(canceller)) => {
+                        Err(Box::pin(cancel(running, &*canceller, &place.pool)).await)
+                    }
                     (Err(_), None) => {
                         drop(running);
                         let is_open = commits && link.may_commit();
@@ -122,6 +150,42 @@ impl Connection {
                 return Err(late);
             }
         };
+        self.conclude(writes, result)
+    }
+
+    /// Whether a statement that is given up should end in order, so that its connection is kept. A
+    /// write outside a transaction must rather be stopped at once, and a file needs no login.
+    fn keeps(&self, is_query: bool) -> bool {
+        (is_query || self.depth > 0) && self.held.as_ref().is_some_and(|held| held.1.pool.is_remote)
+    }
+
+    /// Like [`Self::attempt`], but keeps the connection after a timeout or a drop.
+    async fn attempt_keeping<T: Send + 'static>(
+        &mut self,
+        writes: bool,
+        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T> + Send + 'static,
+    ) -> Result<T> {
+        let held = self.held.take_if(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
+        self.state = State::Unknown;
+        let limit = held.1.pool.timeout;
+        let mut watched = Watched(None, &mut self.recovery);
+        let work = harmless(&mut watched.0.insert(Running::new(held, work)).work);
+        let ended = match limit {
+            None => Ok(work.await),
+            Some(limit) => timeout(limit, work).await,
+        };
+        let running = watched.0.take().ok_or(Error::Aborted)?;
+        drop(watched);
+        let Ok((link, result)) = ended else {
+            return Err(Box::pin(time_out(running, writes && self.depth == 0)).await);
+        };
+        self.held = Some((link, running.place));
+        self.conclude(writes, result.ok_or(Error::Aborted)?)
+    }
+
+    /// Notes the state in which a statement has left the connection.
+    #[inline]
+    fn conclude<T>(&mut self, writes: bool, result: Result<T, Failure>) -> Result<T> {
         self.state = match result.as_ref().map_err(|failure| (failure.damage, &failure.error)) {
             Err((Damage::Connection, _)) => State::Unknown,
             Err((Damage::Transaction, error)) if self.depth > 0 => {
@@ -141,33 +205,47 @@ impl Connection {
 
     /// Runs a statement, and returns its rows if `fetch` is set.
     pub(crate) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
-        self.attempt(statement.effect == Effect::Lasting, |link| link.run(statement, fetch)).await
+        if statement.effect != Effect::None {
+            Ticket::update(Ticket::add_effect);
+        }
+        let writes = statement.effect == Effect::Lasting;
+        if self.keeps(!writes) {
+            self.attempt_keeping(writes, move |link| link.run(statement, fetch)).await
+        } else {
+            self.attempt(writes, |link| link.run(statement, fetch)).await
+        }
     }
 
     /// See [`Link::run_together`].
     #[cfg(feature = "pipeline")]
     pub(crate) async fn run_together(&mut self, reads: Vec<Statement>) -> Result<Vec<Outcome>> {
-        self.attempt(false, |link| link.run_together(reads)).await
+        self.attempt_keeping(false, |link| link.run_together(reads)).await
     }
 
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let writes = !self.link()?.only_reads(&script.text);
-        // These statements can commit a part of their work. The server may have a limit of its own.
-        let mut words =
-            script.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-        let commits_early = self.depth == 0
-            && writes
-            && words.any(|word| {
-                ["CALL", "COMMIT", "CONCURRENTLY"].iter().any(|own| word.eq_ignore_ascii_case(own))
-            });
-        match self.attempt(writes, |link| link.run_script(script)).await {
+        let Hints { is_query, is_pure, commits, locks } = Hints::of(&script.text);
+        if !is_pure {
+            Ticket::update(Ticket::add_effect);
+        }
+        // The server may have a limit of its own.
+        let commits_early = self.depth == 0 && writes && commits;
+        let result = if self.keeps(is_query) && !locks {
+            self.attempt_keeping(writes, |link| link.run_script(script)).await
+        } else {
+            self.attempt(writes, |link| link.run_script(script)).await
+        };
+        match result {
             Err(Error::Timeout) if commits_early => Err(Error::Unconfirmed),
             result => result,
         }
     }
 
     pub(crate) async fn check(&mut self) -> Result<()> {
-        self.attempt(false, |link| link.check()).await
+        match self.keeps(true) {
+            true => self.attempt_keeping(false, |link| link.check()).await,
+            false => self.attempt(false, |link| link.check()).await,
+        }
     }
 
     /// Brings the builder of statements up to date.
@@ -192,7 +270,12 @@ impl Connection {
             Step::Rollback => recording::begin(Kind::Transaction, "ROLLBACK"),
             _ => None,
         };
-        self.attempt(false, |link| link.control(step)).await.map_err(|error| match error {
+        let result = if matches!(step, Step::Begin(_)) && self.keeps(true) {
+            self.attempt_keeping(false, move |link| link.control(step)).await
+        } else {
+            self.attempt(false, |link| link.control(step)).await
+        };
+        result.map_err(|error| match error {
             Error::Timeout if step == Step::Commit => Error::Unconfirmed,
             Error::Connection(cause) if step == Step::Commit => unconfirmed(&cause),
             error => error,
@@ -232,6 +315,7 @@ impl Connection {
             self.begin(None).await?;
         }
         self.attempt(false, |link| link.lend()).await?;
+        Ticket::update(Ticket::add_effect);
         self.is_lent = true;
         Ok(())
     }
@@ -269,25 +353,18 @@ impl Connection {
     /// Returns the connection to the pool. If the database still has work or a transaction of it,
     /// a task ends these first and keeps the place in the pool until then.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
-        let ((mut link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
+        if let Some(recovery) = self.recovery.take() {
+            return Some(Handle::try_current().ok()?.spawn(recovery));
+        }
+        let ((link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
         if self.state == State::Ready && self.depth == 0 && !self.is_lent {
             place.release(link, runtime);
             return None;
         }
-        let stopping = match self.state {
-            State::Unknown => link.stop(),
-            _ => Box::pin(async move {
-                match timeout(ROLLBACK_WAIT, link.control(Step::Rollback)).await {
-                    Ok(Ok(())) => Some(link),
-                    _ => link.stop().await,
-                }
-            }),
-        };
-        Some(runtime.clone().spawn(async move {
-            if let Some(link) = stopping.await {
-                place.release(link, runtime);
-            }
-        }))
+        Some(match self.state {
+            State::Unknown => runtime.spawn(running::stop(link, place)),
+            _ => runtime.spawn(running::roll_back(link, place)),
+        })
     }
 }
 

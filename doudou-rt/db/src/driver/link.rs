@@ -18,7 +18,7 @@ use crate::value::{Bound, Fetched};
 pub(crate) trait Source: Any + Send + Sync {
     /// Opens a connection. Fails if that takes longer than `limit`.
     ///
-    /// It notifies `stalled` when the caller should rather take a connection that becomes free.
+    /// It notifies `stalled` if a login is refused or slow.
     fn connect<'a>(
         &'a self,
         limit: Duration,
@@ -30,6 +30,9 @@ pub(crate) trait Source: Any + Send + Sync {
 
     /// Returns the numbers of open and of idle connections, if the source has a pool of its own.
     fn size(&self) -> Option<(usize, usize)>;
+
+    /// Makes the connections prepare their statements anew, because tables may have changed.
+    fn forget_statements(&self) {}
 
     /// Ends the source after its connections were closed.
     fn close(&self) -> BoxFuture<'_, ()>;
@@ -162,6 +165,9 @@ pub(crate) trait Link: Any + Send {
     /// Returns a test for whether the connection still works, if one is due after `idle`.
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>>;
 
+    /// Frees the buffers that a large statement or row has left.
+    fn shrink(&mut self) {}
+
     /// Ends the running statement and the open transaction. The future completes when the database
     /// has done so or is out of reach, and returns the connection if it can be used again.
     fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>>;
@@ -173,7 +179,7 @@ pub(crate) trait Link: Any + Send {
 /// Cancels the statement of one session from another connection.
 pub(crate) trait Cancel: Send + Sync {
     /// Returns whether the server got the request.
-    fn cancel(&self) -> BoxFuture<'_, bool>;
+    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool>;
 }
 
 pub(crate) type Attempt<'a, T> = BoxFuture<'a, Result<T, Failure>>;

@@ -2,11 +2,14 @@
 
 mod connection;
 pub(crate) mod errors;
+mod hints;
 mod link;
 mod pool;
 mod prepared;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod remote;
+mod running;
+mod stock;
 
 pub(crate) use connection::Connection;
 pub(crate) use link::{

@@ -6,17 +6,19 @@
 //!
 //! SQLite's connections still come from sqlx's pool, because programs can share that.
 
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use doudou_context::overload::{Flow, Permit, Queue, Resource, harmless};
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
+use tokio::sync::{Mutex, Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
 
 use super::connection::Connection;
 use super::errors::closed;
-use super::link::{Link, Source};
+use super::link::{Cancel, Link, Source};
+use super::stock::{Idle, Stock};
 use crate::error::{Error, Result};
 use crate::options::Options;
 
@@ -24,7 +26,7 @@ use crate::options::Options;
 const SWEEP: Duration = Duration::from_secs(30);
 /// The time that opening a connection gets even if the limit for statements is shorter.
 const MIN_CONNECT: Duration = Duration::from_secs(2);
-/// The time after which a login gives way to a connection that becomes free.
+/// The time after which a readiness check no longer waits for the first logins.
 pub(super) const SLOW_LOGIN: Duration = Duration::from_secs(1);
 /// The most connections that are opened before they are needed.
 const MAX_WARM: u32 = 10;
@@ -44,65 +46,35 @@ fn share_of(size: u32) -> u32 {
 }
 
 pub(crate) struct Pool {
-    pub(crate) source: Box<dyn Source>,
+    pub(crate) source: Arc<dyn Source>,
+    /// Whether the database is a server, so that a connection costs a login.
+    pub(super) is_remote: bool,
     /// One permit per connection that may be in use.
-    permits: Semaphore,
+    permits: Arc<Queue>,
     /// One permit per connection that background work may use. It takes one of `permits` too.
     background: Arc<Semaphore>,
     /// The one permit to write, if writers take turns. They wait for it without a connection, so
     /// that the others remain for readers.
-    turn: Option<Arc<Semaphore>>,
+    pub(crate) turn: Option<Arc<Queue>>,
     size: u32,
     /// The longest wait for a connection.
     wait: Duration,
     /// The longest time of a statement.
     pub(super) timeout: Option<Duration>,
-    /// The most recently used connection is the last.
-    idle: Mutex<Vec<Idle>>,
-    /// The callers whose login is refused or slow, oldest first. It is locked after `idle`.
-    stalled: Mutex<VecDeque<oneshot::Sender<Idle>>>,
+    stock: Arc<Stock>,
+    /// A connection beyond the size, for cancellations and for the readiness of a full pool.
+    spare: Mutex<Option<Idle>>,
     warmed: OnceCell<()>,
     is_swept: AtomicBool,
     is_closed: AtomicBool,
 }
 
-struct Idle {
-    link: Box<dyn Link>,
-    since: Instant,
-    runtime: Handle,
-}
-
-impl Idle {
-    /// Returns the connection if it still works.
-    async fn revive(self, now: Instant) -> Option<Box<dyn Link>> {
-        let Self { mut link, since, .. } = self;
-        let idle = now.saturating_duration_since(since);
-        if !link.is_reusable(idle) {
-            link.close().await;
-            return None;
-        }
-        let works = match link.test(idle) {
-            Some(test) => test.await,
-            None => true,
-        };
-        works.then_some(link)
-    }
-}
-
 /// The right to hold one connection. Dropping it wakes the next waiting caller.
-pub(crate) struct Place(pub(super) Arc<Pool>, Extras);
-
-/// The further permits that the user of a connection holds.
-#[derive(Default)]
-struct Extras {
+pub(crate) struct Place {
+    pub(super) pool: Arc<Pool>,
+    _permit: Permit,
     _background: Option<OwnedSemaphorePermit>,
-    _turn: Option<OwnedSemaphorePermit>,
-}
-
-impl Drop for Place {
-    fn drop(&mut self) {
-        self.0.permits.add_permits(1);
-    }
+    _turn: Option<Arc<Permit>>,
 }
 
 impl Place {
@@ -116,18 +88,8 @@ impl Place {
             });
             return;
         }
-        if !self.0.is_swept.load(Ordering::Relaxed)
-            && !self.0.is_swept.swap(true, Ordering::Relaxed)
-        {
-            runtime.spawn(sweep_regularly(Arc::downgrade(&self.0)));
-        }
-        let mut free = Idle { link, since: Instant::now(), runtime };
-        let mut idle = self.0.idle();
-        while let Some(waiter) = self.0.stalled().pop_front() {
-            let Err(declined) = waiter.send(free) else { return };
-            free = declined;
-        }
-        idle.push(free);
+        self.pool.start_sweeping(&runtime);
+        self.pool.stock.offer(Idle::new(link, runtime));
     }
 }
 
@@ -136,38 +98,35 @@ async fn sweep_regularly(pool: Weak<Pool>) {
         tokio::time::sleep(SWEEP).await;
         let Some(pool) = pool.upgrade() else { return };
         pool.sweep();
+        pool.close_spare(SWEEP);
+        pool.source.forget_statements();
     }
 }
 
 impl Pool {
     pub(crate) fn new(source: Box<dyn Source>, size: u32, options: &Options) -> Arc<Self> {
+        let source = Arc::<dyn Source>::from(source);
         Arc::new(Self {
-            turn: source.queues_writers().then(|| Arc::new(Semaphore::new(1))),
+            turn: source.queues_writers().then(|| Queue::new(Resource::Writer, 1)),
+            is_remote: source.size().is_none(),
+            stock: Stock::new(Arc::clone(&source)),
             source,
-            permits: Semaphore::new(size as usize),
+            permits: Queue::new(Resource::Pool, size as usize),
             background: Arc::new(Semaphore::new(share_of(size) as usize)),
             size,
             wait: options.wait,
             timeout: options.timeout,
-            idle: Mutex::default(),
-            stalled: Mutex::default(),
+            spare: Mutex::default(),
             warmed: OnceCell::new(),
             is_swept: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
         })
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<Idle>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn stalled(&self) -> MutexGuard<'_, VecDeque<oneshot::Sender<Idle>>> {
-        self.stalled.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn place(self: &Arc<Self>, permit: SemaphorePermit<'_>) -> Place {
-        permit.forget();
-        Place(Arc::clone(self), Extras::default())
+    fn start_sweeping(self: &Arc<Self>, runtime: &Handle) {
+        if !self.is_swept.load(Ordering::Relaxed) && !self.is_swept.swap(true, Ordering::Relaxed) {
+            runtime.spawn(sweep_regularly(Arc::downgrade(self)));
+        }
     }
 
     /// Returns the number of connections that background work may use.
@@ -177,7 +136,7 @@ impl Pool {
 
     /// Returns whether several statements of one caller finish sooner at the same time.
     pub(crate) fn can_overlap(&self) -> bool {
-        self.source.size().is_none() && self.permits.available_permits() > 1
+        self.is_remote && self.permits.held() + 1 < self.size as usize
     }
 
     pub(crate) fn queues_writers(&self) -> bool {
@@ -197,7 +156,7 @@ impl Pool {
             return Ok(None);
         }
         let permit = Arc::clone(&self.background).acquire_owned();
-        let waited = Box::pin(tokio::time::timeout(self.wait, permit)).await;
+        let waited = Box::pin(timeout(self.wait, permit)).await;
         Ok(waited.map_err(|_| Error::PoolTimeout)?.ok())
     }
 
@@ -207,16 +166,32 @@ impl Pool {
         self: &Arc<Self>,
         start: Instant,
         writes: bool,
+        tenant: Option<&str>,
     ) -> Result<Connection> {
-        let mut extras = Extras { _background: self.admit().await?, _turn: None };
+        let _background = self.admit().await?;
+        let mut flow = if _background.is_some() { Flow::JOBS } else { Flow::current(tenant) };
+        let mut _turn = None;
         if let Some(turn) = self.turn.as_ref().filter(|_| writes) {
             let left = self.wait.saturating_sub(start.elapsed());
-            let waited = Box::pin(tokio::time::timeout(left, Arc::clone(turn).acquire_owned()));
-            extras._turn = waited.await.map_err(|_| Error::LockTimeout)?.ok();
+            _turn = Some(Arc::new(turn.acquire(flow, left).await.ok_or(Error::LockTimeout)?));
+            // All writers wait for this one.
+            flow = Flow::OTHER;
         }
-        let mut place = self.wait_for_place(self.wait).await?;
-        place.1 = extras;
-        self.occupy(place, start).await
+        let _permit = match self.permits.try_acquire(flow, start) {
+            Some(permit) => permit,
+            None => self.permits.wait(flow, self.wait).await.ok_or(Error::PoolTimeout)?,
+        };
+        self.occupy(Place { pool: Arc::clone(self), _permit, _background, _turn }, start).await
+    }
+
+    /// Like [`Self::acquire`], for a writer that has the turn.
+    pub(crate) async fn acquire_in_turn(
+        self: &Arc<Self>,
+        start: Instant,
+        turn: Arc<Permit>,
+    ) -> Result<Connection> {
+        let place = self.wait_for_place(self.wait).await?;
+        self.occupy(Place { _turn: Some(turn), ..place }, start).await
     }
 
     /// Returns whether the caller is background work.
@@ -226,94 +201,100 @@ impl Pool {
     }
 
     pub(crate) async fn wait_for_place(self: &Arc<Self>, limit: Duration) -> Result<Place> {
-        Ok(match self.permits.try_acquire() {
-            Ok(permit) => self.place(permit),
-            Err(_) => {
-                // Boxed, since this future would make that of every operation larger.
-                let waited = Box::pin(tokio::time::timeout(limit, self.permits.acquire())).await;
-                self.place(waited.map_err(|_| Error::PoolTimeout)?.map_err(|_| closed())?)
-            }
-        })
+        let _permit = self.permits.acquire(Flow::OTHER, limit).await.ok_or(Error::PoolTimeout)?;
+        Ok(Place { pool: Arc::clone(self), _permit, _background: None, _turn: None })
     }
 
     /// Returns the connection for a place, to a caller that has waited since `start`.
     pub(crate) async fn occupy(&self, place: Place, start: Instant) -> Result<Connection> {
-        loop {
-            let Some(idle) = self.idle().pop() else { break };
-            if let Some(link) = idle.revive(start).await {
-                return Ok(Connection::new(link, place));
-            }
-        }
-        let left = self.wait.saturating_sub(start.elapsed());
-        let limit = self.timeout.map_or(left, |timeout| left.min(timeout)).max(MIN_CONNECT);
-        Ok(Connection::new(Box::pin(self.connect(limit)).await?, place))
-    }
-
-    /// Opens a connection. If that stalls, it takes one that becomes free meanwhile.
-    async fn connect(&self, limit: Duration) -> Result<Box<dyn Link>> {
-        let stalled = Notify::new();
-        let freed = async {
-            stalled.notified().await;
-            loop {
-                if let Ok(idle) = self.next_free().await
-                    && let Some(link) = idle.revive(Instant::now()).await
-                {
-                    return link;
-                }
-            }
+        let link = match self.stock.try_take(start) {
+            Some(link) => link,
+            None => harmless(Box::pin(self.open(self.login_limit(start)))).await?,
         };
-        tokio::select! {
-            biased;
-            link = freed => Ok(link),
-            opened = self.source.connect(limit, &stalled) => opened,
-        }
+        Ok(Connection::new(link, place))
     }
 
-    fn next_free(&self) -> oneshot::Receiver<Idle> {
-        let (sender, receiver) = oneshot::channel();
-        let mut idle = self.idle();
-        if let Some(free) = idle.pop() {
-            let _ = sender.send(free);
-        } else {
-            let mut stalled = self.stalled();
-            stalled.retain(|waiter| !waiter.is_closed());
-            stalled.push_back(sender);
+    async fn open(&self, limit: Duration) -> Result<Box<dyn Link>> {
+        if self.is_remote {
+            return self.stock.take(limit).await;
         }
-        receiver
+        // The source's own pool keeps its connections, and needs the spent ones back.
+        self.stock.sweep();
+        self.source.connect(limit, &Notify::new()).await
+    }
+
+    fn login_limit(&self, start: Instant) -> Duration {
+        let left = self.wait.saturating_sub(start.elapsed());
+        self.timeout.map_or(left, |timeout| left.min(timeout)).max(MIN_CONNECT)
+    }
+
+    /// Takes the spare connection out of its slot, or opens it.
+    async fn take_spare(&self, slot: &mut Option<Idle>) -> Option<Box<dyn Link>> {
+        if let Some(idle) = slot.take()
+            && let Some(link) = idle.revive().await
+        {
+            return Some(link);
+        }
+        self.source.connect(MIN_CONNECT, &Notify::new()).await.ok()
+    }
+
+    /// Cancels a statement. Returns whether the server has confirmed the request.
+    pub(super) async fn cancel(&self, statement: &dyn Cancel) -> bool {
+        let mut slot = self.spare.lock().await;
+        let Some(mut link) = self.take_spare(&mut slot).await else { return false };
+        let is_confirmed = statement.cancel(&mut *link).await;
+        *slot = is_confirmed.then(|| Idle::new(link, Handle::current()));
+        is_confirmed
+    }
+
+    /// Checks the database without a place. Returns `None` if that needs a login, which fails.
+    pub(crate) async fn check_aside(self: Arc<Self>) -> Option<Result<()>> {
+        // A file is open as long as its connections are in use.
+        if !self.is_remote {
+            return Some(Ok(()));
+        }
+        self.start_sweeping(&Handle::current());
+        let mut slot = self.spare.lock().await;
+        let mut link = self.take_spare(&mut slot).await?;
+        let result = timeout(MIN_CONNECT, link.check()).await.ok()?;
+        *slot = (result.is_ok() && !self.is_closed()).then(|| Idle::new(link, Handle::current()));
+        Some(result.map_err(|failure| failure.error))
+    }
+
+    /// Closes the spare connection if it has been unused for `idle`.
+    pub(super) fn close_spare(&self, idle: Duration) {
+        if let Ok(mut slot) = self.spare.try_lock()
+            && let Some(spare) = slot.take_if(|spare| spare.since.elapsed() >= idle)
+        {
+            spare.discard();
+        }
     }
 
     /// Opens connections ahead of their use, once. Later calls wait for the first.
     pub(crate) async fn warm(self: Arc<Self>) {
-        if self.source.size().is_none() {
+        if self.is_remote {
+            self.start_sweeping(&Handle::current());
             self.warmed.get_or_init(|| self.fill()).await;
         }
     }
 
-    async fn fill(self: &Arc<Self>) {
+    async fn fill(&self) {
         let wanted = self.size.min(MAX_WARM) as usize;
         for _ in 0..wanted {
-            let Ok(permit) = self.permits.try_acquire() else { return };
-            let place = self.place(permit);
-            // The count includes this place.
-            if self.size().0 > wanted || self.is_closed() {
-                return;
-            }
             let start = Instant::now();
-            let stalled = Notify::new();
+            let stalled = Arc::new(Notify::new());
+            let missing = || wanted.saturating_sub(self.permits.held());
+            let login = self.stock.grow(missing, self.login_limit(start), Arc::clone(&stalled));
+            let Some(mut login) = login else { return };
             tokio::select! {
-                Ok(link) = self.source.connect(MIN_CONNECT, &stalled) => {
-                    place.release(link, Handle::current());
-                    continue;
-                }
+                biased;
                 () = stalled.notified() => {}
+                _ = &mut login => continue,
             }
-            if start.elapsed() >= SLOW_LOGIN {
-                return;
-            }
-            // The server may be full, and other processes need their first connection.
-            let spare = std::mem::take(&mut *self.idle());
-            for Idle { link, .. } in spare {
-                link.close().await;
+            if start.elapsed() < SLOW_LOGIN {
+                // The server may be full, and other processes need their first connection.
+                login.abort();
+                self.stock.close_idle().await;
             }
             return;
         }
@@ -321,23 +302,23 @@ impl Pool {
 
     /// Closes the idle connections that cannot be used again.
     pub(crate) fn sweep(&self) {
-        let is_spent = |idle: &mut Idle| !idle.link.is_reusable(idle.since.elapsed());
-        for Idle { link, runtime, .. } in self.idle().extract_if(.., is_spent) {
-            let runtime = Handle::try_current().unwrap_or(runtime);
-            let _entered = runtime.enter();
-            runtime.spawn(link.close());
-        }
+        self.stock.sweep();
     }
 
     /// Whether all connections are in use.
     pub(crate) fn is_full(&self) -> bool {
-        self.permits.available_permits() == 0
+        self.permits.held() == self.size as usize
+    }
+
+    /// Whether all connections are in use, apart from one that waiting callers may not have.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.is_full() || self.permits.has_waiters()
     }
 
     /// Returns the numbers of open and of idle connections.
     pub(crate) fn size(&self) -> (usize, usize) {
-        let idle = self.idle().len();
-        let own = || (idle + self.size as usize - self.permits.available_permits(), 0);
+        let idle = self.stock.idle();
+        let own = || (idle + self.permits.held(), 0);
         let (open, idle_in_source) = self.source.size().unwrap_or_else(own);
         (open, idle + idle_in_source)
     }
@@ -347,14 +328,18 @@ impl Pool {
         self.is_closed.store(true, Ordering::Relaxed);
         // The writers in the queue have no connection yet.
         if let Some(turn) = &self.turn {
-            drop(turn.acquire().await);
+            turn.drained().await;
         }
-        let _all = self.permits.acquire_many(self.size).await;
-        self.permits.close();
-        let idle = std::mem::take(&mut *self.idle());
-        for Idle { link, .. } in idle {
-            link.close().await;
-        }
+        self.permits.drained().await;
+        self.stock.end_logins();
+        self.close_spare(Duration::ZERO);
+        self.stock.close_idle().await;
         self.source.close().await;
+    }
+}
+
+impl Drop for Pool {
+    fn drop(&mut self) {
+        self.stock.end_logins();
     }
 }

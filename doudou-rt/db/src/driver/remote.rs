@@ -1,8 +1,9 @@
 //! The behaviour that all database servers share: logging in, failovers, and stopping a session.
 //!
-//! The session of a cancelled statement is killed by the connection that replaces it, so the pool
+//! The session of a dropped write is killed by the connection that replaces it, so the pool
 //! reserves no place for that.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -47,6 +48,9 @@ pub(crate) trait Server: Send + Sync + 'static {
 
     fn remote(&self) -> &Remote;
 
+    /// See [`Source::forget_statements`].
+    fn forget_statements(&self) {}
+
     /// See [`Source::search`].
     fn search(code: StoredCode<'_>) -> Option<Search>;
 
@@ -72,25 +76,16 @@ pub(crate) enum Kill {
 }
 
 /// Implements [`Link::canceller`].
-pub(crate) fn canceller<S: Server>(server: &Arc<S>, session: &S::Identity) -> Arc<dyn Cancel> {
-    Arc::new(Canceller { server: Arc::clone(server), session: session.clone() })
+pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
+    Arc::new(Canceller::<S>(session.clone()))
 }
 
-struct Canceller<S: Server> {
-    server: Arc<S>,
-    session: S::Identity,
-}
+struct Canceller<S: Server>(S::Identity);
 
 impl<S: Server> Cancel for Canceller<S> {
-    fn cancel(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async move {
-            let remote = self.server.remote();
-            let _turn = remote.stopping.lock().await;
-            let Ok(mut link) = self.server.log_in(remote.tenure()).await else { return false };
-            let existed = S::kill(&mut link, &self.session, Kill::Statement).await;
-            Box::new(link).close().await;
-            existed.unwrap_or(false)
-        })
+    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool> {
+        let link = (through as &mut dyn Any).downcast_mut().expect("a pool has one type of link");
+        Box::pin(async move { S::kill(link, &self.0, Kill::Statement).await.unwrap_or(false) })
     }
 }
 
@@ -254,6 +249,10 @@ impl<S: Server> Source for Arc<S> {
     #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         S::shares_reads(self)
+    }
+
+    fn forget_statements(&self) {
+        S::forget_statements(self);
     }
 
     fn size(&self) -> Option<(usize, usize)> {

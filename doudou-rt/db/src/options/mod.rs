@@ -77,6 +77,9 @@ pub struct Options {
     /// `DB_PIPELINE`: whether statements to PostgreSQL share round trips. It needs the feature
     /// `db-pipeline`. Default: `true` with that, unless the process has `DB_PIPELINE=false`.
     pub pipeline: bool,
+    /// `DB_SHARE_READS`: whether the reads of several requests share round trips of a pipeline while
+    /// the pool is busy. A slow read may then run twice, and reads aren't shed. Default: `false`.
+    pub share_reads: bool,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,
     /// `DB_SYNC`: `apply`, `check` or `off`. Default: `apply` in development, otherwise `check`.
@@ -126,6 +129,7 @@ impl Options {
             keepalives: false,
             pipeline: cfg!(feature = "pipeline")
                 && !matches!(pipeline(&|name| std::env::var(name).ok()), Ok(Some(false))),
+            share_reads: false,
             slow: Duration::from_secs(1),
             sync: if development { SyncMode::Apply } else { SyncMode::Check },
             is_sync_unset: false,
@@ -184,6 +188,7 @@ impl Options {
             timeout: number(get, "DB_TIMEOUT_MS")?.filter(|limit| *limit > 0).map(millis),
             keepalives: switch(get, "DB_KEEPALIVES")?,
             pipeline: pipeline(get)?.unwrap_or(base.pipeline),
+            share_reads: switch(get, "DB_SHARE_READS")?,
             slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
             sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
                 None => base.sync,

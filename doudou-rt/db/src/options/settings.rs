@@ -164,5 +164,12 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             "`true` or `false`",
             "whether statements to PostgreSQL share round trips",
         ),
+        setting(
+            "DB_SHARE_READS",
+            options.share_reads.to_string(),
+            "false",
+            "`true` or `false`",
+            "whether the reads of several requests share round trips while the pool is busy",
+        ),
     ]
 }

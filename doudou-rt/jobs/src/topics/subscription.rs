@@ -9,7 +9,7 @@ use std::time::Duration;
 use doudou_db::{Error, Result};
 use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use serde::Deserialize;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::context::Context;
 use crate::job::{Job, check_name};
@@ -18,6 +18,9 @@ use crate::store::{Due, New, Store, millis};
 
 /// The most events whose jobs are stored in one transaction.
 const BATCH: usize = 256;
+/// The time for which a batch waits for each further event, and for all of them. A response's body
+/// is read by another task, so even the events of a backlog are ready only one at a time.
+const LINGER: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
 /// The pause after a problem.
 const PAUSE: Duration = Duration::from_secs(2);
 /// The most bytes of a problem that are kept.
@@ -125,6 +128,23 @@ impl Batch {
     }
 }
 
+/// Returns the next batch, which is empty after `wait`, or `None` at the end of the stream.
+async fn receive<T>(
+    stream: &mut (impl Stream<Item = T> + Unpin),
+    wait: Duration,
+) -> Option<Vec<T>> {
+    let Ok(first) = timeout(wait, stream.next()).await else { return Some(Vec::new()) };
+    let start = Instant::now();
+    let mut batch = vec![first?];
+    while batch.len() < BATCH
+        && start.elapsed() < LINGER.1
+        && let Ok(Some(next)) = timeout(LINGER.0, stream.next()).await
+    {
+        batch.push(next);
+    }
+    Some(batch)
+}
+
 /// A subscription in one process.
 #[derive(Debug)]
 pub(crate) struct Follower {
@@ -208,12 +228,11 @@ impl Follower {
         mut last_event: String,
         mut goes_on: impl FnMut(&Batch) -> bool,
     ) -> Result<(), Halt> {
-        let mut batches = (self.subscription.open)(last_event.clone()).ready_chunks(BATCH);
+        let mut deliveries = (self.subscription.open)(last_event.clone()).fuse();
         let mut complete_at = None;
         loop {
             // An empty batch renews the lease.
-            let received =
-                timeout(self.lease / 3, batches.next()).await.unwrap_or(Some(Vec::new()));
+            let received = receive(&mut deliveries, self.lease / 3).await;
             let ended = || Error::Connection("the stream of events has ended".into());
             let mut batch = Batch { last_event: last_event.clone(), ..Batch::default() };
             let added =

@@ -13,6 +13,8 @@ use super::node::{Node, NodeId, PENALTY};
 
 /// Upper limit for the penalty from `Retry-After`.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(5);
+/// The latency that a shed request counts as, in nanoseconds. A quick refusal must attract no calls.
+const BUSY: u64 = 500_000_000;
 /// Consecutive failures that cause an ejection.
 const FAILURES_IN_A_ROW: u32 = 5;
 
@@ -28,6 +30,8 @@ pub(crate) enum Outcome {
     },
     /// The connection failed before anything was sent.
     Unreachable,
+    /// The node has shed the request. It gets fewer calls of the route, but isn't ejected.
+    Busy,
 }
 
 /// A picked node. The request counts as in flight until this is dropped.
@@ -94,6 +98,7 @@ impl<E: Environment> Pick<E> {
                 });
                 self.failed(PENALTY.max(retry_after), FAILURES_IN_A_ROW);
             }
+            Outcome::Busy => self.node.estimates[self.route].raise(BUSY, self.node.env.now()),
             // Eject immediately, since the next connection would fail too.
             Outcome::Unreachable => self.failed(PENALTY, 1),
         }

@@ -378,6 +378,10 @@ impl Request {
         template
     }
 
+    pub(super) fn http_method(&self) -> &Method {
+        &self.inner.method
+    }
+
     pub(super) fn options(&self) -> Options {
         self.inner.options
     }

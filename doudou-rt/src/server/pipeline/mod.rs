@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use doudou_context::overload::Ticket;
 use doudou_context::random;
 use doudou_context::recording::Recorder;
 use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
@@ -30,9 +31,10 @@ use crate::context::secrets::SecretNames;
 use crate::layer::Defaults;
 use crate::manage::{self, Manage};
 use crate::metrics::{Metrics, OpenConnection};
+use crate::overload::Entrance;
 use crate::path::RootPath;
-use crate::service::{Match, Router};
-use crate::{Config, Problem, Route};
+use crate::service::{BoxFuture, Match, Router};
+use crate::{Config, Problem, Response, Route};
 pub(super) use access::{ACCESS, Record};
 use headers::{PUBLIC, Present};
 
@@ -47,6 +49,8 @@ pub(super) struct Pipeline {
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
     recorder: Option<Arc<Recorder>>,
+    /// `None` without load shedding.
+    pub(super) entrance: Option<Arc<Entrance>>,
     secret_names: Arc<SecretNames>,
     /// Whether a route has a secret path parameter.
     has_secret_paths: bool,
@@ -145,6 +149,7 @@ impl Pipeline {
             trusted,
             logs,
             recorder: None,
+            entrance: None,
             secret_names,
             has_secret_paths,
             root: config.route_root_path.clone(),
@@ -164,6 +169,35 @@ impl Pipeline {
     /// Records the requests.
     pub(super) fn record_to(&mut self, recorder: Arc<Recorder>) {
         (self.recorder, self.needs_route) = (Some(recorder), true);
+    }
+
+    /// Turns load shedding on.
+    pub(super) fn shed_load(&mut self) {
+        self.entrance = Some(Entrance::new(self.services));
+        self.needs_route = true;
+    }
+
+    /// Returns the ticket of a request, and its work behind any load shedding.
+    #[inline(always)]
+    pub(super) fn admit(
+        &self,
+        route: Option<usize>,
+        has_layers: bool,
+        work: BoxFuture<Response>,
+    ) -> (Ticket, BoxFuture<Response>) {
+        match &self.entrance {
+            Some(entrance) => (Ticket::new(route, true), entrance.admit(route, has_layers, work)),
+            None => (Ticket::new(route, false), work),
+        }
+    }
+
+    /// Counts a request that has met an overload.
+    pub(super) fn observe_overload(&self, route: Option<usize>, ticket: Ticket) {
+        if let (Some(metrics), Some((resource, verdict))) = (&self.metrics, ticket.overload) {
+            let route = self.route(route).map(|route| (self.root.join(route.path), route.method));
+            let labels = route.as_ref().map(|(path, method)| [&**path, method]);
+            metrics.observe_overload(labels, resource, verdict);
+        }
     }
 
     /// Whether [`note_origin`](Self::note_origin) or [`routed`](Self::routed) has any work.

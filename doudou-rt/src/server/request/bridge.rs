@@ -8,6 +8,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use doudou_context::overload::Ticket;
 use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use http::request::Parts;
 use http::uri::PathAndQuery;
@@ -72,6 +73,7 @@ impl Bridge {
             arrival: Arrival::unobserved(),
             recording: None,
             special: None,
+            ticket: Ticket::NONE,
         };
         let body = Body::new(Incoming::new(body, steps.connection.clone(), None, None));
         let work = Box::pin(work(Self { steps: steps.clone(), head }, body));

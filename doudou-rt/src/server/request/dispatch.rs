@@ -7,6 +7,7 @@ use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
 
+use doudou_context::overload::Ticket;
 use http::request::Parts;
 use http_body::Body as _;
 
@@ -134,7 +135,8 @@ impl hyper::service::Service<Request> for Dispatcher {
             let body = Incoming::new(body, self.steps.connection.clone(), None, None);
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
-        let state = State { method, input, arrival, recording, special: None };
+        let (ticket, work) = pipeline.admit(arrival.route, false, work);
+        let state = State { method, input, arrival, recording, special: None, ticket };
         Exchange::new(work, InFlight::begin(self.steps.connection.clone()), state)
     }
 }
@@ -229,9 +231,15 @@ impl Steps {
         } else {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
         };
+        // A bridged request without a route may be a health check.
+        let (ticket, work) = if is_management || found.is_none() && B::HAS_RECEIVER {
+            (Ticket::NONE, work)
+        } else {
+            shared.pipeline.admit(arrival.route, !self.layers.is_empty(), work)
+        };
         let special = (refusal.is_some() || cors.is_some() || is_management)
             .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
-        Exchange::new(work, in_flight, State { method, input, arrival, recording, special })
+        Exchange::new(work, in_flight, State { method, input, arrival, recording, special, ticket })
     }
 
     /// Returns the head of a request, and its body with the server's limits.

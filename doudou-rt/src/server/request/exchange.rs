@@ -5,7 +5,9 @@ use std::mem;
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
+use doudou_context::overload::Ticket;
 use doudou_context::recording::{Outcome, Root};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::{Method, StatusCode, Version};
@@ -27,7 +29,7 @@ use crate::server::pipeline::{Arrival, Pipeline};
 use crate::server::stack::handler::after_panic;
 use crate::server::stack::refusal;
 use crate::service::BoxFuture;
-use crate::{Problem, Response};
+use crate::{Problem, Response, overload};
 
 /// The `x-request-id` header name. It is a static so that comparisons need no temporary value.
 static ID_NAME: HeaderName = X_REQUEST_ID;
@@ -47,6 +49,7 @@ pub(crate) struct State {
     pub(crate) arrival: Arrival,
     pub(crate) recording: Option<Root>,
     pub(crate) special: Option<Box<Special>>,
+    pub(crate) ticket: Ticket,
 }
 
 /// The facts about a request that is refused, subject to CORS, or meant for the management.
@@ -87,8 +90,16 @@ impl Future for Exchange {
         if state.input.has_failures() {
             state.log_failures(pipeline);
         }
+        if state.ticket.overload.is_some() {
+            state.meet_overload(&mut poll, pipeline);
+        }
 
         let Poll::Ready(response) = &mut poll else {
+            // A handler that awaits unknown work may be sending a mail or a payment.
+            let ticket = &mut state.ticket;
+            if ticket.sheds && !mem::take(&mut ticket.waits_harmlessly) && !state.method.is_safe() {
+                ticket.add_effect();
+            }
             return Poll::Pending;
         };
         let observers = state.finish(response, in_flight);
@@ -102,16 +113,35 @@ impl State {
         self.special.as_ref().is_some_and(|special| special.is_management)
     }
 
-    /// Exchanges the request's input, context and recording with those of the thread.
+    /// Exchanges the request's input, ticket, context and recording with those of the thread.
     #[inline(always)]
     fn swap(&mut self, has_context: bool) {
         self.input.swap();
+        self.ticket.swap();
         if has_context {
             self.arrival.current.swap();
         }
         if let Some(recording) = &mut self.recording {
             recording.swap();
         }
+    }
+
+    /// Does what the queues have asked for during a poll, and counts the request at its end.
+    #[cold]
+    fn meet_overload(&mut self, poll: &mut Poll<Response>, pipeline: &Pipeline) {
+        let Self { ticket, arrival, .. } = self;
+        if let pause @ 1.. = mem::take(&mut ticket.pause)
+            && let (Some(entrance), Some((resource, _))) = (&pipeline.entrance, ticket.overload)
+        {
+            entrance.pause(arrival.route, Duration::from_millis(pause.into()), resource);
+        }
+        if let Poll::Ready(response) = poll {
+            overload::mark_failure(ticket, response);
+        } else {
+            let Some(response) = overload::shed(ticket) else { return };
+            *poll = Poll::Ready(response);
+        }
+        pipeline.observe_overload(arrival.route, *ticket);
     }
 
     #[cold]

@@ -1,11 +1,12 @@
 //! Adapts the services to tower.
 
 use std::convert::Infallible;
-use std::future::ready;
+use std::future::{pending, ready};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use doudou_context::overload::Ticket;
 use http::Request;
 
 use super::fallback::Unrouted;
@@ -14,7 +15,7 @@ use crate::body::Incoming;
 use crate::context::input;
 use crate::server::panic::{Panic, catch_panic_now};
 use crate::service::{BoxFuture, Panicked, Router};
-use crate::{Body, Problem, Response};
+use crate::{Body, Problem, Response, overload};
 
 /// The innermost tower service. It creates the responses to panics and refused requests, so that
 /// they pass the layers.
@@ -56,8 +57,29 @@ impl Future for Answer {
     type Output = Result<Response, Infallible>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        catch_panic_now(|| self.0.as_mut().poll(context).map(Ok))
-            .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic))))
+        if Ticket::get().overload.is_some()
+            && let Some(response) = self.shed()
+        {
+            return Poll::Ready(Ok(response));
+        }
+        let mut poll = catch_panic_now(|| self.0.as_mut().poll(context).map(Ok))
+            .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic))));
+        if Ticket::get().overload.is_some() {
+            if let Poll::Ready(Ok(response)) = &mut poll {
+                Ticket::update(|ticket| overload::mark_failure(ticket, response));
+            } else if let Some(response) = self.shed() {
+                poll = Poll::Ready(Ok(response));
+            }
+        }
+        poll
+    }
+}
+
+impl Answer {
+    /// Drops the handler if its request is shed, and returns the response.
+    #[cold]
+    fn shed(&mut self) -> Option<Response> {
+        Ticket::update(overload::shed).inspect(|_| self.0 = Box::pin(pending()))
     }
 }
 

@@ -30,6 +30,7 @@ impl Process {
             .args(["--serve", name])
             .envs([
                 ("DATABASE_URL", url),
+                ("DB_SHARE_READS", "true"),
                 ("GDD_HOST", "127.0.0.1"),
                 ("GDD_PORT", &port.to_string()),
             ])

@@ -1,4 +1,4 @@
-//! Idempotency keys, stored calls and topics, on SQLite and on real servers.
+//! Idempotency keys, stored calls, topics and overload, on SQLite and on real servers.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 /// Defines tests that each run on an empty database of every kind.
@@ -25,6 +25,7 @@ mod callers;
 #[path = "../../../data/tests/data/counter.rs"]
 mod counter;
 mod keys;
+mod overload;
 #[path = "../../../tests/ddl/postgres_server.rs"]
 mod postgres_server;
 #[allow(dead_code, reason = "the data tests use the rest")]

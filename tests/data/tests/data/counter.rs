@@ -1,4 +1,4 @@
-//! Counts the round trips to a server, and compares them with the manual.
+//! Counts the logins and the round trips to a server, and compares the latter with the manual.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -17,6 +17,9 @@ pub(crate) struct Counter {
     /// Whether the pool under test is to use a pipeline.
     pipeline: bool,
     trips: Arc<AtomicU64>,
+    logins: Arc<AtomicU64>,
+    /// New connections wait while it is locked.
+    pub(crate) entrance: Arc<tokio::sync::Mutex<()>>,
 }
 
 async fn forward(mut client: TcpStream, target: String, trips: Arc<AtomicU64>) -> Option<()> {
@@ -45,10 +48,20 @@ impl Counter {
         let target = url.rsplit('@').next().unwrap().split('/').next().unwrap().to_owned();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = url.replace(&target, &listener.local_addr().unwrap().to_string());
-        let counter = Self { url, pipeline: true, trips: Arc::default() };
+        let counter = Self {
+            url,
+            pipeline: true,
+            trips: Arc::default(),
+            logins: Arc::default(),
+            entrance: Arc::default(),
+        };
+        let logins = Arc::clone(&counter.logins);
+        let entrance = Arc::clone(&counter.entrance);
         let trips = Arc::clone(&counter.trips);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
+                logins.fetch_add(1, Ordering::Relaxed);
+                drop(entrance.lock().await);
                 tokio::spawn(forward(client, target.clone(), Arc::clone(&trips)));
             }
         });
@@ -61,6 +74,11 @@ impl Counter {
         options.pool_size = 1;
         options.pipeline = self.pipeline;
         doudou_db::Db::connect_with(options).await.unwrap()
+    }
+
+    #[allow(dead_code, reason = "only the tests of the pool count logins")]
+    pub(crate) fn logins(&self) -> u64 {
+        self.logins.load(Ordering::Relaxed)
     }
 
     pub(crate) async fn during(&self, work: impl Future) -> u64 {

@@ -45,6 +45,7 @@ mod faults;
 mod foreign;
 mod handwritten;
 mod keepalives;
+mod kept;
 mod lent;
 mod lists;
 mod model;

@@ -66,7 +66,7 @@ impl State {
             self.buffer.copy_within(self.start..self.end, 0);
             self.end -= mem::take(&mut self.start);
         }
-        if self.end == self.buffer.len() {
+        if self.end == self.buffer.len() || self.buffer.len() < BUFFER {
             self.buffer.resize(BUFFER.max(self.end * 2), 0);
         } else if self.end == 0 && self.buffer.len() > BUFFER {
             self.buffer = vec![0; BUFFER];
@@ -198,11 +198,17 @@ impl Line {
             let mut state = lock(&self.state);
             loop {
                 match state.next_message()? {
-                    Some(message) if take(message)? => return Poll::Ready(Ok(())),
+                    Some(message) if take(message)? => break,
                     Some(_) => {}
                     None => ready!(state.poll_fill(context))?,
                 }
             }
+            // The connection may now be idle for a long time.
+            if state.buffer.len() > BUFFER {
+                state.buffer = state.buffer[state.start..state.end].to_vec();
+                state.end -= mem::take(&mut state.start);
+            }
+            Poll::Ready(Ok(()))
         })
         .await
     }
@@ -273,6 +279,21 @@ mod tests {
                 receive([&*sent.concat(), b"D\0\0\0\x09x"].concat(), piece).await;
             assert_eq!(received, sent);
             assert_eq!(error.kind(), ErrorKind::UnexpectedEof);
+        }
+    }
+
+    #[tokio::test]
+    async fn an_idle_line_keeps_no_large_buffer() {
+        let (socket, mut server) = tokio::io::duplex(16 * BUFFER);
+        let (local, _driver) = tokio::io::duplex(1);
+        let mut line = Line::new(Box::new(local), Box::new(socket));
+        line.send(&[]).await.unwrap();
+        let sent = [9 * BUFFER, 7].map(|size| [b"D", &*framed(&vec![9; size])].concat());
+        server.write_all(&sent.concat()).await.unwrap();
+        drop(server);
+        for expected in sent {
+            line.receive(|message| Ok(message == expected)).await.unwrap();
+            assert!(lock(&line.state).buffer.capacity() <= BUFFER);
         }
     }
 

@@ -29,6 +29,7 @@ pub(super) struct MySqlLink {
     server: Arc<Server>,
     variables: Variables,
     identity: Option<Identity>,
+    canceller: Option<Arc<dyn Cancel>>,
     pub(super) tenure: Tenure,
     prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
@@ -48,6 +49,7 @@ impl MySqlLink {
             inner,
             server,
             variables,
+            canceller: identity.as_ref().map(remote::canceller::<Server>),
             identity,
             tenure,
             prepared: Prepared::default(),
@@ -229,7 +231,7 @@ impl Link for MySqlLink {
     }
 
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {
-        Some(remote::canceller(&self.server, self.identity.as_ref()?))
+        self.canceller.clone()
     }
 
     fn may_commit(&self) -> bool {
@@ -266,6 +268,10 @@ impl Link for MySqlLink {
 
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>> {
         self.server.remote.test(&mut self.inner, idle)
+    }
+
+    fn shrink(&mut self) {
+        self.inner.shrink_buffers();
     }
 
     fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {

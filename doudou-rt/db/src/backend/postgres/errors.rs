@@ -28,6 +28,12 @@ fn is_changed(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::InvalidArgument(message) if message == CHANGED)
 }
 
+/// Returns whether the columns of a prepared statement have changed, and so perhaps those of others.
+pub(super) fn has_new_columns(error: &sqlx::Error) -> bool {
+    is_changed(error)
+        || of_server(error).is_some_and(|error| error.routine() == Some("RevalidateCachedQuery"))
+}
+
 fn of_server(error: &sqlx::Error) -> Option<&PgDatabaseError> {
     error.as_database_error()?.try_downcast_ref()
 }
@@ -58,7 +64,7 @@ pub(super) fn classify(
         _ if is_changed(&error) => Error::Schema(CHANGED.into()),
         (sqlx::Error::InvalidArgument(message), _) => Error::invalid(message),
         (cause, Some(error)) if refuses_transaction(cause) => Error::Unsupported(format!(
-            "{}; run it outside `Db::transaction`, and without arguments",
+            "{}; run it with `Db::execute`, outside `Db::transaction`, and without arguments or settings",
             error.message()
         )),
         _ => {

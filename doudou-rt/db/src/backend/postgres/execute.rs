@@ -95,6 +95,10 @@ impl PostgresLink {
     /// Returns the form of a statement that takes the request's arguments, and these encoded.
     async fn fit(&mut self, request: &Request) -> sqlx::Result<(Arc<Described>, Vec<u8>)> {
         let Request { text, values, fetch, .. } = request;
+        let epoch = self.server.epoch.load(Ordering::Relaxed);
+        if std::mem::replace(&mut self.epoch, epoch) != epoch && !self.statements.is_empty() {
+            self.statements.forget();
+        }
         // Their text doesn't decide their columns, and no rollback moves a cursor back.
         if request.shape.is_none() && request.starts_with(["FETCH", "EXECUTE"]) {
             self.statements.forget_one(text);

@@ -12,7 +12,7 @@ use super::forms::encode;
 use super::link::{PostgresLink, Request};
 use super::state::State;
 use crate::driver::errors::warn_once;
-use crate::driver::{Failure, Outcome, Script};
+use crate::driver::{Failure, Outcome, Script, Source as _};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Effect, Purpose, coerce, fill};
@@ -164,9 +164,14 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
         Some(None) => format!("(${})", at + 1),
         None => mark.to_owned(),
     });
+    // The end of a string with a backslash depends on a setting, unless dollars quote it.
+    let is_certain = |token: &Token<'_>| token.text.starts_with('$') || !token.text.contains('\\');
+    let is_one_block = || {
+        is_at(&tokens, 0, "DO") && tokens.iter().all(|token| !token.is(";") && is_certain(token))
+    };
     let request = Request {
         // The simple protocol would accept several statements, and answers in text.
-        is_simple: values.is_empty() && !fetch && !sql.contains(';'),
+        is_simple: values.is_empty() && !fetch && (!sql.contains(';') || is_one_block()),
         text: AssertSqlSafe(numbered).into_sql_str(),
         values,
         fetch,
@@ -186,6 +191,9 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
     };
     if is(0, "SAVEPOINT ROLLBACK") {
         link.cover_savepoint();
+    }
+    if !fetch && is(0, "ALTER") {
+        link.server.forget_statements();
     }
     Ok(outcome.of_script(&tokens))
 }

@@ -14,13 +14,14 @@
 use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, mem};
 
 use doudou_schema::postgres::connect::Line;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
-use sqlx::{PgConnection, SqlStr};
+use sqlx::{Connection as _, PgConnection, SqlStr};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -54,6 +55,10 @@ pub(super) struct PostgresLink {
     pub(super) is_pooled: bool,
     /// Behind a pooler, it is known only while a transaction is open.
     pub(super) identity: Option<Identity>,
+    /// The canceller of an identity that never changes.
+    canceller: Option<Arc<dyn Cancel>>,
+    /// The value of [`Server::epoch`] at which the statements were described.
+    pub(super) epoch: u64,
     /// Whether round trips ask for an unknown identity. That takes the transaction's snapshot.
     pub(super) wants_identity: bool,
     /// The statement that follows each `BEGIN` behind a pooler.
@@ -140,6 +145,8 @@ impl PostgresLink {
                 server.target.statement_cache_capacity,
                 server.target.wants_line,
             ),
+            epoch: server.epoch.load(Ordering::Relaxed),
+            canceller: identity.as_ref().map(remote::canceller::<Server>),
             server,
             tenure,
             is_pooled,
@@ -167,6 +174,9 @@ impl PostgresLink {
             Some("0A000") => self.statements.generation += 1,
             Some("26000") => self.statements.are_kept = false,
             _ => {}
+        }
+        if errors::has_new_columns(&error) {
+            self.server.forget_statements();
         }
         let failure = errors::classify(error, shape, &self.server.remote.builder);
         self.server.remote.note(&failure.error, &mut self.tenure);
@@ -435,7 +445,7 @@ impl Link for PostgresLink {
     }
 
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {
-        Some(remote::canceller(&self.server, self.identity.as_ref()?))
+        self.canceller.clone().or_else(|| self.identity.as_ref().map(remote::canceller::<Server>))
     }
 
     fn may_commit(&self) -> bool {
@@ -491,6 +501,10 @@ impl Link for PostgresLink {
 
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>> {
         self.server.remote.test(&mut self.inner, idle)
+    }
+
+    fn shrink(&mut self) {
+        self.inner.shrink_buffers();
     }
 
     fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {

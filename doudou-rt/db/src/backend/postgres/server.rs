@@ -3,7 +3,7 @@
 //! Each statement here is a single message without arguments, which is safe behind a pooler.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use doudou_schema::postgres::connect::{self, Opened, Outlook};
@@ -27,6 +27,9 @@ pub(super) struct Server {
     pub(super) target: connect::Options,
     /// The time for which an operation waits for a connection.
     pub(super) wait: Duration,
+    /// Changes when statements must be described anew. The server keeps the types of a statement's
+    /// parameters, so after a column has become `citext`, it would silently compare as before.
+    pub(super) epoch: AtomicU64,
     /// Whether the last login met a pooler.
     expects_pooler: AtomicBool,
     /// Whether the last login found that even a read needs a transaction.
@@ -79,7 +82,14 @@ impl Server {
         is_pooled: bool,
         wait: Duration,
     ) -> Self {
-        Self { remote, target, wait, expects_pooler: is_pooled.into(), has_prelude: false.into() }
+        Self {
+            remote,
+            target,
+            wait,
+            epoch: 0.into(),
+            expects_pooler: is_pooled.into(),
+            has_prelude: false.into(),
+        }
     }
 
     /// Opens a connection. Behind a pooler, the driver gives its statements no names.
@@ -114,6 +124,10 @@ impl remote::Server for Server {
 
     fn remote(&self) -> &Remote {
         &self.remote
+    }
+
+    fn forget_statements(&self) {
+        self.epoch.fetch_add(1, Ordering::Relaxed);
     }
 
     async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<PostgresLink, Refusal> {

@@ -25,7 +25,7 @@ impl Admin for SqliteAdmin {
         pool: &'a Arc<Pool>,
     ) -> BoxFuture<'a, Result<doudou_schema::Connection>> {
         Box::pin(async move {
-            let pooled = Box::new(pool.acquire(Instant::now(), false).await?);
+            let pooled = Box::new(pool.acquire(Instant::now(), false, None).await?);
             Ok(doudou_schema::Connection::Sqlite(sqlite::Connection::borrow(pooled)))
         })
     }

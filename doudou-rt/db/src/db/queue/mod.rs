@@ -1,8 +1,8 @@
 //! The queue of writes, on a database that has one write lock and flushes each commit.
 //!
-//! Writes that wait for the same turn form a group. A task runs them in one transaction, each as a
-//! statement or savepoint of its own, and answers after the commit. If the transaction is lost,
-//! no caller has had an answer yet, so each write is repeated alone.
+//! The write that gets the turn takes waiting ones along. A task runs them in one transaction, each
+//! as a statement or savepoint of its own, and answers after the commit. If the transaction is
+//! lost, no caller has had an answer yet, so each write is repeated alone.
 //!
 //! The task, and not a caller, has the turn, because a caller's future may be dropped or left
 //! unpolled while the others depend on it. A transaction's closure can't be repeated, so it takes
@@ -13,25 +13,67 @@
 
 mod write;
 
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::any::Any;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
+use doudou_context::overload::{Flow, Parcel, Permit};
 use futures_util::future::{BoxFuture, join_all};
-use tokio::sync::mpsc::{self, Receiver, Sender};
+use tokio::runtime::Handle;
 
 use self::write::{Answer, Work, Write};
-use super::handle::{Db, Shared};
+use super::handle::{Db, Shared, record_wait};
 use super::lease::Lease;
 use super::session::Session;
-use crate::driver::Access;
+use crate::driver::{Access, Connection};
 use crate::error::{Error, Result};
 
-/// The number of waiting writes, or of finished ones, from which a group takes no more.
+/// The most writes of a group.
 const GROUP: usize = 128;
+/// The time after which a group with a request takes no more writes, since all wait for its commit.
+const GROUP_TIME: Duration = Duration::from_millis(100);
 
-/// The entrance of the newest group.
-#[derive(Default)]
-pub(super) struct Queue(Mutex<Option<Sender<Write>>>);
+/// A write that waits for the turn.
+struct Queued {
+    write: Write,
+    access: Access,
+    is_request: bool,
+    shared: Arc<Shared>,
+    runtime: Handle,
+}
+
+impl Parcel for Queued {
+    fn start(self: Box<Self>, turn: Permit) {
+        self.runtime.clone().spawn(run_group(*self, Arc::new(turn)));
+    }
+
+    fn can_follow(&self) -> bool {
+        self.access == Access::Shared
+    }
+}
+
+/// The source of a group's further writes.
+struct Group {
+    turn: Arc<Permit>,
+    start: Instant,
+    has_request: bool,
+    /// One per further write. Dropping it wakes the caller.
+    receipts: Vec<Box<dyn Send>>,
+}
+
+impl Group {
+    fn next(&mut self) -> Option<Write> {
+        let is_late = self.has_request && self.start.elapsed() >= GROUP_TIME;
+        if is_late || self.receipts.len() + 1 >= GROUP {
+            return None;
+        }
+        let (parcel, receipt) = self.turn.pass_on()?;
+        let next: Queued = *(parcel as Box<dyn Any>).downcast().expect("all parcels are writes");
+        self.receipts.push(Box::new(receipt));
+        self.has_request |= next.is_request;
+        Some(next.write)
+    }
+}
 
 impl Db {
     /// Returns whether the writes on this handle wait in the queue.
@@ -66,70 +108,61 @@ impl Db {
         access: Access,
         work: Box<dyn Work>,
     ) -> Answer {
-        let _background = self.0.shared.pool.admit().await?;
+        let Shared { pool, options, .. } = &*self.0.shared;
+        let background = pool.admit().await?;
+        let flow = if background.is_some() { Flow::JOBS } else { Flow::current(self.tenant_id()) };
         let (write, answer) = Write::new(operation, self.0.view.clone(), work);
-        if access == Access::Shared {
-            join_group(&self.0.shared, write);
-        } else {
-            let shared = Arc::clone(&self.0.shared);
-            tokio::spawn(async move { run_alone(&shared, write, None).await });
+        let queued = Box::new(Queued {
+            write,
+            access,
+            is_request: flow.is_request(),
+            shared: Arc::clone(&self.0.shared),
+            runtime: Handle::current(),
+        });
+        let since = queued.write.since;
+        let turn = pool.turn.as_ref().expect("only a pool with turns queues its writes");
+        if turn.submit(flow, options.wait, queued).await {
+            return answer.await;
         }
-        answer.await
+        record_wait(since, false);
+        Err(Error::LockTimeout)
     }
 }
 
-/// Adds a write to the newest group, or starts one if that is full or closed.
-fn join_group(shared: &Arc<Shared>, mut write: Write) {
-    let mut newest = shared.queue.0.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(group) = &*newest {
-        let Err(refused) = group.try_send(write) else { return };
-        write = refused.into_inner();
-    }
-    let (entrance, waiting) = mpsc::channel(GROUP);
-    *newest = Some(entrance);
-    drop(newest);
-    tokio::spawn(run_group(Arc::clone(shared), write, waiting));
+async fn session(shared: &Shared, connection: Result<Connection>) -> Result<Session<'_>> {
+    shared.session(Lease::Pooled(connection?), "", 0).await
 }
 
-/// Waits for the turn, and then for a connection.
-async fn turn(shared: &Shared, since: Instant) -> Result<Session<'_>> {
-    shared.session(Lease::Pooled(shared.pool.acquire(since, true).await?), "", 0).await
-}
-
-async fn run_group(shared: Arc<Shared>, first: Write, mut waiting: Receiver<Write>) {
-    let (mut session, mut left) = (None, Vec::new());
-    match turn(&shared, first.since).await {
+async fn run_group(first: Queued, turn: Arc<Permit>) {
+    let Queued { write, access, is_request, shared, .. } = first;
+    let connection = shared.pool.acquire_in_turn(write.since, Arc::clone(&turn)).await;
+    match session(&shared, connection).await {
         // With deferred checks, one write could hide the violation of another.
-        Ok(session) if !waiting.is_empty() && !shared.pool.source.defers_checks() => {
-            left = run_together(session, first, &mut waiting).await;
+        Ok(session)
+            if access == Access::Shared
+                && shared.pool.turn.as_ref().is_some_and(|queue| queue.has_waiters())
+                && !shared.pool.source.defers_checks() =>
+        {
+            let start = Instant::now();
+            let group = Group { turn, start, has_request: is_request, receipts: Vec::new() };
+            let left = run_together(session, write, group).await;
+            join_all(left.into_iter().map(|write| run_alone(&shared, write))).await;
         }
-        own => {
-            session = Some(own);
-            left.push(first);
+        session => {
+            drop(turn);
+            write.finish(session).await;
         }
     }
-    waiting.close();
-    while let Some(write) = waiting.recv().await {
-        left.push(write);
-    }
-    join_all(left.into_iter().map(|write| run_alone(&shared, write, session.take()))).await;
 }
 
-/// Runs a write with a commit of its own. It waits for the turn unless it has done so already.
-async fn run_alone<'a>(shared: &'a Shared, write: Write, session: Option<Result<Session<'a>>>) {
-    let session = match session {
-        Some(session) => session,
-        None => turn(shared, write.since).await,
-    };
-    write.finish(session).await;
+/// Waits for another turn, and runs a write with a commit of its own.
+async fn run_alone(shared: &Shared, write: Write) {
+    let connection = shared.pool.acquire(write.since, true, None).await;
+    write.finish(session(shared, connection).await).await;
 }
 
 /// Runs writes in one transaction. Returns those that had no effect and must run alone.
-async fn run_together(
-    mut session: Session<'_>,
-    first: Write,
-    waiting: &mut Receiver<Write>,
-) -> Vec<Write> {
+async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) -> Vec<Write> {
     if session.begin().await.is_err() {
         return vec![first];
     }
@@ -147,15 +180,12 @@ async fn run_together(
             return tried.into_iter().map(|(write, _)| write.again()).collect();
         }
         tried.push((write, outcome));
-        if waiting.is_empty() || tried.len() >= GROUP {
-            waiting.close();
-        }
-        next = waiting.recv().await;
+        next = group.next();
     }
     let start = Instant::now();
     let committed = async { session.lease.connection()?.commit(0).await }.await;
     // A caller's next operation finds the turn and the connection free.
-    drop(session);
+    drop((session, group.turn));
     let mut left = Vec::new();
     for (mut write, outcome) in tried {
         write.record_commit(start, committed.is_ok());

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use doudou_calls_tests::dao::entry;
-use doudou_calls_tests::press::api::PressServer;
+use doudou_calls_tests::press::api::{PressClient, PressServer};
 use doudou_calls_tests::press::{App, ArchiveJobs, NOTES, Note, SUBSCRIPTION, archive};
 use doudou_rt::client::reqwest;
 use doudou_rt::db::Db;
@@ -157,4 +157,19 @@ async fn the_page_shows_lost_events_and_skips_them(db: Db) {
     assert_eq!(skip().await, 200);
     until("the next job", async || filed(&db).await.len() >= 3).await;
     assert_eq!(filed(&db).await, ["saved", "lost", "after the restore"]);
+}
+
+#[tokio::test]
+async fn a_remote_backlog_is_stored_in_batches() {
+    let url = &crate::postgres_server::servers()[0].url;
+    let db = Db::test_on(url, doudou_calls_tests::dao::TABLES).await;
+    publish(&db, 1, &["a"; 200]).await;
+    let address = serve(PressServer::new(App(db.clone()))).await;
+    let press = PressClient::new(&format!("http://{address}")).unwrap();
+    // No worker runs these jobs, so each row shows the transaction that stored it.
+    let remote = subscribe("remote", move |after| press.watch_all(after), ArchiveJobs::file);
+    TestWorker::new(remote.from_oldest(), &db).await.run_due().await;
+    let sql = "SELECT count(*), count(DISTINCT xmin::text) FROM doudou_jobs";
+    let (jobs, commits) = db.query::<(u32, u32)>(sql, ()).await.unwrap()[0];
+    assert!(jobs == 200 && commits <= 50, "{jobs} jobs in {commits} commits");
 }

@@ -64,6 +64,8 @@ async fn clients_of_a_pooler_run_only_their_own_statements() {
     assert_eq!(prepared.unwrap(), [0]);
     fails!(db.execute("SET search_path = other", ()), Error::Unsupported(_), "SET LOCAL");
     db.execute("VACUUM team", ()).await.unwrap();
+    db.execute("DO $$ BEGIN PERFORM 1; COMMIT; END $$", ()).await.unwrap();
+    db.execute("DO $$ BEGIN END $$; SELECT 1", ()).await.unwrap_err();
     let continued = db.transaction(async |db| {
         db.execute("SET LOCAL lock_timeout = '1min'", ()).await?;
         fails!(db.insert(named("Ada")), Error::Duplicate(user::unique::NAME_IDX));
@@ -117,4 +119,25 @@ async fn removing_a_test_database_lets_the_runtime_finish_a_login() {
         name
     });
     assert!(!observer.column("SELECT datname::text FROM pg_database").await.contains(&name));
+}
+
+#[tokio::test]
+async fn a_prepared_count_follows_a_new_column_type() {
+    let database = servers()[0].database("citext").await;
+    database.run("CREATE EXTENSION citext").await.unwrap();
+    let db = start(&database.url, &[]).await.unwrap();
+    db.insert(named("Ada")).await.unwrap();
+    let other = db.connection().await.unwrap();
+    let count = async || other.count(user::NAME.eq("ADA")).await.unwrap();
+    let alter = |ty| format!(r#"ALTER TABLE "user" ALTER name TYPE {ty}"#);
+    assert_eq!(count().await, 0);
+    db.execute(&alter("citext"), ()).await.unwrap();
+    assert_eq!(count().await, 1);
+    db.execute(&alter("text"), ()).await.unwrap();
+    assert_eq!(count().await, 0);
+    // A change by another process shows in a statement that returns the column.
+    names(&db).await;
+    database.run(&alter("citext")).await.unwrap();
+    names(&db).await;
+    assert_eq!(count().await, 1);
 }

@@ -13,8 +13,13 @@ use crate::postgres_server::{Database, servers};
 use crate::recording::recorded;
 use crate::start;
 
-const SMALL: &[(&str, &str)] =
-    &[("DB_POOL_SIZE", "2"), ("DB_PIPELINE", "true"), ("DB_SYNC", "off"), ("DB_WAIT_MS", "300000")];
+const SMALL: &[(&str, &str)] = &[
+    ("DB_POOL_SIZE", "2"),
+    ("DB_PIPELINE", "true"),
+    ("DB_SHARE_READS", "true"),
+    ("DB_SYNC", "off"),
+    ("DB_WAIT_MS", "300000"),
+];
 const FAILING: u32 = 98;
 const SLOW: u32 = 99;
 /// Only fast reads are shared, so a loaded machine may need many rounds.
@@ -155,7 +160,7 @@ async fn waiting_reads_time_out_and_keep_no_connection() {
     let database = servers()[0].database("waiting").await;
     database.run(TEAMS).await.unwrap();
     let db =
-        start(&database.url, &[&SMALL[..3], &[("DB_WAIT_MS", "2000")]].concat()).await.unwrap();
+        start(&database.url, &[&SMALL[..4], &[("DB_WAIT_MS", "2000")]].concat()).await.unwrap();
     let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
     join_all((1..=5).map(async |id| fails!(db.get::<Team>(id), Error::PoolTimeout))).await;
     drop(taken);
@@ -199,5 +204,19 @@ async fn tenants_in_one_round_trip_get_only_their_own_rows() {
             assert_eq!(Vec::from_iter(rows.iter().map(|row| row.org)), [org]);
         };
         until_shared(&counter, async || _ = join_all((1..=20).map(&read)).await).await;
+    }
+}
+
+#[tokio::test]
+async fn by_default_each_read_runs_once_in_a_round_trip_of_its_own() {
+    let database = servers()[0].database("unshared").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, &[&SMALL[..2], &SMALL[3..]].concat()).await.unwrap();
+    for _ in 0..20 {
+        let before = reads(&database).await;
+        let work = async { tokio::join!(read_many(&db), db.get::<Team>(FAILING)) };
+        assert!(counter.during(work).await >= 21);
+        assert_eq!(reads(&database).await - before, 21);
     }
 }

@@ -1,0 +1,13 @@
+//! Fair queues with load shedding, for the connection pool, SQLite's writer and the CPU.
+//!
+//! A queue sheds a request by marking its [`Ticket`]. The server then drops the handler and sends
+//! the 503. An error would not do, because a handler could ignore it and write afterwards.
+
+mod order;
+mod queue;
+#[cfg(test)]
+mod tests;
+mod ticket;
+
+pub use queue::{Parcel, Permit, Queue};
+pub use ticket::{Flow, Resource, Ticket, Verdict, harmless};

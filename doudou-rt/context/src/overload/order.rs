@@ -1,0 +1,418 @@
+//! Decides which waiter gets a permit, and which is shed. It has no clock and does no I/O.
+//!
+//! Each flow has a lane, and a free permit goes to the lane that holds the fewest. As in `CoDel`, a
+//! queue is overloaded only if it stays long. It must also still grow, which neither a burst nor a
+//! fixed number of patient callers makes it do. A lane that is overloaded keeps only its newest
+//! waiters. The others are shed, or else served last.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use super::ticket::Flow;
+
+/// The wait from which a lane of a growing queue is overloaded.
+const LONG: Duration = Duration::from_secs(1);
+/// The longest wait in an overloaded lane.
+const TARGET: Duration = Duration::from_millis(250);
+/// The longest wait of a request that can be shed.
+pub(super) const LONGEST: Duration = Duration::from_secs(5);
+/// The time for which a queue counts as growing, and from which holding a permit counts as slow.
+const INTERVAL: Duration = Duration::from_millis(500);
+/// The number of lanes from which further tenants share the lane of their method.
+const MAX_LANES: usize = 128;
+/// Once the queue has stopped growing, the overtaken waiters get one in this many permits.
+const LATE_SHARE: u64 = 4;
+/// The number of times that the time limit of an overtaken waiter starts again.
+const EXTENSIONS: u8 = 3;
+
+// The lists of a lane: work that has begun, new requests, and those that were overtaken.
+const STARTED: usize = 0;
+const FRESH: usize = 1;
+const LATE: usize = 2;
+
+/// A request for a permit.
+#[derive(Clone, Copy)]
+pub(super) struct Claim {
+    pub(super) flow: Flow,
+    /// Whether the work has begun, so that it precedes the new requests of its flow.
+    pub(super) is_started: bool,
+    pub(super) may_shed: bool,
+    pub(super) deadline: Option<Instant>,
+}
+
+/// The end of a wait.
+pub(super) enum Decision {
+    /// Holds the id of the permit.
+    Granted(u64),
+    Shed,
+    TimedOut,
+}
+
+struct Waiter<T> {
+    id: u64,
+    claim: Claim,
+    since: Instant,
+    /// The lane's number of grants at which it would be next in the order of arrival.
+    due: u64,
+    extensions: u8,
+    reply: T,
+}
+
+struct Lane<T> {
+    flow: Flow,
+    /// Each is sorted by id.
+    lists: [VecDeque<Waiter<T>>; 3],
+    grants: u64,
+    /// The time for which it has held permits, on the scale of [`Order::clock`].
+    used: Duration,
+    /// The time for which its method has lately held permits, beyond that of the other methods.
+    lead: Duration,
+    /// The moving average of the time for which it holds a permit.
+    hold: Duration,
+    created_at: Instant,
+    /// The last time that a new request got a permit.
+    admitted_at: Instant,
+    /// The last time that a wait was too long.
+    cut_at: Option<Instant>,
+}
+
+struct Hold {
+    id: u64,
+    flow: Flow,
+    since: Instant,
+}
+
+pub(super) struct Order<T> {
+    size: usize,
+    /// Whether the last permit is kept from flows that may hold it for long.
+    has_reserve: bool,
+    holds: Vec<Hold>,
+    /// Cleared when a permit finds no waiter.
+    lanes: Vec<Lane<T>>,
+    last_id: u64,
+    /// The time for which a lane with an equal share would have held permits.
+    clock: Duration,
+    /// The distance of the queue from its greatest length, if only permits shortened it.
+    slack: u64,
+    began_at: Option<Instant>,
+    grew_at: Option<Instant>,
+    /// The last time that a slow holder returned its permit.
+    slow_at: Option<Instant>,
+    /// The decisions that the waiters have yet to be told.
+    pub(super) decided: Vec<(T, Decision)>,
+}
+
+fn is_within(event: Option<Instant>, time: Duration, now: Instant) -> bool {
+    event.is_some_and(|event| now - event < time)
+}
+
+impl<T> Lane<T> {
+    fn len(&self) -> usize {
+        self.lists.iter().map(VecDeque::len).sum()
+    }
+
+    /// Returns the list whose first waiter is next.
+    fn next(&self, is_growing: bool, now: Instant) -> Option<usize> {
+        let order = if !is_growing && self.grants.is_multiple_of(LATE_SHARE) {
+            [LATE, STARTED, FRESH]
+        } else if now - self.admitted_at >= INTERVAL {
+            // Requests with very many statements must not keep all others out.
+            [FRESH, STARTED, LATE]
+        } else {
+            [STARTED, FRESH, LATE]
+        };
+        order.into_iter().find(|list| !self.lists[*list].is_empty())
+    }
+
+    /// Removes the oldest new request if it has waited too long, or would miss its deadline.
+    fn cut(&mut self, is_growing: bool, now: Instant) -> Option<Waiter<T>> {
+        let Waiter { claim, since, .. } = self.lists[FRESH].front()?;
+        let budget = claim.deadline.map_or(Duration::MAX, |deadline| deadline - *since);
+        let limit = match is_within(self.cut_at, LONG, now) {
+            true => TARGET.min(budget / 4),
+            false => LONG.min(budget / 2),
+        };
+        let waited = now - *since;
+        if is_growing && waited > limit {
+            self.cut_at = Some(now);
+        } else if waited + self.hold * 5 / 4 <= budget {
+            return None;
+        }
+        self.lists[FRESH].pop_front()
+    }
+}
+
+impl<T> Order<T> {
+    pub(super) fn new(size: usize, has_reserve: bool) -> Self {
+        Self {
+            size,
+            has_reserve,
+            holds: Vec::new(),
+            lanes: Vec::new(),
+            last_id: 0,
+            clock: Duration::ZERO,
+            slack: 0,
+            began_at: None,
+            grew_at: None,
+            slow_at: None,
+            decided: Vec::new(),
+        }
+    }
+
+    pub(super) fn held(&self) -> usize {
+        self.holds.len()
+    }
+
+    #[inline]
+    pub(super) fn has_waiters(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.len() > 0)
+    }
+
+    fn is_growing(&self, now: Instant) -> bool {
+        is_within(self.grew_at, INTERVAL, now) && !is_within(self.began_at, LONG, now)
+    }
+
+    /// Whether a flow may have a permit now. `waiting_since` is the start of its lane.
+    #[inline]
+    fn may_take(&self, flow: Flow, waiting_since: Instant, now: Instant) -> bool {
+        match self.size - self.holds.len() {
+            0 => false,
+            1 if self.has_reserve => self.may_take_last(flow, waiting_since, now),
+            _ => true,
+        }
+    }
+
+    /// A permit can't be taken back, so the last is for a flow that has none, or has proved quick.
+    fn may_take_last(&self, flow: Flow, waiting_since: Instant, now: Instant) -> bool {
+        let of_method = self.holds.iter().filter(|hold| hold.flow.method == flow.method);
+        let mut tenants = of_method.map(|hold| hold.flow.tenant);
+        // If one tenant has all permits of a method, the method isn't to blame.
+        let is_spread = tenants.next().is_some_and(|first| tenants.any(|other| other != first));
+        let is_related = |hold: &&Hold| {
+            hold.flow == flow
+                || is_spread && hold.flow.method == flow.method
+                || flow.tenant != 0 && hold.flow.tenant == flow.tenant
+        };
+        let is_proven = now - waiting_since >= INTERVAL && !is_within(self.slow_at, LONG, now);
+        let mut related = self.holds.iter().filter(is_related);
+        flow == Flow::OTHER || related.all(|hold| is_proven && now - hold.since < INTERVAL)
+    }
+
+    /// Returns the id of a permit, if the flow need not wait.
+    #[inline]
+    pub(super) fn try_take(&mut self, flow: Flow, now: Instant) -> Option<u64> {
+        self.may_take(flow, now, now).then(|| {
+            self.last_id += 1;
+            self.holds.push(Hold { id: self.last_id, flow, since: now });
+            self.last_id
+        })
+    }
+
+    /// Returns the position of a flow's lane, which it creates if necessary.
+    fn lane(&mut self, flow: Flow, now: Instant) -> usize {
+        if let Some(at) = self.lanes.iter().position(|lane| lane.flow == flow) {
+            return at;
+        }
+        if self.lanes.len() >= MAX_LANES {
+            self.lanes.retain(|lane| lane.len() > 0);
+        }
+        if self.lanes.len() >= MAX_LANES && flow.tenant != 0 {
+            return self.lane(Flow { tenant: 0, ..flow }, now);
+        }
+        let sibling = self.lanes.iter().find(|lane| lane.flow.method == flow.method);
+        let lead = sibling.map_or(Duration::ZERO, |lane| lane.lead);
+        self.lanes.push(Lane {
+            flow,
+            lists: Default::default(),
+            grants: 0,
+            used: self.clock,
+            lead,
+            hold: Duration::ZERO,
+            created_at: now,
+            admitted_at: now,
+            cut_at: None,
+        });
+        self.lanes.len() - 1
+    }
+
+    /// Adds a waiter, and returns its id. In an overloaded lane, it also returns the time for which
+    /// the method should begin no request, because too many wait that can no longer be shed.
+    pub(super) fn join(&mut self, claim: Claim, reply: T, now: Instant) -> (u64, Option<Duration>) {
+        let is_long = now - *self.began_at.get_or_insert(now) >= LONG;
+        match self.slack.checked_sub(1) {
+            Some(slack) => self.slack = slack,
+            None => self.grew_at = Some(now),
+        }
+        self.last_id += 1;
+        let id = self.last_id;
+        let at = self.lane(claim.flow, now);
+        let lane = &mut self.lanes[at];
+        if lane.len() == 0 {
+            lane.used = lane.used.max(self.clock);
+        }
+        let due = lane.grants + lane.len() as u64;
+        let waiter = Waiter { id, claim, since: now, due, extensions: 0, reply };
+        lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
+        let is_cut = is_within(lane.cut_at, LONG, now);
+        let backlog = if claim.is_started { self.backlog(claim.flow) } else { Duration::ZERO };
+        let is_behind = backlog > if is_long { INTERVAL } else { LONGEST };
+        self.dispatch(now);
+        let pause = if is_behind { LONGEST.min(backlog - INTERVAL) } else { Duration::ZERO };
+        (id, (is_cut || is_behind).then_some(pause))
+    }
+
+    /// Estimates the time until the started work of a flow's method has its permits.
+    fn backlog(&self, Flow { method, .. }: Flow) -> Duration {
+        let lanes = self.lanes.iter().filter(|lane| lane.flow.method == method);
+        let work: Duration = lanes.map(|lane| lane.hold * lane.lists[STARTED].len() as u32).sum();
+        work / self.holds.iter().filter(|hold| hold.flow.method == method).count().max(1) as u32
+    }
+
+    /// Returns a permit. `cost` replaces the time for which it was held. Only a queue with waiters
+    /// reads the clock.
+    #[inline]
+    pub(super) fn release(&mut self, id: u64, cost: Option<Duration>, now: impl Fn() -> Instant) {
+        let Some(at) = self.holds.iter().position(|hold| hold.id == id) else { return };
+        let hold = self.holds.swap_remove(at);
+        if self.has_waiters() {
+            let now = now();
+            self.charge(hold.flow, cost.unwrap_or(now - hold.since), now);
+            self.dispatch(now);
+        } else if self.began_at.take().is_some() {
+            self.lanes.clear();
+            self.slack = 0;
+        }
+    }
+
+    fn charge(&mut self, flow: Flow, time: Duration, now: Instant) {
+        self.clock += time / self.lanes.iter().filter(|lane| lane.len() > 0).count().max(1) as u32;
+        if time >= INTERVAL {
+            self.slow_at = Some(now);
+        }
+        for lane in &mut self.lanes {
+            let is_own = lane.flow.method == flow.method;
+            lane.lead =
+                if is_own { LONG.min(lane.lead + time) } else { lane.lead.saturating_sub(time) };
+        }
+        if let Some(lane) = self.lanes.iter_mut().find(|lane| lane.flow == flow) {
+            lane.used = (lane.used + time).min(self.clock + LONG);
+            // One long transaction says little about the next ones.
+            lane.hold = (lane.hold * 3 + time.min(lane.hold * 4 + TARGET)) / 4;
+        }
+    }
+
+    /// Passes a permit on to the next waiter that `fits`, without ending it.
+    pub(super) fn pass_on(&mut self, id: u64, fits: fn(&T) -> bool, now: Instant) -> Option<T> {
+        let at = self.holds.iter().position(|hold| hold.id == id)?;
+        self.dispatch(now);
+        let next = self.choose(|_, waiter| fits(&waiter.reply), now)?;
+        let Hold { flow, since, .. } = self.holds[at];
+        self.charge(flow, now - since, now);
+        self.holds[at] = Hold { id, flow: self.lanes[next.0].flow, since: now };
+        Some(self.serve(next, now)?.reply)
+    }
+
+    /// Cuts the overloaded lanes, and hands out the free permits.
+    fn dispatch(&mut self, now: Instant) {
+        let is_growing = self.is_growing(now);
+        for lane in &mut self.lanes {
+            while let Some(waiter) = lane.cut(is_growing, now) {
+                if waiter.claim.may_shed {
+                    self.decided.push((waiter.reply, Decision::Shed));
+                } else {
+                    lane.lists[LATE].push_back(waiter);
+                }
+            }
+        }
+        while self.holds.len() < self.size
+            && let Some(next) =
+                self.choose(|lane, _| self.may_take(lane.flow, lane.created_at, now), now)
+            && let Some(waiter) = self.serve(next, now)
+        {
+            self.grant(self.lanes[next.0].flow, waiter, now);
+        }
+    }
+
+    fn grant(&mut self, flow: Flow, Waiter { id, reply, .. }: Waiter<T>, now: Instant) {
+        self.holds.push(Hold { id, flow, since: now });
+        self.decided.push((reply, Decision::Granted(id)));
+    }
+
+    /// Returns the lane and the list of the next waiter.
+    fn choose(
+        &self,
+        is_eligible: impl Fn(&Lane<T>, &Waiter<T>) -> bool,
+        now: Instant,
+    ) -> Option<(usize, usize)> {
+        let is_growing = self.is_growing(now);
+        let heads = self.lanes.iter().enumerate().filter_map(|(at, lane)| {
+            let list = lane.next(is_growing, now)?;
+            is_eligible(lane, &lane.lists[list][0]).then_some((at, list))
+        });
+        let rank = |&(at, list): &(usize, usize)| {
+            let Lane { flow, lead, used, .. } = &self.lanes[at];
+            let shares = self.holds.iter().map(|hold| {
+                usize::from(hold.flow.method == flow.method)
+                    + usize::from(flow.tenant != 0 && hold.flow.tenant == flow.tenant)
+            });
+            (is_growing && list == LATE, shares.sum::<usize>(), *lead, *used)
+        };
+        heads.min_by_key(rank)
+    }
+
+    fn serve(&mut self, (at, list): (usize, usize), now: Instant) -> Option<Waiter<T>> {
+        let lane = &mut self.lanes[at];
+        lane.grants += 1;
+        if list == FRESH {
+            lane.admitted_at = now;
+        }
+        // The backlog of one surge must not hide the growth of the next.
+        self.slack = if list == LATE && lane.lists[FRESH].is_empty() { 0 } else { self.slack + 1 };
+        lane.lists[list].pop_front()
+    }
+
+    /// Returns the lane, the list and the position of a waiter.
+    fn find(&self, id: u64) -> Option<(usize, usize, usize)> {
+        self.lanes.iter().enumerate().find_map(|(at, lane)| {
+            lane.lists.iter().enumerate().find_map(|(list, waiters)| {
+                Some((at, list, waiters.binary_search_by_key(&id, |waiter| waiter.id).ok()?))
+            })
+        })
+    }
+
+    /// Removes a waiter whose caller has given up.
+    pub(super) fn leave(&mut self, id: u64, now: Instant) -> Option<T> {
+        let (at, list, position) = self.find(id)?;
+        let waiter = self.lanes[at].lists[list].remove(position)?;
+        if now - waiter.since > TARGET && self.is_growing(now) {
+            self.lanes[at].cut_at = Some(now);
+        }
+        Some(waiter.reply)
+    }
+
+    /// Decides about a waiter whose time is up. Returns whether its time starts again, which keeps
+    /// the order from failing a request that would have been served in the order of arrival.
+    pub(super) fn expire(&mut self, id: u64, now: Instant) -> bool {
+        let Some((at, list, position)) = self.find(id) else { return false };
+        let lane = &mut self.lanes[at];
+        let waiter = &mut lane.lists[list][position];
+        if !waiter.claim.may_shed && lane.grants > waiter.due && waiter.extensions < EXTENSIONS {
+            waiter.due = lane.grants;
+            waiter.extensions += 1;
+            return true;
+        }
+        let Some(waiter) = lane.lists[list].remove(position) else { return false };
+        if waiter.claim.may_shed {
+            if now - waiter.since >= LONGEST {
+                lane.cut_at = Some(now);
+                self.grew_at = Some(now);
+            }
+            self.decided.push((waiter.reply, Decision::Shed));
+        } else if self.holds.len() < self.size {
+            self.grant(waiter.claim.flow, waiter, now);
+        } else {
+            self.decided.push((waiter.reply, Decision::TimedOut));
+        }
+        false
+    }
+}

@@ -1,0 +1,238 @@
+//! A semaphore whose waiters are served as [`Order`] decides.
+
+use std::any::Any;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use std::{fmt, mem};
+
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+use super::order::{Claim, Decision, LONGEST, Order};
+use super::ticket::{Flow, Resource, Ticket, Verdict, harmless};
+use crate::current::Current;
+
+/// The size from which a pool keeps its last connection from slow flows.
+const RESERVING: usize = 4;
+
+/// Work with a side effect that starts without its caller, whose future may be left unpolled.
+pub trait Parcel: Any + Send {
+    /// Starts the work. It must not block.
+    fn start(self: Box<Self>, permit: Permit);
+
+    /// Whether [`Permit::pass_on`] may return it.
+    fn can_follow(&self) -> bool;
+}
+
+struct Reply {
+    /// Dropped without a message if the parcel has started.
+    sender: oneshot::Sender<Message>,
+    parcel: Option<Box<dyn Parcel>>,
+}
+
+enum Message {
+    Granted(Permit),
+    Shed(Option<Box<dyn Parcel>>),
+    TimedOut,
+}
+
+/// The permits to use a resource, and the work that waits for one.
+pub struct Queue {
+    resource: Resource,
+    order: Mutex<Order<Reply>>,
+}
+
+/// The right to use the resource, until it is dropped.
+#[derive(Debug)]
+pub struct Permit {
+    queue: Arc<Queue>,
+    id: u64,
+}
+
+/// Removes a waiter whose future is dropped.
+struct Waiting<'a>(&'a Queue, u64);
+
+impl Queue {
+    /// Creates a queue with `size` permits.
+    pub fn new(resource: Resource, size: usize) -> Arc<Self> {
+        let has_reserve = resource == Resource::Pool && size >= RESERVING;
+        Arc::new(Self { resource, order: Mutex::new(Order::new(size, has_reserve)) })
+    }
+
+    #[inline]
+    fn order(&self) -> MutexGuard<'_, Order<Reply>> {
+        self.order.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the number of permits in use.
+    pub fn held(&self) -> usize {
+        self.order().held()
+    }
+
+    /// Whether any work waits for a permit.
+    pub fn has_waiters(&self) -> bool {
+        self.order().has_waiters()
+    }
+
+    /// Waits until no permit is in use. It polls, so that returning a permit has nothing to notify.
+    pub async fn drained(&self) {
+        while self.held() > 0 {
+            sleep(Duration::from_millis(2)).await;
+        }
+    }
+
+    /// Changes the order, and tells the waiters its decisions outside the lock.
+    #[inline]
+    fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut Order<Reply>) -> T) -> T {
+        let mut order = self.order();
+        let result = change(&mut order);
+        if !order.decided.is_empty() {
+            let decided = mem::take(&mut order.decided);
+            drop(order);
+            decided.into_iter().for_each(|(reply, decision)| self.tell(reply, &decision));
+        }
+        result
+    }
+
+    fn tell(self: &Arc<Self>, Reply { sender, parcel }: Reply, decision: &Decision) {
+        let permit = |id| Permit { queue: Arc::clone(self), id };
+        let _ = sender.send(match (decision, parcel) {
+            (Decision::Granted(id), Some(parcel)) => return parcel.start(permit(*id)),
+            (Decision::Granted(id), None) => Message::Granted(permit(*id)),
+            (Decision::Shed, parcel) => Message::Shed(parcel),
+            (Decision::TimedOut, _) => Message::TimedOut,
+        });
+    }
+
+    /// Returns a permit if the flow need not wait.
+    #[inline]
+    pub fn try_acquire(self: &Arc<Self>, flow: Flow, now: Instant) -> Option<Permit> {
+        let id = self.order().try_take(flow, now)?;
+        Ticket::update(|ticket| ticket.admitted |= flow.stage(self.resource));
+        Some(Permit { queue: Arc::clone(self), id })
+    }
+
+    /// Waits for a permit, or returns `None` after `limit`. The request may be shed meanwhile.
+    pub async fn acquire(self: &Arc<Self>, flow: Flow, limit: Duration) -> Option<Permit> {
+        match self.try_acquire(flow, Instant::now()) {
+            None => self.wait(flow, limit).await,
+            permit => permit,
+        }
+    }
+
+    /// Like [`acquire`](Self::acquire), after [`try_acquire`](Self::try_acquire) has failed.
+    pub async fn wait(self: &Arc<Self>, flow: Flow, limit: Duration) -> Option<Permit> {
+        // Boxed, since this future would make that of every operation larger.
+        match harmless(Box::pin(self.stand(flow, limit, None))).await {
+            Some(Message::Granted(permit)) => Some(permit),
+            _ => None,
+        }
+    }
+
+    /// Like [`acquire`](Self::acquire), for a parcel. Returns whether it has started.
+    pub async fn submit(
+        self: &Arc<Self>,
+        flow: Flow,
+        limit: Duration,
+        parcel: Box<dyn Parcel>,
+    ) -> bool {
+        let Some(permit) = self.try_acquire(flow, Instant::now()) else {
+            return harmless(Box::pin(self.stand(flow, limit, Some(parcel)))).await.is_none();
+        };
+        Ticket::update(Ticket::add_effect);
+        parcel.start(permit);
+        true
+    }
+
+    /// Stands in the queue until the wait ends in another way than by shedding.
+    async fn stand(
+        self: &Arc<Self>,
+        flow: Flow,
+        limit: Duration,
+        mut parcel: Option<Box<dyn Parcel>>,
+    ) -> Option<Message> {
+        let stage = flow.stage(self.resource);
+        let has_started = || {
+            let ticket = Ticket::get();
+            !flow.is_request() || ticket.has_effect() || ticket.admitted & stage != 0
+        };
+        let report = |verdict| Ticket::update(|own| own.overload = Some((self.resource, verdict)));
+        loop {
+            let now = Instant::now();
+            let is_started = has_started();
+            let may_shed = Ticket::get().sheds && !is_started;
+            let deadline = Current::own_deadline();
+            let left = deadline.map_or(LONGEST, |deadline| LONGEST.min(deadline - now));
+            let limit = if may_shed { limit.min(left) } else { limit };
+            if parcel.is_some() {
+                Ticket::update(Ticket::add_effect);
+            }
+            let (sender, mut receiver) = oneshot::channel();
+            let claim = Claim { flow, is_started, may_shed, deadline };
+            let (id, pause) = self.change(|order| order.join(claim, Reply { sender, parcel }, now));
+            let waiting = Waiting(self, id);
+            if let Some(pause) = pause.filter(|_| flow.is_request()) {
+                report(Verdict::Delayed);
+                Ticket::update(|ticket| ticket.pause = pause.as_millis() as u16);
+            }
+            let message = loop {
+                match timeout(limit, &mut receiver).await {
+                    Ok(message) => break message,
+                    Err(_) if self.change(|order| order.expire(id, Instant::now())) => {}
+                    Err(_) => break (&mut receiver).await,
+                }
+            };
+            mem::forget(waiting);
+            let Ok(Message::Shed(returned)) = message else {
+                Ticket::update(|ticket| ticket.admitted |= stage);
+                return message.ok();
+            };
+            parcel = returned;
+            if parcel.is_some() {
+                Ticket::update(Ticket::remove_effect);
+            }
+            // The server drops this future, unless another branch of the handler has begun its work.
+            if !has_started() {
+                report(Verdict::Refused);
+                tokio::task::yield_now().await;
+                report(Verdict::Delayed);
+            }
+            Ticket::update(|ticket| ticket.admitted |= stage);
+        }
+    }
+}
+
+impl Permit {
+    /// Takes the next parcel that can run under this permit too. Its [`Queue::submit`] returns when
+    /// the second value is dropped, so that its caller needs only one wakeup.
+    pub fn pass_on(&self) -> Option<(Box<dyn Parcel>, impl Send + use<>)> {
+        let fits = |reply: &Reply| reply.parcel.as_ref().is_some_and(|parcel| parcel.can_follow());
+        let reply = self.queue.change(|order| order.pass_on(self.id, fits, Instant::now()))?;
+        Some((reply.parcel?, reply.sender))
+    }
+
+    /// Returns the permit as if it had been held for `cost`.
+    pub fn release_as(self, cost: Duration) {
+        self.queue.change(|order| order.release(self.id, Some(cost), Instant::now));
+    }
+}
+
+impl Drop for Permit {
+    #[inline]
+    fn drop(&mut self) {
+        self.queue.change(|order| order.release(self.id, None, Instant::now));
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        // A parcel is dropped outside the lock.
+        let _reply = self.0.order().leave(self.1, Instant::now());
+    }
+}
+
+impl fmt::Debug for Queue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Queue").field(&self.resource).finish()
+    }
+}

@@ -1,0 +1,214 @@
+//! Simulates the order of service in virtual time, with seeded random arrivals.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use super::order::{Claim, Decision, LONGEST, Order};
+use super::ticket::Flow;
+
+/// The default of `DB_WAIT_MS`. All times here are in milliseconds.
+const WAIT: u64 = 30_000;
+const SURGE: Range<u64> = 0..15_000;
+
+#[derive(Clone)]
+struct Request {
+    flow: Flow,
+    arrival: u64,
+    /// The time of each statement.
+    statements: &'static [u64],
+    timeout: Option<u64>,
+    has_effect: bool,
+    /// The number of times that the caller sends it again after a response.
+    repeats: u32,
+    done: usize,
+    /// The time until the response, and whether that was a success.
+    end: Option<(u64, bool)>,
+}
+
+/// Returns `count` requests that arrive at random times.
+fn arrivals(method: u32, count: u64, time: Range<u64>, statements: &'static [u64]) -> Vec<Request> {
+    let mut seed = u64::from(method) + count;
+    Vec::from_iter((0..count).map(|_| {
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        Request {
+            flow: Flow { method, tenant: 0 },
+            arrival: time.start + (seed >> 33) % (time.end - time.start),
+            statements,
+            timeout: None,
+            has_effect: false,
+            repeats: 0,
+            done: 0,
+            end: None,
+        }
+    }))
+}
+
+fn with(mut requests: Vec<Request>, change: impl Fn(&mut Request)) -> Vec<Request> {
+    requests.iter_mut().for_each(change);
+    requests
+}
+
+enum Event {
+    Ask,
+    Release(u64),
+    Expire(u64),
+}
+
+/// Runs the groups of requests together, and returns them with their results.
+fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [Vec<Request>; N] {
+    let start = Instant::now();
+    let instant = |time| start + Duration::from_millis(time);
+    let mut order = Order::new(size, size >= 4);
+    let mut requests = groups.concat();
+    let mut events = BTreeMap::<u64, Vec<(usize, Event)>>::new();
+    let mut paused = BTreeMap::new();
+    for (at, request) in requests.iter().enumerate() {
+        events.entry(request.arrival).or_default().push((at, Event::Ask));
+    }
+    while let Some((time, due)) = events.pop_first() {
+        let now = instant(time);
+        let mut plan = |delay, at, event| events.entry(time + delay).or_default().push((at, event));
+        for (at, event) in due {
+            let request = &mut requests[at];
+            let flow = request.flow;
+            match event {
+                Event::Ask if request.done == 0 && paused.get(&flow.method) > Some(&now) => {
+                    request.end = Some((0, false));
+                }
+                Event::Ask if let Some(id) = order.try_take(flow, now) => {
+                    plan(request.statements[request.done], at, Event::Release(id));
+                }
+                Event::Ask => {
+                    let is_started = request.done > 0 || request.has_effect;
+                    let may_shed = sheds && !is_started;
+                    let deadline = request.timeout.map(|time| instant(request.arrival + time));
+                    let (id, pause) =
+                        order.join(Claim { flow, is_started, may_shed, deadline }, at, now);
+                    paused.extend(pause.filter(|_| sheds).map(|pause| (flow.method, now + pause)));
+                    let limit = if may_shed { LONGEST.as_millis() as u64 } else { WAIT };
+                    plan(limit, at, Event::Expire(id));
+                }
+                Event::Expire(id) if order.expire(id, now) => plan(WAIT, at, Event::Expire(id)),
+                Event::Expire(_) => {}
+                Event::Release(id) => {
+                    order.release(id, None, || now);
+                    request.done += 1;
+                    if request.done == request.statements.len() {
+                        request.end = request.end.max(Some((time - request.arrival, true)));
+                        let Some(repeats) = request.repeats.checked_sub(1) else { continue };
+                        *request = Request { repeats, arrival: time, done: 0, ..*request };
+                    }
+                    plan(0, at, Event::Ask);
+                }
+            }
+            assert!(order.held() <= size);
+        }
+        for (at, decision) in order.decided.drain(..) {
+            let request = &mut requests[at];
+            match decision {
+                Decision::Granted(id) => {
+                    plan(request.statements[request.done], at, Event::Release(id))
+                }
+                _ => request.end = Some((time - request.arrival, false)),
+            }
+        }
+    }
+    assert!(requests.iter().all(|request| request.end.is_some()) && order.held() == 0);
+    groups.map(|group| requests.drain(..group.len()).collect())
+}
+
+/// Asserts that at least `least` requests succeeded within `patience`.
+#[track_caller]
+fn assert_served(requests: &[Request], patience: u64, least: usize) {
+    let ends = requests.iter().filter_map(|request| request.end);
+    let served = ends.filter(|(time, is_ok)| *is_ok && *time <= patience).count();
+    assert!(served >= least, "{served} of {}, not {least}", requests.len());
+}
+
+#[test]
+fn a_surge_keeps_its_goodput_and_spares_other_requests() {
+    // Each has a capacity of 750 requests during the surge.
+    let shapes: [(usize, &[u64]); 4] =
+        [(10, &[200]), (10, &[2, 99, 99]), (1, &[20]), (2, &[10, 10, 10, 10])];
+    for (size, statements) in shapes {
+        for (load, sheds) in [(2, true), (10, true), (2, false), (10, false)] {
+            let surge = arrivals(3, 750 * load, SURGE, statements);
+            let after = arrivals(3, 150, 17_000..23_000, statements);
+            let [surge, reads, after] =
+                run(size, sheds, [surge, arrivals(4, 300, SURGE, &[1]), after]);
+            assert_served(&surge, 2000, 700);
+            assert_served(&reads, 300, 300);
+            assert_served(&after, 2000, 150);
+            let mut refused =
+                surge.iter().filter(|request| matches!(request.end, Some((_, false))));
+            assert!(!sheds || refused.all(|one| one.done == 0 && one.end < Some((1200, false))));
+        }
+    }
+}
+
+#[test]
+fn a_burst_only_waits() {
+    let groups = [arrivals(3, 200, 1000..1200, &[200]), arrivals(3, 300, SURGE, &[200])];
+    assert_served(&run(10, true, groups).concat(), 5000, 500);
+}
+
+#[test]
+fn a_huge_burst_is_shed_in_the_end() {
+    let groups = [arrivals(3, 5000, 0..100, &[200]), arrivals(3, 200, 5500..15_000, &[200])];
+    assert_served(&run(10, true, groups)[1], 1000, 200);
+}
+
+#[test]
+fn short_deadlines_are_met() {
+    let surge = with(arrivals(3, 3000, SURGE, &[200]), |request| request.timeout = Some(300));
+    assert_served(&run(10, true, [surge])[0], 300, 680);
+}
+
+#[test]
+fn requests_that_cannot_be_shed_pause_their_method() {
+    for (load, least) in [(2, 700), (10, 500)] {
+        let surge = with(arrivals(3, 750 * load, SURGE, &[200]), |one| one.has_effect = true);
+        assert_served(&run(10, true, [surge])[0], 2000, least);
+    }
+}
+
+#[test]
+fn without_shedding_patient_callers_get_no_new_failure() {
+    let groups = [arrivals(3, 1500, SURGE, &[200]), arrivals(3, 2000, 15_000..65_000, &[200])];
+    assert_served(&run(10, false, groups).concat(), u64::MAX, 3500);
+    // A fixed number of callers is served in the order of arrival.
+    let callers = with(arrivals(3, 200, 0..100, &[200]), |request| request.repeats = 30);
+    assert_served(&run(10, false, [callers])[0], 4500, 200);
+}
+
+#[test]
+fn a_slow_method_leaves_a_connection_to_the_others() {
+    for (time, tenants) in [(0..1, 1), (SURGE, 1), (SURGE, 50)] {
+        let slow = arrivals(3, 60, time, &[1, 3000]);
+        let slow = with(slow, |request| request.flow.tenant = (request.arrival % tenants) as u32);
+        assert_served(&run(10, false, [slow, arrivals(4, 500, SURGE, &[1])])[1], 50, 500);
+    }
+}
+
+#[test]
+fn a_busy_tenant_leaves_a_share_to_the_others() {
+    for (statements, methods) in [(&[200], 1), (&[3000], 1), (&[3000], 20)] {
+        let busy = with(arrivals(3, 3000, SURGE, statements), |request| {
+            request.flow = Flow { method: 3 + (request.arrival % methods) as u32, tenant: 1 };
+        });
+        let quiet = with(arrivals(3, 100, SURGE, &[20]), |request| request.flow.tenant = 2);
+        assert_served(&run(10, true, [busy, quiet])[1], 500, 100);
+    }
+}
+
+#[test]
+fn a_surge_of_many_tenants_keeps_its_goodput() {
+    for (size, statements) in [(10, &[200]), (1, &[20])] {
+        let surge = arrivals(3, 3000, SURGE, statements);
+        let surge = with(surge, |request| request.flow.tenant = request.arrival as u32);
+        let [surge, reads] = run(size, true, [surge, arrivals(4, 300, SURGE, &[1])]);
+        assert_served(&surge, 2000, 700);
+        assert_served(&reads, 500, 300);
+    }
+}

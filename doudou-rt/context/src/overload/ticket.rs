@@ -1,0 +1,157 @@
+//! The state that a request shares with the queues in which it waits.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::Pin;
+
+thread_local! {
+    static ACTIVE: Cell<Ticket> = const { Cell::new(Ticket::NONE) };
+}
+
+/// A resource that can be overloaded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Resource {
+    /// The connections of a pool.
+    Pool,
+    /// The write lock of a database that has only one.
+    Writer,
+    /// The threads that compute.
+    Cpu,
+    /// Another service, which has shed a call.
+    Callee,
+}
+
+/// The effect of an overload on a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// The request goes on.
+    Delayed,
+    /// A queue asks the server to shed the request.
+    Refused,
+    /// The server has shed the request.
+    Shed,
+}
+
+/// The method and the tenant by which a queue divides its resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Flow {
+    pub(super) method: u32,
+    /// A hash of the tenant's id, or 0.
+    pub(super) tenant: u32,
+}
+
+impl Flow {
+    /// Work outside of requests and jobs.
+    pub const OTHER: Self = Self { method: 0, tenant: 0 };
+    /// All background jobs.
+    pub const JOBS: Self = Self { method: 1, tenant: 0 };
+    /// The method of requests without a route. Those of the routes follow.
+    const UNROUTED: u32 = 2;
+
+    /// Returns the flow of the code on this thread.
+    #[inline]
+    pub fn current(tenant: Option<&str>) -> Self {
+        let fnv = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        let tenant = tenant.map_or(0, |id| id.bytes().fold(0x811c_9dc5, fnv));
+        Self { method: Ticket::get().method, tenant }
+    }
+
+    /// Whether the work belongs to a request.
+    pub fn is_request(self) -> bool {
+        self.method >= Self::UNROUTED
+    }
+
+    /// Returns a bit for [`Ticket::admitted`]. A request queues anew once its tenant is known, or
+    /// the query that authenticates it would admit all requests of a busy tenant.
+    pub(super) fn stage(self, resource: Resource) -> u8 {
+        1 << (resource as u8 * 2 + u8::from(self.tenant != 0))
+    }
+}
+
+/// The overload state of a request. The server swaps it in around each poll.
+#[derive(Debug, Clone, Copy)]
+#[repr(align(8))]
+pub struct Ticket {
+    method: u32,
+    /// Whether the server has load shedding on.
+    pub sheds: bool,
+    /// The number of side effects that the request may have had.
+    effects: u32,
+    /// The queues that have served the request, as bits.
+    pub admitted: u8,
+    /// Whether the current poll has ended in a wait that is known to hide no side effect.
+    pub waits_harmlessly: bool,
+    /// The milliseconds for which a queue asks the server to refuse new requests of this method.
+    pub pause: u16,
+    /// The overload that the request has met.
+    pub overload: Option<(Resource, Verdict)>,
+}
+
+impl Ticket {
+    /// The ticket outside of requests.
+    pub const NONE: Self = Self {
+        method: Flow::OTHER.method,
+        sheds: false,
+        effects: 0,
+        admitted: 0,
+        waits_harmlessly: false,
+        pause: 0,
+        overload: None,
+    };
+
+    /// Creates the ticket of a request for the route with this index.
+    #[inline]
+    pub fn new(route: Option<usize>, sheds: bool) -> Self {
+        let method = route.map_or(0, |route| route as u32 + 1) + Flow::UNROUTED;
+        Self { method, sheds, ..Self::NONE }
+    }
+
+    /// Returns the ticket of this thread.
+    #[inline]
+    pub fn get() -> Self {
+        ACTIVE.get()
+    }
+
+    /// Changes the ticket of this thread.
+    #[inline]
+    pub fn update<T>(change: impl FnOnce(&mut Self) -> T) -> T {
+        let mut ticket = ACTIVE.get();
+        let result = change(&mut ticket);
+        ACTIVE.set(ticket);
+        result
+    }
+
+    /// Exchanges this ticket with the thread's.
+    #[inline]
+    pub fn swap(&mut self) {
+        *self = ACTIVE.replace(*self);
+    }
+
+    /// Records that a side effect may begin, after which the request isn't shed.
+    #[inline]
+    pub fn add_effect(&mut self) {
+        self.effects = self.effects.saturating_add(1);
+    }
+
+    /// Takes back one [`add_effect`](Self::add_effect), whose work is known not to have run.
+    pub fn remove_effect(&mut self) {
+        self.effects = self.effects.saturating_sub(1);
+    }
+
+    /// Whether the request may have had a side effect.
+    pub fn has_effect(&self) -> bool {
+        self.effects > 0
+    }
+}
+
+/// Awaits work that has no side effect, or that records its own in the ticket.
+#[inline]
+pub fn harmless<F: Future + Unpin>(mut work: F) -> impl Future<Output = F::Output> + Unpin {
+    poll_fn(move |context| {
+        let poll = Pin::new(&mut work).poll(context);
+        if poll.is_pending() {
+            Ticket::update(|ticket| ticket.waits_harmlessly = true);
+        }
+        poll
+    })
+}

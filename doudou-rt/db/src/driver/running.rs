@@ -1,0 +1,113 @@
+//! Keeps the connection of a statement whose caller has gone.
+//!
+//! A driver's future can't be resumed once it is dropped, so here it owns its connection and
+//! outlives its caller. The statement gets a moment to end, and is then cancelled. The connection
+//! returns only after the server has confirmed the cancellation and answered one more round trip,
+//! so the cancellation can't hit the statement of another caller.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+
+use super::link::{Attempt, Cancel, Damage, Failure, Link, Step};
+use super::pool::Place;
+
+/// The time that a statement gets to end, before and after each cancellation.
+const DRAIN: Duration = Duration::from_millis(100);
+/// The same for one that can't be cancelled, and would cost its session.
+const LONG_DRAIN: Duration = Duration::from_secs(1);
+/// The time after which a statement that was cancelled loses its session.
+const CANCEL_LIMIT: Duration = Duration::from_secs(3);
+/// The time after which the rollback of a dropped transaction is stopped like a statement.
+const ROLLBACK_WAIT: Duration = Duration::from_secs(2);
+
+tokio::task_local! {
+    /// Makes a [`Running`] statement give up its connection. A channel would allocate for each.
+    static ABANDON: ();
+}
+
+/// The connection of a statement, with its result unless it was abandoned.
+type Ended<T> = (Box<dyn Link>, Option<Result<T, Failure>>);
+
+pub(super) struct Running<T> {
+    pub(super) work: BoxFuture<'static, Ended<T>>,
+    canceller: Option<Arc<dyn Cancel>>,
+    pub(super) place: Place,
+}
+
+impl<T: Send + 'static> Running<T> {
+    pub(super) fn new(
+        (mut link, place): (Box<dyn Link>, Place),
+        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T> + Send + 'static,
+    ) -> Self {
+        let canceller = link.canceller();
+        let work = Box::pin(async move {
+            let mut attempt = work(&mut *link);
+            let result = poll_fn(move |context| match attempt.as_mut().poll(context) {
+                Poll::Pending if ABANDON.try_with(|()| ()).is_ok() => Poll::Ready(None),
+                poll => poll.map(Some),
+            })
+            .await;
+            (link, result)
+        });
+        Self { work, canceller, place }
+    }
+
+    /// Ends the statement and its transaction, and returns the connection to the pool. After a
+    /// timeout, the statement gets no more time, and `is_undone` learns whether it has no effect.
+    pub(super) async fn recover(self, is_undone: Option<oneshot::Sender<bool>>) {
+        let Self { mut work, canceller, place } = self;
+        let mut ended = None;
+        if is_undone.is_none() {
+            let time = if canceller.is_some() { DRAIN } else { LONG_DRAIN };
+            ended = timeout(time, &mut work).await.ok();
+        }
+        if let (None, Some(canceller)) = (&ended, &canceller) {
+            // A cancellation is lost if it arrives between the round trips of a statement.
+            let cancel = async {
+                while ended.is_none() && place.pool.cancel(&**canceller).await {
+                    ended = timeout(DRAIN, &mut work).await.ok();
+                }
+            };
+            let _ = timeout(CANCEL_LIMIT, cancel).await;
+        }
+        // An unconfirmed cancellation may still arrive.
+        let is_settled = ended.is_some() || canceller.is_none();
+        let (link, result) = match ended {
+            Some(ended) => ended,
+            None => ABANDON.scope((), work).await,
+        };
+        let damage = result.map_or(Some(Damage::Connection), |result| Some(result.err()?.damage));
+        let is_lost = damage == Some(Damage::Connection);
+        if let Some(is_undone) = is_undone {
+            let _ = is_undone.send(if is_lost { !link.may_commit() } else { damage.is_some() });
+        }
+        if is_settled && !is_lost { roll_back(link, place).await } else { stop(link, place).await }
+    }
+}
+
+/// Returns a connection to the pool, after ending any transaction.
+pub(super) async fn roll_back(mut link: Box<dyn Link>, place: Place) {
+    match timeout(ROLLBACK_WAIT, link.control(Step::Rollback)).await {
+        Ok(Ok(())) => place.release(link, Handle::current()),
+        _ => stop(link, place).await,
+    }
+}
+
+/// Begins to stop a connection. The future keeps its place until the database has done so.
+pub(super) fn stop(link: Box<dyn Link>, place: Place) -> impl Future<Output = ()> {
+    let stopping = link.stop();
+    async move {
+        // The replacement may need the last session that the server allows.
+        place.pool.close_spare(Duration::ZERO);
+        if let Some(link) = stopping.await {
+            place.release(link, Handle::current());
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Sheds requests before their handlers begin: if the CPU is saturated, or a queue has asked for it.
+//!
+//! Handlers that compute keep the runtime from reading its sockets, so their queue would form in the
+//! kernel, in front of probes and gossip. A method with long polls therefore waits in a queue of
+//! ours, and starts when the runtime has nothing else to do. The polls of the other methods are
+//! timed only now and then, because the clock would cost them too much.
+
+use std::cell::Cell;
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+use doudou_context::overload::{Flow, Queue, Resource, Ticket, Verdict, harmless};
+use tokio::runtime::{Handle, Id};
+use tokio::task::yield_now;
+
+use crate::Response;
+use crate::service::BoxFuture;
+
+/// The length from which a poll counts as computing.
+const LONG_POLL: Duration = Duration::from_millis(1);
+/// One in this many requests is timed. It is prime, so that regular traffic hides no method.
+const SAMPLE: u8 = 97;
+/// The turns of the runtime before a handler computes. A probe needs several, one after the other.
+const TURNS: usize = 4;
+/// The shortest and the longest time between two starts of a method that computes after a wait.
+const PACE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(20));
+
+thread_local! {
+    static UNTIL_SAMPLE: Cell<u8> = const { Cell::new(0) };
+}
+
+pub(crate) struct Entrance {
+    /// One per route, and a last one for all other requests.
+    methods: Box<[Method]>,
+    /// In per-core mode, a server has several runtimes.
+    queues: Mutex<HashMap<Id, Arc<Queue>>>,
+}
+
+#[derive(Default)]
+struct Method {
+    /// Whether it is known neither to compute nor to be paused.
+    is_light: AtomicBool,
+    /// The moving averages of the microseconds of computing: in the first poll, and in later ones.
+    costs: [AtomicU32; 2],
+    pause: Mutex<Option<(Instant, Resource)>>,
+}
+
+impl Method {
+    fn costs(&self) -> [Duration; 2] {
+        self.costs.each_ref().map(|cost| Duration::from_micros(cost.load(Relaxed).into()))
+    }
+
+    fn paused_by(&self) -> Option<Resource> {
+        let (until, resource) = (*self.pause.lock().unwrap_or_else(PoisonError::into_inner))?;
+        (Instant::now() < until).then_some(resource)
+    }
+
+    fn note(&self, phase: usize, time: Duration) {
+        let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
+        self.costs[phase].store(self.costs[phase].load(Relaxed) / 4 * 3 + micros / 4, Relaxed);
+        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL / 8;
+        // After a light first poll, the later ones are still unknown.
+        if !is_light || phase == 1 {
+            self.is_light.store(is_light && self.paused_by().is_none(), Relaxed);
+        }
+    }
+}
+
+impl Entrance {
+    pub(crate) fn new(routes: usize) -> Arc<Self> {
+        let methods = (0..=routes).map(|_| Method::default()).collect();
+        Arc::new(Self { methods, queues: Mutex::default() })
+    }
+
+    #[inline]
+    fn method(&self, route: Option<usize>) -> &Method {
+        let own = route.and_then(|route| self.methods.get(route));
+        own.unwrap_or_else(|| &self.methods[self.methods.len() - 1])
+    }
+
+    /// Refuses the new requests of a route for some time.
+    pub(crate) fn pause(&self, route: Option<usize>, time: Duration, resource: Resource) {
+        let method = self.method(route);
+        *method.pause.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((Instant::now() + time, resource));
+        method.is_light.store(false, Relaxed);
+    }
+
+    /// Returns the work of a request, behind the checks that its route needs.
+    #[inline]
+    pub(crate) fn admit(
+        self: &Arc<Self>,
+        route: Option<usize>,
+        has_layers: bool,
+        work: BoxFuture<Response>,
+    ) -> BoxFuture<Response> {
+        if self.method(route).is_light.load(Relaxed)
+            && let Some(left) = UNTIL_SAMPLE.get().checked_sub(1)
+        {
+            UNTIL_SAMPLE.set(left);
+            return work;
+        }
+        self.watch(route, has_layers, work)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn watch(
+        self: &Arc<Self>,
+        route: Option<usize>,
+        has_layers: bool,
+        mut work: BoxFuture<Response>,
+    ) -> BoxFuture<Response> {
+        if self.method(route).is_light.load(Relaxed) {
+            UNTIL_SAMPLE.set(SAMPLE - 1);
+        }
+        let entrance = Arc::clone(self);
+        Box::pin(async move {
+            let method = entrance.method(route);
+            let mut turn = pin!(entrance.turn(method));
+            // The innermost service answers a refused request, so that it passes the layers.
+            let is_refused = || matches!(Ticket::get().overload, Some((_, Verdict::Refused)));
+            harmless(poll_fn(|context| match turn.as_mut().poll(context) {
+                Poll::Pending if has_layers && is_refused() => Poll::Ready(()),
+                poll => poll,
+            }))
+            .await;
+            if is_refused() {
+                return work.await;
+            }
+            let mut later = None;
+            let response = poll_fn(|context| {
+                let start = Instant::now();
+                let poll = work.as_mut().poll(context);
+                let time = Some(start.elapsed()).filter(|time| *time >= LONG_POLL);
+                match &mut later {
+                    Some(later) => *later += time.unwrap_or_default(),
+                    None => method.note(0, time.unwrap_or_default()),
+                }
+                later.get_or_insert(Duration::ZERO);
+                poll
+            });
+            let response = response.await;
+            method.note(1, later.unwrap_or_default());
+            response
+        })
+    }
+
+    /// Waits until a request may begin. A refused one is dropped meanwhile.
+    async fn turn(&self, method: &Method) {
+        if let Some(resource) = method.paused_by() {
+            Ticket::update(|ticket| ticket.overload = Some((resource, Verdict::Refused)));
+            return yield_now().await;
+        }
+        let [first, later] = method.costs();
+        if first + later < LONG_POLL {
+            return;
+        }
+        let Some(permit) = self.queue().acquire(Flow::current(None), Duration::MAX).await else {
+            return;
+        };
+        Ticket::update(|ticket| ticket.admitted = 0);
+        for _ in 0..TURNS {
+            yield_now().await;
+        }
+        // The next request waits for an idle thread too, so no permit is held while one computes.
+        // Work that comes after a wait occupies no thread yet, so its starts are spaced.
+        if later / 2 < PACE.0 {
+            return permit.release_as(first + later);
+        }
+        let pace = tokio::time::sleep(PACE.1.min(later / 2));
+        tokio::spawn(async move {
+            pace.await;
+            permit.release_as(first + later);
+        });
+    }
+
+    fn queue(&self) -> Arc<Queue> {
+        let runtime = Handle::current();
+        let new = || Queue::new(Resource::Cpu, runtime.metrics().num_workers());
+        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(queues.entry(runtime.id()).or_insert_with(new))
+    }
+}

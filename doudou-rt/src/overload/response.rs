@@ -1,0 +1,50 @@
+//! The responses of an overloaded server.
+
+use doudou_context::overload::{Resource, Ticket, Verdict};
+use http::StatusCode;
+use http::header::{HeaderName, HeaderValue, RETRY_AFTER};
+
+use crate::{Problem, Response};
+
+/// Tells a client that the node is busy, and not broken. Its values follow.
+pub(crate) const X_OVERLOADED: HeaderName = HeaderName::from_static("x-overloaded");
+/// The node has shed the request, which another node may take.
+pub(crate) const HERE: &str = "node";
+/// A service that the node called is overloaded. Retries at each level would multiply its load.
+const FURTHER_ON: &str = "callee";
+/// The same, but the request may have had an effect.
+pub(crate) const MIDWAY: &str = "midway";
+
+fn refusal(place: &'static str) -> Response {
+    let detail = "the service is overloaded; the request had no effect, so repeat it later";
+    let mut response =
+        Problem::new(503).with_code("overloaded").with_detail(detail).into_response();
+    response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    response.headers_mut().insert(X_OVERLOADED, HeaderValue::from_static(place));
+    response
+}
+
+/// Returns the response that replaces an unfinished handler, if a queue has refused its request.
+#[cold]
+pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
+    let Some((resource, Verdict::Refused)) = ticket.overload else { return None };
+    let verdict = if ticket.has_effect() { Verdict::Delayed } else { Verdict::Shed };
+    ticket.overload = Some((resource, verdict));
+    (verdict == Verdict::Shed).then(|| refusal(HERE))
+}
+
+/// Passes the overload of another service on to the client, if the request has failed after it.
+#[cold]
+pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
+    let status = response.status();
+    if ticket.overload != Some((Resource::Callee, Verdict::Delayed)) || !status.is_server_error() {
+        return;
+    }
+    if status == StatusCode::INTERNAL_SERVER_ERROR && ticket.sheds && !ticket.has_effect() {
+        ticket.overload = Some((Resource::Callee, Verdict::Shed));
+        *response = refusal(FURTHER_ON);
+    } else {
+        // Fails only if the header map is full.
+        let _ = response.headers_mut().try_insert(X_OVERLOADED, HeaderValue::from_static(MIDWAY));
+    }
+}

@@ -1,0 +1,107 @@
+//! Counts the logins that dropped statements, timeouts and slow servers cost.
+
+use std::time::Duration;
+
+use doudou_data_tests::dao::user;
+use doudou_db::{Backend, Db, Error};
+use futures_util::FutureExt as _;
+use futures_util::future::{join_all, try_join_all};
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+use tokio::time::{sleep, timeout};
+
+use crate::counter::Counter;
+use crate::{named, postgres_server, server, start};
+
+/// Runs a test on each server without a pooler, through a counter.
+async fn on_servers(settings: &[(&str, &str)], test: impl AsyncFn(Db, &Counter)) {
+    let run = async |url: &str| {
+        start(url, &[]).await.unwrap().insert(named("a")).await.unwrap();
+        let counter = Counter::new(url).await;
+        let db = start(&counter.url, &[settings, &[("DB_SYNC", "off")]].concat()).await.unwrap();
+        db.ping().await.unwrap();
+        test(db, &counter).await;
+    };
+    let mysql =
+        server::servers().iter().map(async |server| run(&server.database("kept").await.url).await);
+    let postgres = async { run(&postgres_server::servers()[0].database("kept").await.url).await };
+    tokio::join!(join_all(mysql), postgres);
+}
+
+/// Sleeps on the server, and fails if that is cancelled.
+async fn nap(db: &Db, seconds: f64) -> doudou_db::Result<()> {
+    let is_postgres = db.backend() == Backend::Postgres;
+    let sql = if is_postgres { "SELECT 0 FROM pg_sleep(?)" } else { "SELECT sleep(?)" };
+    assert_eq!(db.query::<i64>(sql, (seconds,)).await?, [0]);
+    Ok(())
+}
+
+/// Asserts that at most the connection for cancellations has logged in since `before`.
+#[track_caller]
+fn assert_kept(counter: &Counter, before: u64) {
+    assert!(counter.logins() <= before + 1, "{}: {}", counter.url, counter.logins() - before);
+}
+
+#[tokio::test]
+async fn a_dropped_read_keeps_its_connection_and_no_other_is_cancelled() {
+    on_servers(&[("DB_POOL_SIZE", "1")], async |db, counter| {
+        let before = counter.logins();
+        let mut random = StdRng::seed_from_u64(1);
+        let soon = Duration::from_millis(10);
+        for round in 0..std::env::var("DOUDOU_SOAK").map_or(12, |_| 600) {
+            // Most end just when they are cancelled.
+            let seconds = if round < 2 { 1000.0 } else { random.random_range(0.105..0.12) };
+            let _ = match round % 2 {
+                0 => timeout(soon, nap(&db, seconds)).await,
+                _ => {
+                    timeout(soon, async {
+                        let pinned = db.connection().await?;
+                        nap(&pinned, seconds).await
+                    })
+                    .await
+                }
+            };
+            nap(&db, 0.02).await.unwrap();
+            db.list(user::all()).now_or_never();
+            db.transaction(async |db| db.ping().await).now_or_never();
+            let dropped = db.transaction(async |db| {
+                db.insert(named("b")).now_or_never();
+                Err::<(), _>(Error::Aborted)
+            });
+            fails!(dropped, Error::Aborted);
+            assert_eq!(db.count(user::all()).await.unwrap(), 1);
+        }
+        // An idle connection is tested first.
+        sleep(Duration::from_millis(600)).await;
+        db.ping().now_or_never();
+        db.ping().await.unwrap();
+        assert_kept(counter, before);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_read_that_takes_too_long_keeps_its_connection() {
+    on_servers(&[("DB_POOL_SIZE", "3"), ("DB_TIMEOUT_MS", "2000")], async |db, counter| {
+        let fill = async || drop(try_join_all((0..3).map(|_| db.connection())).await.unwrap());
+        fill().await;
+        let before = counter.logins();
+        join_all((0..3).map(async |_| fails!(nap(&db, 1000.0), Error::Timeout))).await;
+        fill().await;
+        assert_kept(counter, before);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_login_is_finished_although_its_caller_no_longer_needs_it() {
+    on_servers(&[("DB_POOL_SIZE", "4")], async |db, counter| {
+        let before = counter.logins();
+        let stalled = counter.entrance.lock().await;
+        try_join_all((0..40).map(|_| db.ping())).await.unwrap();
+        drop(stalled);
+        try_join_all((0..4).map(|_| db.connection())).await.unwrap();
+        assert_eq!(counter.logins() - before, 3);
+    })
+    .await;
+}

@@ -62,9 +62,11 @@ impl Method {
     }
 
     fn note(&self, phase: usize, time: Duration) {
-        let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
-        self.costs[phase].store(self.costs[phase].load(Relaxed) / 4 * 3 + micros / 4, Relaxed);
-        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL / 8;
+        let average = self.costs()[phase];
+        // A single long poll may only show that the system has preempted the thread.
+        let average = (average * 15 + time.min(average * 16 + LONG_POLL * 12)) / 16;
+        self.costs[phase].store(average.as_micros().try_into().unwrap_or(u32::MAX), Relaxed);
+        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL / 16;
         // After a light first poll, the later ones are still unknown.
         if !is_light || phase == 1 {
             self.is_light.store(is_light && self.paused_by().is_none(), Relaxed);

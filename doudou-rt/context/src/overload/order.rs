@@ -257,7 +257,9 @@ impl<T> Order<T> {
         let backlog = if claim.is_started { self.backlog(claim.flow) } else { Duration::ZERO };
         let is_behind = backlog > if is_long { INTERVAL } else { LONGEST };
         self.dispatch(now);
-        let pause = if is_behind { LONGEST.min(backlog - INTERVAL) } else { Duration::ZERO };
+        // The estimate may be too high, and the queue must not run empty.
+        let pause =
+            if is_behind { LONGEST.min((backlog - INTERVAL) * 3 / 4) } else { Duration::ZERO };
         (id, (is_cut || is_behind).then_some(pause))
     }
 

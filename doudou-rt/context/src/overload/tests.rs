@@ -167,7 +167,7 @@ fn short_deadlines_are_met() {
 
 #[test]
 fn requests_that_cannot_be_shed_pause_their_method() {
-    for (load, least) in [(2, 700), (10, 500)] {
+    for (load, least) in [(2, 700), (10, 550)] {
         let surge = with(arrivals(3, 750 * load, SURGE, &[200]), |one| one.has_effect = true);
         assert_served(&run(10, true, [surge])[0], 2000, least);
     }

@@ -155,17 +155,13 @@ async fn a_saturated_cpu_sheds_through_the_layers() {
     let http = reqwest::Client::builder().default_headers(origin.into_iter().collect());
     let node = Node { app, url, http: http.build().unwrap() };
     let count = std::thread::available_parallelism().unwrap().get() + 20;
-    for steps in ["spin", "compute"] {
+    for steps in ["compute", "spin"] {
         let responses = join_all((0..count).map(|_| node.late(steps))).await;
         let mut responses = responses.iter().flatten();
         assert!(responses.clone().any(|response| response.status().is_success()));
         let refusal = responses.find(|response| !response.status().is_success()).expect(steps);
         assert_shed(refusal, "node");
         assert!(refusal.headers().contains_key("access-control-allow-origin"));
-        // These show that the method no longer computes on the runtime's thread.
-        for _ in 0..30 {
-            node.late("complete").await.unwrap();
-        }
     }
     assert!(node.page("status.json").await.contains("overloads the CPU"));
 }

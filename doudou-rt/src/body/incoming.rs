@@ -314,9 +314,7 @@ impl Body for Incoming {
             return Poll::Ready(Some(Err(this.too_large().into())));
         }
         let poll = this.source.poll_frame(context);
-        if poll.is_pending() {
-            Ticket::update(|ticket| ticket.waits_harmlessly = true);
-        }
+        Ticket::update(|ticket| ticket.waits_harmlessly = poll.is_pending());
         match poll {
             Poll::Ready(Some(Ok(frame))) => {
                 let length = frame.data_ref().map_or(0, |bytes| bytes.len() as u64);

@@ -6,7 +6,7 @@ use super::{Answer, ClientError, Request, resume};
 use crate::codec::Shape;
 use crate::overload::{MIDWAY, X_OVERLOADED};
 use crate::{Problem, ProblemType};
-use doudou_context::overload::{Resource, Ticket, Verdict, harmless};
+use doudou_context::overload::{Harmless, Resource, Ticket, Verdict, harmless};
 use std::fmt;
 use std::hash::Hash;
 use std::pin::Pin;
@@ -85,7 +85,7 @@ impl Effect {
 enum State {
     /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
-    Running(Exchange, Effect),
+    Running(Harmless<Exchange>, Effect),
     /// A mock answers the call, at its first poll. A strict mock also knows why it can't be stored.
     Mocked(Exchange, #[cfg_attr(not(feature = "jobs"), allow(dead_code))] Option<Box<str>>),
 }
@@ -241,13 +241,14 @@ impl<T, E: ProblemType> Future for Call<T, E> {
             let mode = *mode;
             if let Some(request) = request.take() {
                 let effect = Effect::begin(&request);
-                self.state = State::Running(resume::begin(request, mode), effect);
+                self.state = State::Running(harmless(resume::begin(request, mode)), effect);
             }
         }
-        let (State::Running(exchange, _) | State::Mocked(exchange, _)) = &mut self.state else {
-            return Poll::Pending;
-        };
-        let mut answer = ready!(Pin::new(&mut harmless(exchange)).poll(context));
+        let mut answer = ready!(match &mut self.state {
+            State::Running(exchange, _) => Pin::new(exchange).poll(context),
+            State::Mocked(exchange, _) => exchange.as_mut().poll(context),
+            State::Waiting(..) => Poll::Pending,
+        });
         if let (Err(error), State::Running(_, effect)) = (&answer, &self.state) {
             effect.fail(error);
         }

@@ -29,9 +29,13 @@ where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
     Ticket::update(Ticket::add_effect);
+    let mut ticket = Ticket::get();
     let (mut current, mut scope) = (Current { deadline: None, ..Current::get() }, Scope::get());
     tokio::spawn(async move {
         let mut future = pin!(future);
-        poll_fn(|context| current.during(|| scope.during(|| future.as_mut().poll(context)))).await
+        poll_fn(|context| {
+            current.during(|| scope.during(|| ticket.during(|| future.as_mut().poll(context))))
+        })
+        .await
     })
 }

@@ -22,7 +22,7 @@ use crate::context::Current;
 
 /// Keeps the current request from being shed from now on. Outside of a request it does nothing.
 ///
-/// Call it before a side effect that the handler doesn't await, such as a message to a channel.
+/// Call it before a side effect that may take no wait, such as a message to a channel.
 /// Database writes, calls of generated clients and [`spawn`](crate::spawn) need no such call.
 pub fn run_to_completion() {
     Ticket::update(Ticket::add_effect);

@@ -4,6 +4,7 @@ use doudou_context::overload::{Resource, Ticket, Verdict};
 use http::StatusCode;
 use http::header::{HeaderName, HeaderValue, RETRY_AFTER};
 
+use crate::service::Panicked;
 use crate::{Problem, Response};
 
 /// Tells a client that the node is busy, and not broken. Its values follow.
@@ -37,14 +38,36 @@ pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
 #[cold]
 pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
     let status = response.status();
-    if ticket.overload != Some((Resource::Callee, Verdict::Delayed)) || !status.is_server_error() {
+    let is_shed = matches!(ticket.overload, Some((_, Verdict::Shed)));
+    let has_met = ticket.overload == Some((Resource::Callee, Verdict::Delayed))
+        && response.extensions().get::<Panicked>().is_none();
+    // A handler may relay the response of another service, after work of its own.
+    let is_relayed =
+        ticket.is_request() && !is_shed && response.headers().contains_key(X_OVERLOADED);
+    if !status.is_server_error() || !(has_met || is_relayed) {
         return;
     }
-    if status == StatusCode::INTERNAL_SERVER_ERROR && ticket.sheds && !ticket.has_effect() {
+    if has_met
+        && status == StatusCode::INTERNAL_SERVER_ERROR
+        && ticket.sheds
+        && !ticket.has_effect()
+    {
         ticket.overload = Some((Resource::Callee, Verdict::Shed));
         *response = refusal(FURTHER_ON);
     } else {
         // Fails only if the header map is full.
         let _ = response.headers_mut().try_insert(X_OVERLOADED, HeaderValue::from_static(MIDWAY));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relayed_refusal_invites_no_retry() {
+        let mut response = refusal(HERE);
+        mark_failure(&mut Ticket::new(None, true), &mut response);
+        assert_eq!(response.headers()[X_OVERLOADED], MIDWAY);
     }
 }

@@ -82,6 +82,15 @@ impl Busy for App {
                 }
                 "tenant" => db = Db::clone(&db.tenant(1)),
                 "mail" => tokio::task::yield_now().await,
+                "abandon" => {
+                    let _only = db.connection().await?;
+                    tokio::select! {
+                        biased;
+                        _ = db.ping() => {}
+                        () = async {} => {}
+                    }
+                }
+                "sqlx" => drop(db.sqlx::<doudou_rt::db::sqlx::SqliteConnection>().await?),
                 "spawn" => drop(doudou_rt::spawn(async {})),
                 "complete" => overload::run_to_completion(),
                 "spin" => spin(),

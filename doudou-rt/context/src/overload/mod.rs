@@ -10,4 +10,4 @@ mod tests;
 mod ticket;
 
 pub use queue::{Parcel, Permit, Queue};
-pub use ticket::{Flow, Resource, Ticket, Verdict, harmless};
+pub use ticket::{Flow, Harmless, Resource, Ticket, Verdict, harmless};

@@ -18,6 +18,8 @@ const TARGET: Duration = Duration::from_millis(250);
 pub(super) const LONGEST: Duration = Duration::from_secs(5);
 /// The time for which a queue counts as growing, and from which holding a permit counts as slow.
 const INTERVAL: Duration = Duration::from_millis(500);
+/// The number of waiters beyond the number of permits that chance can explain.
+const CHANCE: usize = 8;
 /// The number of lanes from which further tenants share the lane of their method.
 const MAX_LANES: usize = 128;
 /// Once the queue has stopped growing, the overtaken waiters get one in this many permits.
@@ -37,6 +39,8 @@ pub(super) struct Claim {
     /// Whether the work has begun, so that it precedes the new requests of its flow.
     pub(super) is_started: bool,
     pub(super) may_shed: bool,
+    /// Whether it counts toward a pause of its method.
+    pub(super) may_pause: bool,
     pub(super) deadline: Option<Instant>,
 }
 
@@ -94,12 +98,16 @@ pub(super) struct Order<T> {
     clock: Duration,
     /// The distance of the queue from its greatest length, if only permits shortened it.
     slack: u64,
+    /// That greatest length.
+    peak: usize,
     began_at: Option<Instant>,
     grew_at: Option<Instant>,
     /// The last time that a slow holder returned its permit.
     slow_at: Option<Instant>,
     /// The decisions that the waiters have yet to be told.
     pub(super) decided: Vec<(T, Decision)>,
+    /// Whether a thread is telling them.
+    pub(super) is_telling: bool,
 }
 
 fn is_within(event: Option<Instant>, time: Duration, now: Instant) -> bool {
@@ -130,12 +138,12 @@ impl<T> Lane<T> {
         let budget = claim.deadline.map_or(Duration::MAX, |deadline| deadline - *since);
         let limit = match is_within(self.cut_at, LONG, now) {
             true => TARGET.min(budget / 4),
-            false => LONG.min(budget / 2),
+            false => LONG.max(self.hold * 2).min(budget / 2),
         };
         let waited = now - *since;
         if is_growing && waited > limit {
             self.cut_at = Some(now);
-        } else if waited + self.hold * 5 / 4 <= budget {
+        } else if !(claim.may_shed || is_growing) || waited + self.hold * 5 / 4 <= budget {
             return None;
         }
         self.lists[FRESH].pop_front()
@@ -152,10 +160,12 @@ impl<T> Order<T> {
             last_id: 0,
             clock: Duration::ZERO,
             slack: 0,
+            peak: 0,
             began_at: None,
             grew_at: None,
             slow_at: None,
             decided: Vec::new(),
+            is_telling: false,
         }
     }
 
@@ -169,7 +179,9 @@ impl<T> Order<T> {
     }
 
     fn is_growing(&self, now: Instant) -> bool {
-        is_within(self.grew_at, INTERVAL, now) && !is_within(self.began_at, LONG, now)
+        self.peak > self.size + CHANCE
+            && is_within(self.grew_at, INTERVAL, now)
+            && !is_within(self.began_at, LONG, now)
     }
 
     /// Whether a flow may have a permit now. `waiting_since` is the start of its lane.
@@ -184,18 +196,23 @@ impl<T> Order<T> {
 
     /// A permit can't be taken back, so the last is for a flow that has none, or has proved quick.
     fn may_take_last(&self, flow: Flow, waiting_since: Instant, now: Instant) -> bool {
-        let of_method = self.holds.iter().filter(|hold| hold.flow.method == flow.method);
-        let mut tenants = of_method.map(|hold| hold.flow.tenant);
-        // If one tenant has all permits of a method, the method isn't to blame.
-        let is_spread = tenants.next().is_some_and(|first| tenants.any(|other| other != first));
+        let of_method = |other: Flow| other.method == flow.method;
+        let of_tenant = |other: Flow| other.tenant == flow.tenant && flow.tenant != 0;
+        // A method or a tenant is to blame only if it has half of the permits, in several flows.
+        let is_hog = |belongs: &dyn Fn(Flow) -> bool| {
+            let mut flows = self.holds.iter().map(|hold| hold.flow).filter(|other| belongs(*other));
+            flows.clone().count() >= self.size / 2
+                && flows.next().is_some_and(|first| flows.any(|other| other != first))
+        };
+        let hogs = (is_hog(&of_method), is_hog(&of_tenant));
         let is_related = |hold: &&Hold| {
-            hold.flow == flow
-                || is_spread && hold.flow.method == flow.method
-                || flow.tenant != 0 && hold.flow.tenant == flow.tenant
+            hold.flow == flow || hogs.0 && of_method(hold.flow) || hogs.1 && of_tenant(hold.flow)
         };
         let is_proven = now - waiting_since >= INTERVAL && !is_within(self.slow_at, LONG, now);
         let mut related = self.holds.iter().filter(is_related);
-        flow == Flow::OTHER || related.all(|hold| is_proven && now - hold.since < INTERVAL)
+        flow == Flow::OTHER
+            || flow.is_nested
+            || related.all(|hold| is_proven && now - hold.since < INTERVAL)
     }
 
     /// Returns the id of a permit, if the flow need not wait.
@@ -241,7 +258,10 @@ impl<T> Order<T> {
         let is_long = now - *self.began_at.get_or_insert(now) >= LONG;
         match self.slack.checked_sub(1) {
             Some(slack) => self.slack = slack,
-            None => self.grew_at = Some(now),
+            None => {
+                self.peak += 1;
+                self.grew_at = Some(now);
+            }
         }
         self.last_id += 1;
         let id = self.last_id;
@@ -254,7 +274,11 @@ impl<T> Order<T> {
         let waiter = Waiter { id, claim, since: now, due, extensions: 0, reply };
         lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
         let is_cut = is_within(lane.cut_at, LONG, now);
-        let backlog = if claim.is_started { self.backlog(claim.flow) } else { Duration::ZERO };
+        let backlog = if claim.is_started && claim.may_pause {
+            self.backlog(claim.flow)
+        } else {
+            Duration::ZERO
+        };
         let is_behind = backlog > if is_long { INTERVAL } else { LONGEST };
         self.dispatch(now);
         // The estimate may be too high, and the queue must not run empty.
@@ -266,7 +290,10 @@ impl<T> Order<T> {
     /// Estimates the time until the started work of a flow's method has its permits.
     fn backlog(&self, Flow { method, .. }: Flow) -> Duration {
         let lanes = self.lanes.iter().filter(|lane| lane.flow.method == method);
-        let work: Duration = lanes.map(|lane| lane.hold * lane.lists[STARTED].len() as u32).sum();
+        let count = |lane: &Lane<T>| {
+            lane.lists[STARTED].iter().filter(|waiter| waiter.claim.may_pause).count()
+        };
+        let work: Duration = lanes.map(|lane| lane.hold * count(lane) as u32).sum();
         work / self.holds.iter().filter(|hold| hold.flow.method == method).count().max(1) as u32
     }
 
@@ -283,6 +310,7 @@ impl<T> Order<T> {
         } else if self.began_at.take().is_some() {
             self.lanes.clear();
             self.slack = 0;
+            self.peak = 0;
         }
     }
 
@@ -324,6 +352,11 @@ impl<T> Order<T> {
                 } else {
                     lane.lists[LATE].push_back(waiter);
                 }
+            }
+            // Its caller has left, and may have sent a newer write since.
+            let is_over = |late: &mut Waiter<T>| late.claim.deadline.is_some_and(|end| end <= now);
+            while let Some(waiter) = lane.lists[LATE].pop_front_if(is_over) {
+                self.decided.push((waiter.reply, Decision::TimedOut));
             }
         }
         while self.holds.len() < self.size
@@ -382,6 +415,17 @@ impl<T> Order<T> {
         })
     }
 
+    /// Moves a new request to the started ones, so that its own later writes don't overtake it.
+    pub(super) fn promote(&mut self, low_bits: u32) -> Option<()> {
+        let age = (self.last_id as u32).wrapping_sub(low_bits);
+        let (at, list, position) = self.find(self.last_id.checked_sub(age.into())?)?;
+        let lists = &mut self.lanes[at].lists;
+        let waiter = lists[list].remove(position)?;
+        let position = lists[STARTED].partition_point(|other| other.id < waiter.id);
+        lists[STARTED].insert(position, waiter);
+        Some(())
+    }
+
     /// Removes a waiter whose caller has given up.
     pub(super) fn leave(&mut self, id: u64, now: Instant) -> Option<T> {
         let (at, list, position) = self.find(id)?;
@@ -398,6 +442,9 @@ impl<T> Order<T> {
         let Some((at, list, position)) = self.find(id) else { return false };
         let lane = &mut self.lanes[at];
         let waiter = &mut lane.lists[list][position];
+        if list == STARTED && std::mem::take(&mut waiter.claim.may_shed) {
+            return true;
+        }
         if !waiter.claim.may_shed && lane.grants > waiter.due && waiter.extensions < EXTENSIONS {
             waiter.due = lane.grants;
             waiter.extensions += 1;

@@ -15,6 +15,9 @@ use crate::current::Current;
 /// The size from which a pool keeps its last connection from slow flows.
 const RESERVING: usize = 4;
 
+/// The number of a request's waiters that count toward a pause. One import must not cause any.
+const COUNTED: u8 = 4;
+
 /// Work with a side effect that starts without its caller, whose future may be left unpolled.
 pub trait Parcel: Any + Send {
     /// Starts the work. It must not block.
@@ -50,7 +53,7 @@ pub struct Permit {
 }
 
 /// Removes a waiter whose future is dropped.
-struct Waiting<'a>(&'a Queue, u64);
+struct Waiting<'a>(&'a Queue, Option<u64>);
 
 impl Queue {
     /// Creates a queue with `size` permits.
@@ -86,12 +89,22 @@ impl Queue {
     fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut Order<Reply>) -> T) -> T {
         let mut order = self.order();
         let result = change(&mut order);
-        if !order.decided.is_empty() {
+        if !order.decided.is_empty() && !order.is_telling {
+            self.tell_all(order);
+        }
+        result
+    }
+
+    /// A permit that finds no taker returns at once. The loop keeps that from recursing.
+    fn tell_all<'a>(self: &'a Arc<Self>, mut order: MutexGuard<'a, Order<Reply>>) {
+        order.is_telling = true;
+        while !order.decided.is_empty() {
             let decided = mem::take(&mut order.decided);
             drop(order);
             decided.into_iter().for_each(|(reply, decision)| self.tell(reply, &decision));
+            order = self.order();
         }
-        result
+        order.is_telling = false;
     }
 
     fn tell(self: &Arc<Self>, Reply { sender, parcel }: Reply, decision: &Decision) {
@@ -160,29 +173,44 @@ impl Queue {
         loop {
             let now = Instant::now();
             let is_started = has_started();
-            let may_shed = Ticket::get().sheds && !is_started;
+            let ticket = Ticket::get();
+            let may_pause = ticket.sheds && ticket.waiters < COUNTED;
+            let may_shed = ticket.sheds && !is_started;
             let deadline = Current::own_deadline();
             let left = deadline.map_or(LONGEST, |deadline| LONGEST.min(deadline - now));
-            let limit = if may_shed { limit.min(left) } else { limit };
-            if parcel.is_some() {
-                Ticket::update(Ticket::add_effect);
-            }
+            let mut patience = if may_shed { limit.min(left) } else { limit };
+            let has_parcel = parcel.is_some();
             let (sender, mut receiver) = oneshot::channel();
-            let claim = Claim { flow, is_started, may_shed, deadline };
-            let (id, pause) = self.change(|order| order.join(claim, Reply { sender, parcel }, now));
-            let waiting = Waiting(self, id);
+            let claim = Claim { flow, is_started, may_shed, may_pause, deadline };
+            let (id, pause) = self.change(|order| {
+                if self.resource == Resource::Writer && ticket.parcel != 0 {
+                    order.promote(ticket.parcel);
+                }
+                order.join(claim, Reply { sender, parcel }, now)
+            });
+            let mut waiting = Waiting(self, Some(id));
+            Ticket::update(|ticket| {
+                ticket.waiters = ticket.waiters.saturating_add(1);
+                if has_parcel {
+                    ticket.add_effect();
+                    ticket.parcel = if is_started { 0 } else { id as u32 };
+                }
+            });
             if let Some(pause) = pause.filter(|_| flow.is_request()) {
                 report(Verdict::Delayed);
                 Ticket::update(|ticket| ticket.pause = pause.as_millis() as u16);
             }
             let message = loop {
-                match timeout(limit, &mut receiver).await {
+                match timeout(patience, &mut receiver).await {
                     Ok(message) => break message,
-                    Err(_) if self.change(|order| order.expire(id, Instant::now())) => {}
+                    Err(_) if self.change(|order| order.expire(id, Instant::now())) => {
+                        patience = limit
+                    }
                     Err(_) => break (&mut receiver).await,
                 }
             };
-            mem::forget(waiting);
+            waiting.1 = None;
+            drop(waiting);
             let Ok(Message::Shed(returned)) = message else {
                 Ticket::update(|ticket| ticket.admitted |= stage);
                 return message.ok();
@@ -226,13 +254,57 @@ impl Drop for Permit {
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
+        Ticket::update(|ticket| ticket.waiters = ticket.waiters.saturating_sub(1));
         // A parcel is dropped outside the lock.
-        let _reply = self.0.order().leave(self.1, Instant::now());
+        let _reply = self.1.and_then(|id| self.0.order().leave(id, Instant::now()));
     }
 }
 
 impl fmt::Debug for Queue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Queue").field(&self.resource).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use super::*;
+
+    /// Drops its permit at once, as a task does that is spawned on a closing runtime.
+    struct Numbered(u32, Arc<Mutex<Vec<u32>>>);
+
+    impl Parcel for Numbered {
+        fn start(self: Box<Self>, _: Permit) {
+            self.1.lock().unwrap().push(self.0);
+        }
+
+        fn can_follow(&self) -> bool {
+            false
+        }
+    }
+
+    #[tokio::test]
+    async fn the_parcels_of_a_request_start_in_order_without_recursion_or_a_pause() {
+        let queue = Queue::new(Resource::Writer, 1);
+        let held = queue.try_acquire(Flow::OTHER, Instant::now()).unwrap();
+        let started = Arc::default();
+        let mut ticket = Ticket::new(Some(0), true);
+        let submit = |number| {
+            let parcel = Box::new(Numbered(number, Arc::clone(&started)));
+            let mut wait = Box::pin(queue.submit(Flow::current(None), Duration::MAX, parcel));
+            assert!(wait.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+            wait
+        };
+        let _first = ticket.during(|| Vec::from_iter((0..10).map(submit)));
+        let other = queue.order().pass_on(held.id, |_| true, Instant::now());
+        // The lane learns that a write is slow.
+        let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + LONGEST);
+        assert!(other.is_some() && slow.is_some());
+        let _rest = ticket.during(|| Vec::from_iter((10..20_000).map(submit)));
+        drop(held);
+        assert!(started.lock().unwrap().iter().copied().eq(2..20_000));
+        assert_eq!(ticket.pause, 0);
     }
 }

@@ -27,12 +27,12 @@ struct Request {
 }
 
 /// Returns `count` requests that arrive at random times.
-fn arrivals(method: u32, count: u64, time: Range<u64>, statements: &'static [u64]) -> Vec<Request> {
+fn arrivals(method: u16, count: u64, time: Range<u64>, statements: &'static [u64]) -> Vec<Request> {
     let mut seed = u64::from(method) + count;
     Vec::from_iter((0..count).map(|_| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         Request {
-            flow: Flow { method, tenant: 0 },
+            flow: Flow { method, ..Flow::OTHER },
             arrival: time.start + (seed >> 33) % (time.end - time.start),
             statements,
             timeout: None,
@@ -83,8 +83,11 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
                     let is_started = request.done > 0 || request.has_effect;
                     let may_shed = sheds && !is_started;
                     let deadline = request.timeout.map(|time| instant(request.arrival + time));
-                    let (id, pause) =
-                        order.join(Claim { flow, is_started, may_shed, deadline }, at, now);
+                    let (id, pause) = order.join(
+                        Claim { flow, is_started, may_shed, may_pause: sheds, deadline },
+                        at,
+                        now,
+                    );
                     paused.extend(pause.filter(|_| sheds).map(|pause| (flow.method, now + pause)));
                     let limit = if may_shed { LONGEST.as_millis() as u64 } else { WAIT };
                     plan(limit, at, Event::Expire(id));
@@ -195,7 +198,11 @@ fn a_slow_method_leaves_a_connection_to_the_others() {
 fn a_busy_tenant_leaves_a_share_to_the_others() {
     for (statements, methods) in [(&[200], 1), (&[3000], 1), (&[3000], 20)] {
         let busy = with(arrivals(3, 3000, SURGE, statements), |request| {
-            request.flow = Flow { method: 3 + (request.arrival % methods) as u32, tenant: 1 };
+            request.flow = Flow {
+                method: 3 + (request.arrival % methods) as u16,
+                tenant: 1,
+                is_nested: false,
+            };
         });
         let quiet = with(arrivals(3, 100, SURGE, &[20]), |request| request.flow.tenant = 2);
         assert_served(&run(10, true, [busy, quiet])[1], 500, 100);
@@ -211,4 +218,33 @@ fn a_surge_of_many_tenants_keeps_its_goodput() {
         assert_served(&surge, 2000, 700);
         assert_served(&reads, 500, 300);
     }
+}
+
+#[test]
+fn random_arrivals_below_the_capacity_only_wait() {
+    let cases: [(usize, u64, &[u64]); 3] =
+        [(1, 8000, &[20]), (10, 8000, &[200]), (10, 700, &[2000])];
+    for (size, count, statements) in cases {
+        let [all] = run(size, true, [arrivals(3, count, 0..200_000, statements)]);
+        assert_served(&all, u64::MAX, all.len());
+    }
+    let stalled = [arrivals(3, 30, SURGE, &[1]), arrivals(4, 1, 5000..5001, &[2000])];
+    assert_served(&run(1, true, stalled)[0], 2100, 30);
+}
+
+#[test]
+fn the_slow_method_of_a_tenant_spares_its_other_methods() {
+    for tenants in [1, 3] {
+        let groups = [arrivals(3, 100, SURGE, &[3000]), arrivals(4, 300, SURGE, &[1])];
+        let assign = |one: &mut Request| one.flow.tenant = 1 + (one.arrival % tenants) as u32;
+        assert_served(&run(10, true, groups.map(|group| with(group, assign)))[1], 50, 300);
+    }
+}
+
+#[test]
+fn an_overtaken_request_does_not_run_after_its_deadline() {
+    let surge = with(arrivals(3, 1500, SURGE, &[200]), |request| request.timeout = Some(2000));
+    assert!(
+        run(10, false, [surge])[0].iter().all(|one| one.done == 0 || one.end < Some((2201, true)))
+    );
 }

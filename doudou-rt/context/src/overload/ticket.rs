@@ -1,8 +1,11 @@
 //! The state that a request shares with the queues in which it waits.
 
 use std::cell::Cell;
-use std::future::poll_fn;
 use std::pin::Pin;
+use std::task::{Context, Poll};
+
+/// The bit of [`Ticket::admitted`] for a request that has kept a connection.
+const PINNED: u8 = 1 << 7;
 
 thread_local! {
     static ACTIVE: Cell<Ticket> = const { Cell::new(Ticket::NONE) };
@@ -35,25 +38,28 @@ pub enum Verdict {
 /// The method and the tenant by which a queue divides its resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Flow {
-    pub(super) method: u32,
+    pub(super) method: u16,
     /// A hash of the tenant's id, or 0.
     pub(super) tenant: u32,
+    /// Whether the request may hold a connection while it waits for another.
+    pub(super) is_nested: bool,
 }
 
 impl Flow {
     /// Work outside of requests and jobs.
-    pub const OTHER: Self = Self { method: 0, tenant: 0 };
+    pub const OTHER: Self = Self { method: 0, tenant: 0, is_nested: false };
     /// All background jobs.
-    pub const JOBS: Self = Self { method: 1, tenant: 0 };
+    pub const JOBS: Self = Self { method: 1, ..Self::OTHER };
     /// The method of requests without a route. Those of the routes follow.
-    const UNROUTED: u32 = 2;
+    const UNROUTED: u16 = 2;
 
     /// Returns the flow of the code on this thread.
     #[inline]
     pub fn current(tenant: Option<&str>) -> Self {
         let fnv = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
         let tenant = tenant.map_or(0, |id| id.bytes().fold(0x811c_9dc5, fnv));
-        Self { method: Ticket::get().method, tenant }
+        let Ticket { method, admitted, .. } = Ticket::get();
+        Self { method, tenant, is_nested: admitted & PINNED != 0 }
     }
 
     /// Whether the work belongs to a request.
@@ -72,11 +78,15 @@ impl Flow {
 #[derive(Debug, Clone, Copy)]
 #[repr(align(8))]
 pub struct Ticket {
-    method: u32,
+    method: u16,
     /// Whether the server has load shedding on.
     pub sheds: bool,
     /// The number of side effects that the request may have had.
-    effects: u32,
+    effects: u16,
+    /// The number of its futures that stand in a queue.
+    pub(super) waiters: u8,
+    /// The low bits of the id of its first parcel while that waits as a new request, or 0.
+    pub(super) parcel: u32,
     /// The queues that have served the request, as bits.
     pub admitted: u8,
     /// Whether the current poll has ended in a wait that is known to hide no side effect.
@@ -93,6 +103,8 @@ impl Ticket {
         method: Flow::OTHER.method,
         sheds: false,
         effects: 0,
+        waiters: 0,
+        parcel: 0,
         admitted: 0,
         waits_harmlessly: false,
         pause: 0,
@@ -102,7 +114,7 @@ impl Ticket {
     /// Creates the ticket of a request for the route with this index.
     #[inline]
     pub fn new(route: Option<usize>, sheds: bool) -> Self {
-        let method = route.map_or(0, |route| route as u32 + 1) + Flow::UNROUTED;
+        let method = route.map_or(0, |route| (route as u16 & 0x7fff) + 1) + Flow::UNROUTED;
         Self { method, sheds, ..Self::NONE }
     }
 
@@ -127,6 +139,31 @@ impl Ticket {
         *self = ACTIVE.replace(*self);
     }
 
+    /// Runs `work` with this ticket, and restores the previous one even on panic.
+    pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        struct Swapped<'a>(&'a mut Ticket);
+        impl Drop for Swapped<'_> {
+            fn drop(&mut self) {
+                self.0.swap();
+            }
+        }
+        self.swap();
+        let _swapped = Swapped(self);
+        work()
+    }
+
+    /// Whether it belongs to a request.
+    pub fn is_request(&self) -> bool {
+        self.method >= Flow::UNROUTED
+    }
+
+    /// Records that the request keeps a connection. Withholding the next one could deadlock it.
+    pub fn pin_connection(&mut self) {
+        if self.is_request() {
+            self.admitted |= PINNED;
+        }
+    }
+
     /// Records that a side effect may begin, after which the request isn't shed.
     #[inline]
     pub fn add_effect(&mut self) {
@@ -146,12 +183,37 @@ impl Ticket {
 
 /// Awaits work that has no side effect, or that records its own in the ticket.
 #[inline]
-pub fn harmless<F: Future + Unpin>(mut work: F) -> impl Future<Output = F::Output> + Unpin {
-    poll_fn(move |context| {
-        let poll = Pin::new(&mut work).poll(context);
-        if poll.is_pending() {
+pub fn harmless<F: Future + Unpin>(work: F) -> Harmless<F> {
+    Harmless { work, is_pending: false }
+}
+
+/// The future of [`harmless`].
+#[derive(Debug)]
+pub struct Harmless<F> {
+    work: F,
+    is_pending: bool,
+}
+
+impl<F: Future + Unpin> Future for Harmless<F> {
+    type Output = F::Output;
+
+    #[inline]
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
+        let poll = Pin::new(&mut self.work).poll(context);
+        self.is_pending = poll.is_pending();
+        if self.is_pending {
             Ticket::update(|ticket| ticket.waits_harmlessly = true);
         }
         poll
-    })
+    }
+}
+
+/// A wait that is given up, as by a timeout, doesn't explain the one that follows it.
+impl<F> Drop for Harmless<F> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.is_pending {
+            Ticket::update(|ticket| ticket.waits_harmlessly = false);
+        }
+    }
 }

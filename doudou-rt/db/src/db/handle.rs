@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use doudou_context::overload::Ticket;
 use doudou_context::recording::{self, Kind};
 
 use super::lease::{Lease, Slot};
@@ -158,16 +159,18 @@ impl Db {
 
     async fn check(&self) -> Result<()> {
         let pool = &self.0.shared.pool;
-        let is_full = pool.is_full();
         let aside = async {
             tokio::time::sleep(CHECK_WAIT).await;
+            if !pool.is_full() {
+                return Ok(None);
+            }
             // A task of its own finishes the login, also if a connection becomes free meanwhile.
             tokio::spawn(Arc::clone(pool).check_aside()).await
         };
         let session = tokio::select! {
             biased;
             session = self.session("") => session,
-            Ok(Some(result)) = aside, if is_full => return result,
+            Ok(Some(result)) = aside => return result,
         };
         session?.lease.connection()?.check().await
     }
@@ -245,6 +248,7 @@ impl<S: Tenancy> Db<S> {
             return Ok(self.clone());
         }
         let session = db.session("").await?;
+        Ticket::update(Ticket::pin_connection);
         let pinned = match db.joined() {
             Some(transaction) => transaction.0.pinned,
             None => Some((Slot::new(Some(session.lease).into()), 0)),

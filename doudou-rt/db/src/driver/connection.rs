@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use doudou_context::overload::{Ticket, harmless};
 use doudou_context::recording::{self, Kind};
-use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -28,8 +27,8 @@ const CANCEL_WAIT: Duration = Duration::from_secs(5);
 pub(crate) struct Connection {
     /// `None` after a statement took too long, and while a [`Running`] one has them.
     held: Option<(Box<dyn Link>, Place)>,
-    /// Ends a [`Running`] statement whose future was dropped.
-    recovery: Option<BoxFuture<'static, ()>>,
+    /// Whether the session may have state that its user can no longer undo after a timeout.
+    has_state: bool,
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
     pub(crate) depth: usize,
     state: State,
@@ -50,13 +49,16 @@ enum State {
     },
 }
 
-/// Leaves a statement to [`Connection::recovery`] if its future is dropped.
-struct Watched<'a, T: Send + 'static>(Option<Running<T>>, &'a mut Option<BoxFuture<'static, ()>>);
+/// Leaves a statement to a task if its future is dropped.
+struct Watched<T: Send + 'static>(Option<Running<T>>);
 
-impl<T: Send + 'static> Drop for Watched<'_, T> {
+impl<T: Send + 'static> Drop for Watched<T> {
+    #[inline]
     fn drop(&mut self) {
-        if let Some(running) = self.0.take() {
-            *self.1 = Some(Box::pin(running.recover(None)));
+        if let Some(running) = self.0.take()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            runtime.spawn(running.recover(None));
         }
     }
 }
@@ -76,7 +78,7 @@ async fn cancel<T>(mut write: Attempt<'_, T>, canceller: &dyn Cancel, pool: &Poo
     let answer = async {
         tokio::select! {
             answer = &mut write => Some(answer),
-            false = pool.cancel(canceller) => None,
+            None | Some(false) = pool.cancel(canceller) => None,
         }
     };
     match timeout(CANCEL_WAIT, answer).await {
@@ -95,7 +97,7 @@ impl Connection {
     pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
         Self {
             held: Some((link, place)),
-            recovery: None,
+            has_state: false,
             depth: 0,
             state: State::Ready,
             is_lent: false,
@@ -127,7 +129,8 @@ impl Connection {
                 let commits = writes && self.depth == 0;
                 let canceller = commits.then(|| link.canceller()).flatten();
                 let mut running = work(&mut **link);
-                match (timeout(limit, harmless(&mut running)).await, canceller) {
+                let ended = timeout(limit, harmless(&mut running)).await;
+                match (ended, canceller) {
                     (Ok(result), _) => Ok(result),
                     (Err(_), Some(canceller)) => {
                         Err(Box::pin(cancel(running, &*canceller, &place.pool)).await)
@@ -156,7 +159,9 @@ impl Connection {
     /// Whether a statement that is given up should end in order, so that its connection is kept. A
     /// write outside a transaction must rather be stopped at once, and a file needs no login.
     fn keeps(&self, is_query: bool) -> bool {
-        (is_query || self.depth > 0) && self.held.as_ref().is_some_and(|held| held.1.pool.is_remote)
+        (is_query || self.depth > 0)
+            && !self.has_state
+            && self.held.as_ref().is_some_and(|held| held.1.pool.is_remote)
     }
 
     /// Like [`Self::attempt`], but keeps the connection after a timeout or a drop.
@@ -168,14 +173,13 @@ impl Connection {
         let held = self.held.take_if(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
         self.state = State::Unknown;
         let limit = held.1.pool.timeout;
-        let mut watched = Watched(None, &mut self.recovery);
+        let mut watched = Watched(None);
         let work = harmless(&mut watched.0.insert(Running::new(held, work)).work);
         let ended = match limit {
             None => Ok(work.await),
             Some(limit) => timeout(limit, work).await,
         };
         let running = watched.0.take().ok_or(Error::Aborted)?;
-        drop(watched);
         let Ok((link, result)) = ended else {
             return Err(Box::pin(time_out(running, writes && self.depth == 0)).await);
         };
@@ -224,13 +228,16 @@ impl Connection {
 
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let writes = !self.link()?.only_reads(&script.text);
-        let Hints { is_query, is_pure, commits, locks } = Hints::of(&script.text);
+        let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text);
+        self.has_state |= has_state;
         if !is_pure {
             Ticket::update(Ticket::add_effect);
         }
         // The server may have a limit of its own.
         let commits_early = self.depth == 0 && writes && commits;
-        let result = if self.keeps(is_query) && !locks {
+        // Behind a pooler, the rest of a query whose function writes would send its commit.
+        let may_drain = is_query && (!writes || self.link()?.keeps_session());
+        let result = if self.keeps(may_drain) {
             self.attempt_keeping(writes, |link| link.run_script(script)).await
         } else {
             self.attempt(writes, |link| link.run_script(script)).await
@@ -316,7 +323,9 @@ impl Connection {
         }
         self.attempt(false, |link| link.lend()).await?;
         Ticket::update(Ticket::add_effect);
+        Ticket::update(Ticket::pin_connection);
         self.is_lent = true;
+        self.has_state = true;
         Ok(())
     }
 
@@ -353,9 +362,6 @@ impl Connection {
     /// Returns the connection to the pool. If the database still has work or a transaction of it,
     /// a task ends these first and keeps the place in the pool until then.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
-        if let Some(recovery) = self.recovery.take() {
-            return Some(Handle::try_current().ok()?.spawn(recovery));
-        }
         let ((link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
         if self.state == State::Ready && self.depth == 0 && !self.is_lent {
             place.release(link, runtime);

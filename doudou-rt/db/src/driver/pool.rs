@@ -24,6 +24,8 @@ use crate::options::Options;
 
 /// The interval at which connections are closed that have been idle for too long.
 const SWEEP: Duration = Duration::from_secs(30);
+/// The number of sweeps after which statements are prepared anew, in case their tables have changed.
+const STATEMENT_SWEEPS: u64 = 10;
 /// The time that opening a connection gets even if the limit for statements is shorter.
 const MIN_CONNECT: Duration = Duration::from_secs(2);
 /// The time after which a readiness check no longer waits for the first logins.
@@ -94,12 +96,14 @@ impl Place {
 }
 
 async fn sweep_regularly(pool: Weak<Pool>) {
-    loop {
+    for count in 1_u64.. {
         tokio::time::sleep(SWEEP).await;
         let Some(pool) = pool.upgrade() else { return };
         pool.sweep();
         pool.close_spare(SWEEP);
-        pool.source.forget_statements();
+        if count.is_multiple_of(STATEMENT_SWEEPS) {
+            pool.source.forget_statements();
+        }
     }
 }
 
@@ -238,13 +242,13 @@ impl Pool {
         self.source.connect(MIN_CONNECT, &Notify::new()).await.ok()
     }
 
-    /// Cancels a statement. Returns whether the server has confirmed the request.
-    pub(super) async fn cancel(&self, statement: &dyn Cancel) -> bool {
+    /// Cancels a statement. Returns whether the server has confirmed the request, if it was sent.
+    pub(super) async fn cancel(&self, statement: &dyn Cancel) -> Option<bool> {
         let mut slot = self.spare.lock().await;
-        let Some(mut link) = self.take_spare(&mut slot).await else { return false };
+        let mut link = self.take_spare(&mut slot).await?;
         let is_confirmed = statement.cancel(&mut *link).await;
         *slot = is_confirmed.then(|| Idle::new(link, Handle::current()));
-        is_confirmed
+        Some(is_confirmed)
     }
 
     /// Checks the database without a place. Returns `None` if that needs a login, which fails.

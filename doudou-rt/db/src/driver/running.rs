@@ -71,7 +71,7 @@ impl<T: Send + 'static> Running<T> {
         if let (None, Some(canceller)) = (&ended, &canceller) {
             // A cancellation is lost if it arrives between the round trips of a statement.
             let cancel = async {
-                while ended.is_none() && place.pool.cancel(&**canceller).await {
+                while ended.is_none() && place.pool.cancel(&**canceller).await != Some(false) {
                     ended = timeout(DRAIN, &mut work).await.ok();
                 }
             };

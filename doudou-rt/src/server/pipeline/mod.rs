@@ -182,12 +182,20 @@ impl Pipeline {
     pub(super) fn admit(
         &self,
         route: Option<usize>,
+        method: &Method,
         has_layers: bool,
         work: BoxFuture<Response>,
     ) -> (Ticket, BoxFuture<Response>) {
         match &self.entrance {
             Some(entrance) => (Ticket::new(route, true), entrance.admit(route, has_layers, work)),
-            None => (Ticket::new(route, false), work),
+            None => {
+                let mut ticket = Ticket::new(route, false);
+                // These keep their order: one that ran late could undo a newer change.
+                if matches!(*method, Method::PUT | Method::PATCH | Method::DELETE) {
+                    ticket.add_effect();
+                }
+                (ticket, work)
+            }
         }
     }
 

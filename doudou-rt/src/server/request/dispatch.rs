@@ -135,7 +135,7 @@ impl hyper::service::Service<Request> for Dispatcher {
             let body = Incoming::new(body, self.steps.connection.clone(), None, None);
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
-        let (ticket, work) = pipeline.admit(arrival.route, false, work);
+        let (ticket, work) = pipeline.admit(arrival.route, &method, false, work);
         let state = State { method, input, arrival, recording, special: None, ticket };
         Exchange::new(work, InFlight::begin(self.steps.connection.clone()), state)
     }
@@ -235,7 +235,7 @@ impl Steps {
         let (ticket, work) = if is_management || found.is_none() && B::HAS_RECEIVER {
             (Ticket::NONE, work)
         } else {
-            shared.pipeline.admit(arrival.route, !self.layers.is_empty(), work)
+            shared.pipeline.admit(arrival.route, &method, !self.layers.is_empty(), work)
         };
         let special = (refusal.is_some() || cors.is_some() || is_management)
             .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));

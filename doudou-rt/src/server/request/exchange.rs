@@ -90,7 +90,9 @@ impl Future for Exchange {
         if state.input.has_failures() {
             state.log_failures(pipeline);
         }
-        if state.ticket.overload.is_some() {
+        if state.ticket.overload.is_some()
+            || matches!(&poll, Poll::Ready(response) if response.status().as_u16() >= 500)
+        {
             state.meet_overload(&mut poll, pipeline);
         }
 

@@ -131,7 +131,7 @@ async fn the_queue_of_writers_sheds_too() {
 async fn a_request_with_a_side_effect_runs_to_completion() {
     let node = Node::start(memory().await, true, &[]).await;
     assert_shed(&node.after_block("read.block.tenant.write").await, "node");
-    for effect in ["write", "raw", "hold", "mail", "spawn", "complete"] {
+    for effect in ["write", "raw", "hold", "sqlx", "mail", "abandon.mail", "spawn", "complete"] {
         let response = node.after_block(&format!("{effect}.block.tenant.write")).await;
         assert!(response.status().is_success(), "{effect}");
     }
@@ -220,5 +220,41 @@ async fn one_method_cannot_take_the_last_connection() {
     assert_shed(&node.late("block").await.unwrap(), "node");
     client(&node.url).count().await.unwrap();
     node.late("tenant.read").await.unwrap().error_for_status().unwrap();
+    // A request that keeps a connection would wait for itself.
+    node.app.blocked.lock().unwrap().pop();
+    let nested = client(&node.url).run(format!("block{}", ".read".repeat(5)), "a".to_owned());
+    nested.await.unwrap();
     node.app.blocked.lock().unwrap().clear();
+}
+
+#[tokio::test]
+async fn a_shed_request_leaves_its_idempotency_key_unused() {
+    let db = memory().await;
+    let desk = crate::Desk::new(&db);
+    let server = Server::new(desk.server.clone()).config(config()).load_shedding(true);
+    let bound = server.bind().await.unwrap();
+    let client = crate::DeskClient::new(&format!("http://{}", bound.local_addr())).unwrap();
+    tokio::spawn(bound.serve(std::future::pending()));
+    let call = || client.order(crate::order("a")).idempotency_key("k");
+    let held = db.connection().await.unwrap();
+    assert_eq!(call().await.unwrap_err().headers().unwrap()["x-overloaded"], "node");
+    drop(held);
+    call().await.unwrap();
+    assert_eq!(desk.rows().await, ["a"]);
+}
+
+#[tokio::test]
+async fn a_pile_of_started_requests_pauses_their_method() {
+    let node = Node::start(memory().await, true, &[]).await;
+    let mut sent = Vec::new();
+    let mut refusals = 0;
+    while refusals == 0 {
+        assert!(node.calls() < 900, "no request was refused");
+        sent.extend([(); 3].map(|()| node.late("mail.hold")));
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        let ended = join_all(sent.extract_if(.., |call| call.is_finished())).await;
+        refusals += ended.iter().flatten().filter(|response| response.status() == 503).count();
+    }
+    join_all(sent).await;
+    assert_eq!(node.app.db.count(entry::all()).await.unwrap(), u64::from(node.calls()));
 }

@@ -105,3 +105,39 @@ async fn a_login_is_finished_although_its_caller_no_longer_needs_it() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_session_whose_user_cannot_undo_its_setting_is_not_kept() {
+    on_servers(&[("DB_POOL_SIZE", "1")], async |db, _| {
+        let (set, get) = match db.backend() {
+            Backend::Postgres => ("SET app.own = 'a'", "SELECT current_setting('app.own', true)"),
+            _ => ("SET @own = 'a'", "SELECT CAST(@own AS char)"),
+        };
+        let pinned = db.connection().await.unwrap();
+        pinned.execute(set, ()).await.unwrap();
+        assert!(nap(&pinned, 1000.0).now_or_never().is_none());
+        drop(pinned);
+        assert_eq!(db.query::<Option<String>>(get, ()).await.unwrap(), [None]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_dropped_read_keeps_its_connection_to_a_pooler_and_leaves_no_setting() {
+    let server = &postgres_server::servers()[0];
+    let database = server.database("kept").await;
+    let pooler = server.pooler("");
+    start(&database.url, &[]).await.unwrap();
+    let counter = Counter::new(&database.url_behind(&pooler)).await;
+    let db = counter.connect().await;
+    db.list(user::all()).await.unwrap();
+    let before = counter.logins();
+    for _ in 0..5 {
+        for handle in [db.clone(), db.with_setting("app.own", "a")] {
+            handle.list(user::all()).now_or_never();
+            let sql = "SELECT coalesce(current_setting('app.own', true), '')";
+            assert_eq!(db.query::<String>(sql, ()).await.unwrap(), [""]);
+        }
+    }
+    assert_kept(&counter, before);
+}

@@ -4,6 +4,7 @@ use super::message::Attached;
 use super::{Chain, envelope};
 use crate::context::{Current, input};
 use crate::{Body, Response};
+use doudou_context::overload::{Resource, Ticket};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{Response as HttpResponse, StatusCode};
 use serde::de::DeserializeOwned;
@@ -55,6 +56,9 @@ pub struct Problem {
 }
 
 impl Problem {
+    /// The start of the detail of a shed request.
+    pub(crate) const OVERLOADED: &str = "the service is overloaded";
+
     /// A problem with a status, and the status's reason phrase as its title.
     ///
     /// A status outside 100 to 999 becomes 500.
@@ -73,6 +77,15 @@ impl Problem {
 
     /// Logs the error with its causes and returns a 500 that reveals none of them.
     pub fn internal(error: &dyn std::error::Error) -> Self {
+        // The server sheds this request too, and logs that without a line for each.
+        let ticket = Ticket::get();
+        if matches!(ticket.overload, Some((Resource::Callee, _)))
+            && ticket.sheds
+            && !ticket.has_effect()
+            && Chain(error).to_string().contains(Self::OVERLOADED)
+        {
+            return Self::logged();
+        }
         let request = Current::get();
         tracing::error!(
             request_id = request.request_id(),

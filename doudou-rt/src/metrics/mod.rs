@@ -117,12 +117,7 @@ impl Metrics {
         verdict: Verdict,
     ) {
         let [path, method] = route.unwrap_or(UNMATCHED);
-        let resource = match resource {
-            Resource::Pool => "pool",
-            Resource::Writer => "writer",
-            Resource::Cpu => "cpu",
-            Resource::Callee => "callee",
-        };
+        let [resource, ..] = resource.texts();
         let outcome = if verdict == Verdict::Shed { "shed" } else { "delayed" };
         self.overloaded.with_label_values(&[path, method, resource, outcome]).inc();
     }

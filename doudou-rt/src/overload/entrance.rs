@@ -11,11 +11,13 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
-use doudou_context::overload::{Flow, Queue, Resource, Ticket, Verdict, harmless};
+use doudou_context::overload::{
+    Backlog, Flow, Queue, Resource, Throttle, Ticket, Verdict, harmless,
+};
 use tokio::runtime::{Handle, Id};
 use tokio::task::yield_now;
 
@@ -30,6 +32,7 @@ const SAMPLE: u8 = 97;
 const TURNS: usize = 4;
 /// The shortest and the longest time between two starts of a method that computes after a wait.
 const PACE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(20));
+const WARNING_PAUSE: Duration = Duration::from_secs(10);
 
 thread_local! {
     static UNTIL_SAMPLE: Cell<u8> = const { Cell::new(0) };
@@ -40,15 +43,16 @@ pub(crate) struct Entrance {
     methods: Box<[Method]>,
     /// In per-core mode, a server has several runtimes.
     queues: Mutex<HashMap<Id, Arc<Queue>>>,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 #[derive(Default)]
 struct Method {
-    /// Whether it is known neither to compute nor to be paused.
+    /// Whether it is known neither to compute nor to be throttled.
     is_light: AtomicBool,
     /// The moving averages of the microseconds of computing: in the first poll, and in later ones.
     costs: [AtomicU32; 2],
-    pause: Mutex<Option<(Instant, Resource)>>,
+    throttle: Mutex<Throttle>,
 }
 
 impl Method {
@@ -56,9 +60,8 @@ impl Method {
         self.costs.each_ref().map(|cost| Duration::from_micros(cost.load(Relaxed).into()))
     }
 
-    fn paused_by(&self) -> Option<Resource> {
-        let (until, resource) = (*self.pause.lock().unwrap_or_else(PoisonError::into_inner))?;
-        (Instant::now() < until).then_some(resource)
+    fn throttle(&self) -> MutexGuard<'_, Throttle> {
+        self.throttle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn note(&self, phase: usize, time: Duration) {
@@ -69,7 +72,7 @@ impl Method {
         let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL / 16;
         // After a light first poll, the later ones are still unknown.
         if !is_light || phase == 1 {
-            self.is_light.store(is_light && self.paused_by().is_none(), Relaxed);
+            self.is_light.store(is_light && !self.throttle().is_active(), Relaxed);
         }
     }
 }
@@ -77,7 +80,7 @@ impl Method {
 impl Entrance {
     pub(crate) fn new(routes: usize) -> Arc<Self> {
         let methods = (0..=routes).map(|_| Method::default()).collect();
-        Arc::new(Self { methods, queues: Mutex::default() })
+        Arc::new(Self { methods, queues: Mutex::default(), warned_at: Mutex::default() })
     }
 
     #[inline]
@@ -86,12 +89,25 @@ impl Entrance {
         own.unwrap_or_else(|| &self.methods[self.methods.len() - 1])
     }
 
-    /// Refuses the new requests of a route for some time.
-    pub(crate) fn pause(&self, route: Option<usize>, time: Duration, resource: Resource) {
+    /// Notes the backlog of a route, which may limit its new requests.
+    #[cold]
+    pub(crate) fn note(&self, route: Option<usize>, (resource, backlog): (Resource, Backlog)) {
         let method = self.method(route);
-        *method.pause.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((Instant::now() + time, resource));
-        method.is_light.store(false, Relaxed);
+        let mut throttle = method.throttle();
+        throttle.note(resource, backlog, Instant::now());
+        if throttle.is_active() {
+            method.is_light.store(false, Relaxed);
+        }
+    }
+
+    /// Returns whether a shed request is the first one for some time, and so should be logged.
+    pub(crate) fn should_warn(&self) -> bool {
+        let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_due = last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE);
+        if is_due {
+            *last = Some(Instant::now());
+        }
+        is_due
     }
 
     /// Returns the work of a request, behind the checks that its route needs.
@@ -156,7 +172,8 @@ impl Entrance {
 
     /// Waits until a request may begin. A refused one is dropped meanwhile.
     async fn turn(&self, method: &Method) {
-        if let Some(resource) = method.paused_by() {
+        let refusal = method.throttle().refuses(Instant::now());
+        if let Some(resource) = refusal {
             Ticket::update(|ticket| ticket.overload = Some((resource, Verdict::Refused)));
             return yield_now().await;
         }

@@ -16,11 +16,15 @@ const FURTHER_ON: &str = "callee";
 /// The same, but the request may have had an effect.
 pub(crate) const MIDWAY: &str = "midway";
 
-fn refusal(place: &'static str) -> Response {
-    let detail = "the service is overloaded; the request had no effect, so repeat it later";
-    let mut response =
-        Problem::new(503).with_code("overloaded").with_detail(detail).into_response();
+fn unavailable(code: &str, cause: &str) -> Response {
+    let detail = format_args!("{cause}; the request had no effect, so repeat it later");
+    let mut response = Problem::new(503).with_code(code).with_detail(detail).into_response();
     response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    response
+}
+
+fn refusal(place: &'static str) -> Response {
+    let mut response = unavailable("overloaded", Problem::OVERLOADED);
     response.headers_mut().insert(X_OVERLOADED, HeaderValue::from_static(place));
     response
 }
@@ -31,7 +35,11 @@ pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
     let Some((resource, Verdict::Refused)) = ticket.overload else { return None };
     let verdict = if ticket.has_effect() { Verdict::Delayed } else { Verdict::Shed };
     ticket.overload = Some((resource, verdict));
-    (verdict == Verdict::Shed).then(|| refusal(HERE))
+    (verdict == Verdict::Shed).then(|| match resource {
+        // The node may be broken, so clients count this as a failure.
+        Resource::Login => unavailable("database_unavailable", "the database is unavailable"),
+        _ => refusal(HERE),
+    })
 }
 
 /// Passes the overload of another service on to the client, if the request has failed after it.

@@ -7,7 +7,9 @@ mod order;
 mod queue;
 #[cfg(test)]
 mod tests;
+mod throttle;
 mod ticket;
 
 pub use queue::{Parcel, Permit, Queue};
+pub use throttle::{Backlog, Throttle};
 pub use ticket::{Flow, Harmless, Resource, Ticket, Verdict, harmless};

@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use super::throttle::Backlog;
 use super::ticket::Flow;
 
 /// The wait from which a lane of a growing queue is overloaded.
@@ -17,9 +18,11 @@ const TARGET: Duration = Duration::from_millis(250);
 /// The longest wait of a request that can be shed.
 pub(super) const LONGEST: Duration = Duration::from_secs(5);
 /// The time for which a queue counts as growing, and from which holding a permit counts as slow.
-const INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const INTERVAL: Duration = Duration::from_millis(500);
 /// The number of waiters beyond the number of permits that chance can explain.
 const CHANCE: usize = 8;
+/// The most statements per request that an estimate assumes. One import says little about others.
+const MAX_STATEMENTS: f64 = 8.0;
 /// The number of lanes from which further tenants share the lane of their method.
 const MAX_LANES: usize = 128;
 /// Once the queue has stopped growing, the overtaken waiters get one in this many permits.
@@ -39,8 +42,10 @@ pub(super) struct Claim {
     /// Whether the work has begun, so that it precedes the new requests of its flow.
     pub(super) is_started: bool,
     pub(super) may_shed: bool,
-    /// Whether it counts toward a pause of its method.
-    pub(super) may_pause: bool,
+    /// Whether it counts toward the [`Backlog`] of its method.
+    pub(super) is_counted: bool,
+    /// Whether its request has had no permit yet.
+    pub(super) is_first: bool,
     pub(super) deadline: Option<Instant>,
 }
 
@@ -67,6 +72,8 @@ struct Lane<T> {
     /// Each is sorted by id.
     lists: [VecDeque<Waiter<T>>; 3],
     grants: u64,
+    /// The numbers of counted claims, and of those that were the first of their request.
+    claims: (u32, u32),
     /// The time for which it has held permits, on the scale of [`Order::clock`].
     used: Duration,
     /// The time for which its method has lately held permits, beyond that of the other methods.
@@ -242,6 +249,7 @@ impl<T> Order<T> {
             flow,
             lists: Default::default(),
             grants: 0,
+            claims: (0, 0),
             used: self.clock,
             lead,
             hold: Duration::ZERO,
@@ -252,10 +260,9 @@ impl<T> Order<T> {
         self.lanes.len() - 1
     }
 
-    /// Adds a waiter, and returns its id. In an overloaded lane, it also returns the time for which
-    /// the method should begin no request, because too many wait that can no longer be shed.
-    pub(super) fn join(&mut self, claim: Claim, reply: T, now: Instant) -> (u64, Option<Duration>) {
-        let is_long = now - *self.began_at.get_or_insert(now) >= LONG;
+    /// Adds a waiter. Returns its id, and whether its lane is overloaded.
+    pub(super) fn join(&mut self, claim: Claim, reply: T, now: Instant) -> (u64, bool) {
+        self.began_at.get_or_insert(now);
         match self.slack.checked_sub(1) {
             Some(slack) => self.slack = slack,
             None => {
@@ -274,27 +281,32 @@ impl<T> Order<T> {
         let waiter = Waiter { id, claim, since: now, due, extensions: 0, reply };
         lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
         let is_cut = is_within(lane.cut_at, LONG, now);
-        let backlog = if claim.is_started && claim.may_pause {
-            self.backlog(claim.flow)
-        } else {
-            Duration::ZERO
-        };
-        let is_behind = backlog > if is_long { INTERVAL } else { LONGEST };
+        if claim.is_counted && lane.claims.0 < u32::MAX {
+            lane.claims = (lane.claims.0 + 1, lane.claims.1 + u32::from(claim.is_first));
+        }
         self.dispatch(now);
-        // The estimate may be too high, and the queue must not run empty.
-        let pause =
-            if is_behind { LONGEST.min((backlog - INTERVAL) * 3 / 4) } else { Duration::ZERO };
-        (id, (is_cut || is_behind).then_some(pause))
+        (id, is_cut)
     }
 
-    /// Estimates the time until the started work of a flow's method has its permits.
-    fn backlog(&self, Flow { method, .. }: Flow) -> Duration {
-        let lanes = self.lanes.iter().filter(|lane| lane.flow.method == method);
-        let count = |lane: &Lane<T>| {
-            lane.lists[STARTED].iter().filter(|waiter| waiter.claim.may_pause).count()
-        };
-        let work: Duration = lanes.map(|lane| lane.hold * count(lane) as u32).sum();
-        work / self.holds.iter().filter(|hold| hold.flow.method == method).count().max(1) as u32
+    /// Estimates the started work of a flow's method.
+    pub(super) fn backlog(&self, Flow { method, .. }: Flow, now: Instant) -> Backlog {
+        let holds = self.holds.iter().filter(|hold| hold.flow.method == method);
+        let held = holds.clone().count().max(1) as u32;
+        let age = holds.map(|hold| now - hold.since).sum::<Duration>() / held;
+        let mut work = Duration::ZERO;
+        let mut requests = 0;
+        for lane in self.lanes.iter().filter(|lane| lane.flow.method == method) {
+            let counted = lane.lists[STARTED].iter().filter(|waiter| waiter.claim.is_counted);
+            let count = counted.count() as u32;
+            let hold = if lane.hold.is_zero() { age } else { lane.hold };
+            let statements = f64::from(lane.claims.0) / f64::from(lane.claims.1.max(1));
+            work += (hold * count).mul_f64(statements.min(MAX_STATEMENTS));
+            requests += count;
+        }
+        let wait = work / held;
+        let limit = if is_within(self.began_at, LONG, now) { LONGEST } else { LONG };
+        let is_long = wait > limit && requests as usize > self.size + CHANCE;
+        Backlog { wait, step: wait / requests.max(1), is_long }
     }
 
     /// Returns a permit. `cost` replaces the time for which it was held. Only a queue with waiters

@@ -15,7 +15,7 @@ use crate::current::Current;
 /// The size from which a pool keeps its last connection from slow flows.
 const RESERVING: usize = 4;
 
-/// The number of a request's waiters that count toward a pause. One import must not cause any.
+/// The number of a request's waiters that count toward a backlog. One import must not cause any.
 const COUNTED: u8 = 4;
 
 /// Work with a side effect that starts without its caller, whose future may be left unpolled.
@@ -43,6 +43,8 @@ enum Message {
 pub struct Queue {
     resource: Resource,
     order: Mutex<Order<Reply>>,
+    /// Has a further owner for each permit whose login is stalled.
+    stalled: Arc<()>,
 }
 
 /// The right to use the resource, until it is dropped.
@@ -59,7 +61,11 @@ impl Queue {
     /// Creates a queue with `size` permits.
     pub fn new(resource: Resource, size: usize) -> Arc<Self> {
         let has_reserve = resource == Resource::Pool && size >= RESERVING;
-        Arc::new(Self { resource, order: Mutex::new(Order::new(size, has_reserve)) })
+        Arc::new(Self {
+            resource,
+            stalled: Arc::default(),
+            order: Mutex::new(Order::new(size, has_reserve)),
+        })
     }
 
     #[inline]
@@ -70,6 +76,15 @@ impl Queue {
     /// Returns the number of permits in use.
     pub fn held(&self) -> usize {
         self.order().held()
+    }
+
+    /// Blames any overload on the logins, until the result is dropped.
+    pub fn blame_logins(&self) -> impl Send + use<> {
+        Arc::clone(&self.stalled)
+    }
+
+    fn cause(&self) -> Resource {
+        if Arc::strong_count(&self.stalled) > 1 { Resource::Login } else { self.resource }
     }
 
     /// Whether any work waits for a permit.
@@ -169,24 +184,26 @@ impl Queue {
             let ticket = Ticket::get();
             !flow.is_request() || ticket.has_effect() || ticket.admitted & stage != 0
         };
-        let report = |verdict| Ticket::update(|own| own.overload = Some((self.resource, verdict)));
+        let report = |verdict| Ticket::update(|own| own.overload = Some((self.cause(), verdict)));
         loop {
             let now = Instant::now();
             let is_started = has_started();
             let ticket = Ticket::get();
-            let may_pause = ticket.sheds && ticket.waiters < COUNTED;
+            let is_first = ticket.admitted & stage == 0 && ticket.waiters == 0;
+            let is_counted = ticket.sheds && ticket.waiters < COUNTED;
             let may_shed = ticket.sheds && !is_started;
             let deadline = Current::own_deadline();
             let left = deadline.map_or(LONGEST, |deadline| LONGEST.min(deadline - now));
             let mut patience = if may_shed { limit.min(left) } else { limit };
             let has_parcel = parcel.is_some();
             let (sender, mut receiver) = oneshot::channel();
-            let claim = Claim { flow, is_started, may_shed, may_pause, deadline };
-            let (id, pause) = self.change(|order| {
+            let claim = Claim { flow, is_started, may_shed, is_counted, is_first, deadline };
+            let ((id, is_cut), backlog) = self.change(|order| {
                 if self.resource == Resource::Writer && ticket.parcel != 0 {
                     order.promote(ticket.parcel);
                 }
-                order.join(claim, Reply { sender, parcel }, now)
+                let joined = order.join(claim, Reply { sender, parcel }, now);
+                (joined, (is_started && is_counted).then(|| order.backlog(flow, now)))
             });
             let mut waiting = Waiting(self, Some(id));
             Ticket::update(|ticket| {
@@ -196,15 +213,17 @@ impl Queue {
                     ticket.parcel = if is_started { 0 } else { id as u32 };
                 }
             });
-            if let Some(pause) = pause.filter(|_| flow.is_request()) {
+            if let Some(backlog) = backlog {
+                backlog.report(self.cause());
+            }
+            if flow.is_request() && (is_cut || backlog.is_some_and(|backlog| backlog.is_long)) {
                 report(Verdict::Delayed);
-                Ticket::update(|ticket| ticket.pause = pause.as_millis() as u16);
             }
             let message = loop {
                 match timeout(patience, &mut receiver).await {
                     Ok(message) => break message,
                     Err(_) if self.change(|order| order.expire(id, Instant::now())) => {
-                        patience = limit
+                        patience = limit;
                     }
                     Err(_) => break (&mut receiver).await,
                 }
@@ -286,7 +305,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_parcels_of_a_request_start_in_order_without_recursion_or_a_pause() {
+    async fn the_parcels_of_a_request_start_in_order_without_recursion_or_a_backlog() {
         let queue = Queue::new(Resource::Writer, 1);
         let held = queue.try_acquire(Flow::OTHER, Instant::now()).unwrap();
         let started = Arc::default();
@@ -305,6 +324,6 @@ mod tests {
         let _rest = ticket.during(|| Vec::from_iter((10..20_000).map(submit)));
         drop(held);
         assert!(started.lock().unwrap().iter().copied().eq(2..20_000));
-        assert_eq!(ticket.pause, 0);
+        assert_eq!(ticket.overload, None);
     }
 }

@@ -5,7 +5,8 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::order::{Claim, Decision, LONGEST, Order};
-use super::ticket::Flow;
+use super::throttle::Throttle;
+use super::ticket::{Flow, Resource};
 
 /// The default of `DB_WAIT_MS`. All times here are in milliseconds.
 const WAIT: u64 = 30_000;
@@ -18,7 +19,8 @@ struct Request {
     /// The time of each statement.
     statements: &'static [u64],
     timeout: Option<u64>,
-    has_effect: bool,
+    /// The time of a side effect before the first statement.
+    effect: Option<u64>,
     /// The number of times that the caller sends it again after a response.
     repeats: u32,
     done: usize,
@@ -36,7 +38,7 @@ fn arrivals(method: u16, count: u64, time: Range<u64>, statements: &'static [u64
             arrival: time.start + (seed >> 33) % (time.end - time.start),
             statements,
             timeout: None,
-            has_effect: false,
+            effect: None,
             repeats: 0,
             done: 0,
             end: None,
@@ -50,6 +52,7 @@ fn with(mut requests: Vec<Request>, change: impl Fn(&mut Request)) -> Vec<Reques
 }
 
 enum Event {
+    Begin,
     Ask,
     Release(u64),
     Expire(u64),
@@ -62,9 +65,9 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
     let mut order = Order::new(size, size >= 4);
     let mut requests = groups.concat();
     let mut events = BTreeMap::<u64, Vec<(usize, Event)>>::new();
-    let mut paused = BTreeMap::new();
+    let mut throttle = Throttle::default();
     for (at, request) in requests.iter().enumerate() {
-        events.entry(request.arrival).or_default().push((at, Event::Ask));
+        events.entry(request.arrival).or_default().push((at, Event::Begin));
     }
     while let Some((time, due)) = events.pop_first() {
         let now = instant(time);
@@ -73,22 +76,24 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
             let request = &mut requests[at];
             let flow = request.flow;
             match event {
-                Event::Ask if request.done == 0 && paused.get(&flow.method) > Some(&now) => {
+                Event::Begin if flow.method == 3 && throttle.refuses(now).is_some() => {
                     request.end = Some((0, false));
                 }
+                Event::Begin => plan(request.effect.unwrap_or(0), at, Event::Ask),
                 Event::Ask if let Some(id) = order.try_take(flow, now) => {
                     plan(request.statements[request.done], at, Event::Release(id));
                 }
                 Event::Ask => {
-                    let is_started = request.done > 0 || request.has_effect;
+                    let is_started = request.done > 0 || request.effect.is_some();
                     let may_shed = sheds && !is_started;
                     let deadline = request.timeout.map(|time| instant(request.arrival + time));
-                    let (id, pause) = order.join(
-                        Claim { flow, is_started, may_shed, may_pause: sheds, deadline },
-                        at,
-                        now,
-                    );
-                    paused.extend(pause.filter(|_| sheds).map(|pause| (flow.method, now + pause)));
+                    let is_first = request.done == 0;
+                    let claim =
+                        Claim { flow, is_started, may_shed, is_counted: sheds, is_first, deadline };
+                    let (id, _) = order.join(claim, at, now);
+                    if sheds && is_started {
+                        throttle.note(Resource::Pool, order.backlog(flow, now), now);
+                    }
                     let limit = if may_shed { LONGEST.as_millis() as u64 } else { WAIT };
                     plan(limit, at, Event::Expire(id));
                 }
@@ -169,10 +174,25 @@ fn short_deadlines_are_met() {
 }
 
 #[test]
-fn requests_that_cannot_be_shed_pause_their_method() {
-    for (load, least) in [(2, 700), (10, 550)] {
-        let surge = with(arrivals(3, 750 * load, SURGE, &[200]), |one| one.has_effect = true);
-        assert_served(&run(10, true, [surge])[0], 2000, least);
+fn requests_that_cannot_be_shed_throttle_their_method() {
+    let shapes: [(u64, &[u64], u64); 4] =
+        [(0, &[200], 2000), (500, &[400], 2000), (1000, &[1000], 5000), (100, &[50; 4], 2000)];
+    for (effect, statements, patience) in shapes {
+        for load in [2, 10] {
+            let capacity = 300_000 / statements.iter().sum::<u64>();
+            // The requests that entered before the limit must run first.
+            let phases = [
+                (capacity * load, 0..30_000),
+                (capacity * load, 30_000..60_000),
+                (capacity / 2, 63_000..93_000),
+            ];
+            let groups = phases.map(|(count, time)| {
+                with(arrivals(3, count, time, statements), |one| one.effect = Some(effect))
+            });
+            let [_, surge, after] = run(10, true, groups);
+            assert_served(&surge, patience, capacity as usize * 85 / 100);
+            assert_served(&after, patience, after.len());
+        }
     }
 }
 

@@ -22,6 +22,36 @@ pub enum Resource {
     Cpu,
     /// Another service, which has shed a call.
     Callee,
+    /// The logins to a database, which fail or are slow.
+    Login,
+}
+
+impl Resource {
+    /// All resources.
+    pub const ALL: [Self; 5] = [Self::Pool, Self::Writer, Self::Cpu, Self::Callee, Self::Login];
+
+    /// Returns the label in metrics, the trouble that follows a method's name, and the cure.
+    pub fn texts(self) -> [&'static str; 3] {
+        match self {
+            Self::Pool => [
+                "pool",
+                "overloads the connection pool",
+                "speed up its statements, or raise DB_POOL_SIZE",
+            ],
+            Self::Writer => {
+                ["writer", "overloads the database's writer", "shorten its writes and transactions"]
+            }
+            Self::Cpu => ["cpu", "overloads the CPU", "speed it up, or add replicas"],
+            Self::Callee => {
+                ["callee", "calls an overloaded service", "see the overview of that service"]
+            }
+            Self::Login => [
+                "login",
+                "waits for logins to the database, which fail or are slow",
+                "see the log, and check the server and its limit of connections",
+            ],
+        }
+    }
 }
 
 /// The effect of an overload on a request.
@@ -91,8 +121,8 @@ pub struct Ticket {
     pub admitted: u8,
     /// Whether the current poll has ended in a wait that is known to hide no side effect.
     pub waits_harmlessly: bool,
-    /// The milliseconds for which a queue asks the server to refuse new requests of this method.
-    pub pause: u16,
+    /// Whether a queue has reported a backlog during the current poll.
+    pub(super) has_backlog: bool,
     /// The overload that the request has met.
     pub overload: Option<(Resource, Verdict)>,
 }
@@ -107,7 +137,7 @@ impl Ticket {
         parcel: 0,
         admitted: 0,
         waits_harmlessly: false,
-        pause: 0,
+        has_backlog: false,
         overload: None,
     };
 

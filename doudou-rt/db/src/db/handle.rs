@@ -135,7 +135,8 @@ impl Db {
     /// It fails if the database does not answer, and with [`Error::ReadOnly`] if a server that
     /// accepted writes no longer does. A replica that never accepted any passes.
     ///
-    /// If all connections stay in use, it opens one more, so a busy pool doesn't make it fail.
+    /// If all connections stay in use, it opens one more, so a busy pool doesn't make it fail. After
+    /// half a second, a busy pool also passes if an operation has ended within the last 10 seconds.
     ///
     /// On a server, this call starts to open the pool's connections, up to 10, and the check waits
     /// for them. If a login is refused or slow, they are opened on demand instead.
@@ -147,11 +148,24 @@ impl Db {
         move || {
             let db = db.clone();
             Box::pin(async move {
-                Arc::clone(&db.0.shared.pool).warm().await;
-                match db.check().await {
-                    // A new connection may reach the new primary.
-                    Err(Error::ReadOnly) => db.check().await,
-                    result => result,
+                let pool = Arc::clone(&db.0.shared.pool);
+                let wait = db.0.shared.options.wait;
+                Arc::clone(&pool).warm().await;
+                let mut check = Box::pin(async move {
+                    match db.check().await {
+                        // A new connection may reach the new primary.
+                        Err(Error::ReadOnly) => db.check().await,
+                        result => result,
+                    }
+                });
+                match tokio::time::timeout(CHECK_WAIT * 2, &mut check).await {
+                    Ok(result) => result,
+                    // The server or its pooler has no free session.
+                    Err(_) if pool.is_working() => {
+                        tokio::spawn(tokio::time::timeout(wait, check));
+                        Ok(())
+                    }
+                    Err(_) => check.await,
                 }
             })
         }

@@ -31,6 +31,11 @@ pub(crate) trait Source: Any + Send + Sync {
     /// Returns the numbers of open and of idle connections, if the source has a pool of its own.
     fn size(&self) -> Option<(usize, usize)>;
 
+    /// Returns whether the latest login failed, and not because the server was full.
+    fn is_down(&self) -> bool {
+        false
+    }
+
     /// Makes the connections prepare their statements anew, because tables may have changed.
     fn forget_statements(&self) {}
 

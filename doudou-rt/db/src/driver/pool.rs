@@ -30,6 +30,8 @@ const STATEMENT_SWEEPS: u64 = 10;
 const MIN_CONNECT: Duration = Duration::from_secs(2);
 /// The time after which a readiness check no longer waits for the first logins.
 pub(super) const SLOW_LOGIN: Duration = Duration::from_secs(1);
+/// The time for which a connection that has returned in good order shows that the database works.
+const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
 /// The most connections that are opened before they are needed.
 const MAX_WARM: u32 = 10;
 
@@ -220,7 +222,12 @@ impl Pool {
 
     async fn open(&self, limit: Duration) -> Result<Box<dyn Link>> {
         if self.is_remote {
-            return self.stock.take(limit).await;
+            let mut taking = std::pin::pin!(self.stock.take(limit));
+            if let Ok(taken) = timeout(SLOW_LOGIN / 4, &mut taking).await {
+                return taken;
+            }
+            let _blame = self.permits.blame_logins();
+            return taking.await;
         }
         // The source's own pool keeps its connections, and needs the spent ones back.
         self.stock.sweep();
@@ -307,6 +314,14 @@ impl Pool {
     /// Closes the idle connections that cannot be used again.
     pub(crate) fn sweep(&self) {
         self.stock.sweep();
+    }
+
+    /// Whether connections are in use, and the database has lately shown that it works.
+    pub(crate) fn is_working(&self) -> bool {
+        // One permit may be that of the caller.
+        self.permits.held() > 1
+            && !self.source.is_down()
+            && self.stock.last_offer().is_some_and(|time| time.elapsed() < SIGN_OF_LIFE)
     }
 
     /// Whether all connections are in use.

@@ -24,6 +24,7 @@ use crate::value::Bound;
 const TEST_AFTER: Duration = Duration::from_millis(500);
 /// The time that the server has to answer that test, or to accept a goodbye.
 const TEST_LIMIT: Duration = Duration::from_secs(1);
+const WARNING_PAUSE: Duration = Duration::from_secs(10);
 const MAX_IDLE: Duration = Duration::from_mins(10);
 const MAX_AGE: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
@@ -108,6 +109,9 @@ pub(crate) struct Remote {
     retired_at: Mutex<Option<Instant>>,
     /// Whether the server ever accepted writes. If not, it is taken for a replica by design.
     was_writable: AtomicBool,
+    /// See [`Source::is_down`].
+    is_down: AtomicBool,
+    warned_at: Mutex<Option<Instant>>,
     /// Lets one replacement connect at a time. Holds the time at which the server was last lost.
     stopping: tokio::sync::Mutex<Option<Instant>>,
 }
@@ -128,6 +132,8 @@ impl Remote {
             generation: AtomicU64::new(0),
             retired_at: Mutex::default(),
             was_writable: is_writable.into(),
+            is_down: false.into(),
+            warned_at: Mutex::default(),
             stopping: tokio::sync::Mutex::default(),
         }
     }
@@ -135,6 +141,19 @@ impl Remote {
     fn tenure(&self) -> Tenure {
         let generation = self.generation.load(Ordering::Relaxed);
         Tenure { generation, opened: Instant::now(), is_spoiled: false }
+    }
+
+    /// Logs a refusal now and then, because its callers may be shed before they see it.
+    fn note_login(&self, refusal: Option<&Refusal>) {
+        self.is_down.store(refusal.is_some_and(|refusal| !refusal.is_full), Ordering::Relaxed);
+        let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(Refusal { message, may_pass: true, .. }) = refusal
+            && last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE)
+        {
+            *last = Some(Instant::now());
+            let name = &self.name;
+            doudou_text::log!(WARN, "cannot connect to {name}: {message}");
+        }
     }
 
     /// Keeps all open connections from being used again.
@@ -178,7 +197,8 @@ impl Remote {
         !tenure.is_spoiled
             && tenure.generation == self.generation.load(Ordering::Relaxed)
             && idle < MAX_IDLE
-            && tenure.opened.elapsed() < MAX_AGE
+            // A connection that has just returned is asked again before its next use.
+            && (idle.is_zero() || tenure.opened.elapsed() < MAX_AGE)
     }
 
     /// Implements [`Link::test`].
@@ -218,6 +238,7 @@ impl<S: Server> Source for Arc<S> {
                         stalled.notify_one();
                     }
                     let answer = if let Ok(answer) = early { answer } else { login.await };
+                    remote.note_login(answer.as_ref().err());
                     match answer {
                         Ok(link) => return Some(link),
                         Err(refusal) => {
@@ -253,6 +274,10 @@ impl<S: Server> Source for Arc<S> {
 
     fn forget_statements(&self) {
         S::forget_statements(self);
+    }
+
+    fn is_down(&self) -> bool {
+        self.remote().is_down.load(Ordering::Relaxed)
     }
 
     fn size(&self) -> Option<(usize, usize)> {

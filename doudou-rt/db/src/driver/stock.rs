@@ -68,10 +68,12 @@ struct State {
     waiters: VecDeque<oneshot::Sender<Delivery>>,
     /// The number of running logins and tests.
     coming: usize,
+    last_offer: Option<Instant>,
 }
 
 impl State {
     fn offer(&mut self, mut free: Idle) {
+        self.last_offer = Some(free.since);
         while let Some(waiter) = self.waiters.pop_front() {
             let Err(Ok(declined)) = waiter.send(Ok(free)) else { return };
             free = declined;
@@ -130,6 +132,10 @@ impl Stock {
         self.state().idle.len()
     }
 
+    pub(super) fn last_offer(&self) -> Option<Instant> {
+        self.state().last_offer
+    }
+
     pub(super) fn offer(&self, free: Idle) {
         self.state().offer(free);
     }
@@ -137,7 +143,8 @@ impl Stock {
     /// Returns an idle connection that needs no test.
     pub(super) fn try_take(&self, now: Instant) -> Option<Box<dyn Link>> {
         let is_fresh = |Idle { link, since, .. }: &mut Idle| {
-            let idle = now.saturating_duration_since(*since);
+            // Zero would skip the check of its age.
+            let idle = now.saturating_duration_since(*since).max(Duration::from_nanos(1));
             link.is_reusable(idle) && link.test(idle).is_none()
         };
         Some(self.state().idle.pop_if(is_fresh)?.link)

@@ -2,24 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use doudou_context::overload::Resource;
+
 use super::is_frequent;
 use super::report::Finding;
 use crate::metrics::Reading;
 
-/// The label of each resource that can be overloaded, the trouble, and its cure.
-const RESOURCES: [[&str; 3]; 4] = [
-    ["pool", "overloads the connection pool", "speed up its statements, or raise DB_POOL_SIZE"],
-    ["writer", "overloads the database's writer", "shorten its writes and transactions"],
-    ["cpu", "overloads the CPU", "speed it up, or add replicas"],
-    ["callee", "calls an overloaded service", "see the overview of that service"],
-];
-
 /// Names the method with the most excess requests. The queues are fair, so it is the cause.
-fn overload(growth: &Reading, [resource, trouble, cure]: &[&str; 3]) -> Option<Finding> {
+fn overload(growth: &Reading, [resource, trouble, cure]: [&str; 3]) -> Option<Finding> {
     let mut methods = BTreeMap::<String, [u64; 2]>::new();
     for (labels, count) in growth.series("http_requests_overloaded_total") {
         if let [method, outcome, path, own] = labels[..]
-            && own == *resource
+            && own == resource
         {
             let counts = methods.entry(format!("{method} {path}")).or_default();
             counts[usize::from(outcome != "shed")] += count;
@@ -34,7 +28,9 @@ fn overload(growth: &Reading, [resource, trouble, cure]: &[&str; 3]) -> Option<F
 /// Judges the metrics by the `earlier` readings of the last minute, which begin with the newest.
 pub(super) fn findings(now: &Reading, earlier: &[Reading], is_recording: bool) -> Vec<Finding> {
     let growth = now.clone().since(earlier.last().unwrap_or(now));
-    let mut found = Vec::from_iter(RESOURCES.iter().filter_map(|texts| overload(&growth, texts)));
+    let mut found = Vec::from_iter(
+        Resource::ALL.iter().filter_map(|resource| overload(&growth, resource.texts())),
+    );
     let page = |requests| if is_recording { requests } else { "prometheus" };
     if !is_recording {
         let text = "aren't checked one by one, or for their speed; set GDD_RECORD=on";

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use doudou_context::overload::Ticket;
+use doudou_context::overload::{Ticket, Verdict};
 use doudou_context::random;
 use doudou_context::recording::Recorder;
 use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
@@ -199,9 +199,15 @@ impl Pipeline {
         }
     }
 
-    /// Counts a request that has met an overload.
+    /// Counts and logs a request that has met an overload.
     pub(super) fn observe_overload(&self, route: Option<usize>, ticket: Ticket) {
-        if let (Some(metrics), Some((resource, verdict))) = (&self.metrics, ticket.overload) {
+        let Some((resource, verdict)) = ticket.overload else { return };
+        if verdict == Verdict::Shed && self.entrance.as_deref().is_some_and(Entrance::should_warn) {
+            let method = self.route(route).map_or("a request without a route", |route| route.name);
+            let [_, trouble, cure] = resource.texts();
+            tracing::warn!(target: "doudou_rt::overload", "shedding load: {method} {trouble}; {cure}");
+        }
+        if let Some(metrics) = &self.metrics {
             let route = self.route(route).map(|route| (self.root.join(route.path), route.method));
             let labels = route.as_ref().map(|(path, method)| [&**path, method]);
             metrics.observe_overload(labels, resource, verdict);

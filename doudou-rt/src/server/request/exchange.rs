@@ -5,9 +5,8 @@ use std::mem;
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
-use doudou_context::overload::Ticket;
+use doudou_context::overload::{Backlog, Ticket};
 use doudou_context::recording::{Outcome, Root};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::{Method, StatusCode, Version};
@@ -97,10 +96,15 @@ impl Future for Exchange {
         }
 
         let Poll::Ready(response) = &mut poll else {
-            // A handler that awaits unknown work may be sending a mail or a payment.
-            let ticket = &mut state.ticket;
-            if ticket.sheds && !mem::take(&mut ticket.waits_harmlessly) && !state.method.is_safe() {
-                ticket.add_effect();
+            if let Some(entrance) = &pipeline.entrance {
+                let ticket = &mut state.ticket;
+                // A handler that awaits unknown work may be sending a mail or a payment.
+                if !mem::take(&mut ticket.waits_harmlessly) && !state.method.is_safe() {
+                    ticket.add_effect();
+                }
+                if let Some(backlog) = Backlog::take(ticket) {
+                    entrance.note(state.arrival.route, backlog);
+                }
             }
             return Poll::Pending;
         };
@@ -128,15 +132,10 @@ impl State {
         }
     }
 
-    /// Does what the queues have asked for during a poll, and counts the request at its end.
+    /// Sheds the request if a queue has refused it, and counts it at its end.
     #[cold]
     fn meet_overload(&mut self, poll: &mut Poll<Response>, pipeline: &Pipeline) {
         let Self { ticket, arrival, .. } = self;
-        if let pause @ 1.. = mem::take(&mut ticket.pause)
-            && let (Some(entrance), Some((resource, _))) = (&pipeline.entrance, ticket.overload)
-        {
-            entrance.pause(arrival.route, Duration::from_millis(pause.into()), resource);
-        }
         if let Poll::Ready(response) = poll {
             overload::mark_failure(ticket, response);
         } else {

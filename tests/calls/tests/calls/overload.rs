@@ -244,7 +244,7 @@ async fn a_shed_request_leaves_its_idempotency_key_unused() {
 }
 
 #[tokio::test]
-async fn a_pile_of_started_requests_pauses_their_method() {
+async fn a_pile_of_started_requests_throttles_their_method() {
     let node = Node::start(memory().await, true, &[]).await;
     let mut sent = Vec::new();
     let mut refusals = 0;
@@ -257,4 +257,23 @@ async fn a_pile_of_started_requests_pauses_their_method() {
     }
     join_all(sent).await;
     assert_eq!(node.app.db.count(entry::all()).await.unwrap(), u64::from(node.calls()));
+}
+
+#[tokio::test]
+async fn stalled_logins_are_named_and_a_working_pool_stays_ready() {
+    let database = crate::server::servers()[0].database("logins").await;
+    let counter = crate::counter::Counter::new(&database.url).await;
+    let mut options = Options::new(&counter.url).unwrap();
+    options.pool_size = 2;
+    let db = Db::connect_with(options).await.unwrap();
+    let _held = db.connection().await.unwrap();
+    let _stalled = counter.entrance.lock().await;
+    let mut waiting = Box::pin(db.connection());
+    assert!(futures_util::FutureExt::now_or_never(&mut waiting).is_none());
+    db.ready()().await.unwrap();
+    assert!(futures_util::FutureExt::now_or_never(&mut waiting).is_none());
+    let node = Node::start(db.clone(), true, &[]).await;
+    let response = node.late("read").await.unwrap();
+    assert!(response.status() == 503 && !response.headers().contains_key("x-overloaded"));
+    assert!(node.page("prometheus").await.contains(r#"resource="login""#));
 }

@@ -1,0 +1,103 @@
+//! Limits the rate at which a method begins requests, while those that can't be shed pile up.
+//!
+//! Requests may reach their queue long after they began. If the method were only paused, a flood
+//! would enter each time before the queue could show it.
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use super::order::{INTERVAL, LONGEST};
+use super::ticket::{Resource, Ticket};
+
+/// The time without a queue, or without a refusal, after which the limit ends.
+const QUIET: Duration = Duration::from_secs(3);
+
+/// A queue's estimate of the started work of one method.
+#[derive(Debug, Clone, Copy)]
+pub struct Backlog {
+    /// The time until all of it has its permits.
+    pub(super) wait: Duration,
+    /// The time that each request adds.
+    pub(super) step: Duration,
+    /// Whether it calls for a limit.
+    pub(super) is_long: bool,
+}
+
+thread_local! {
+    /// The latest report. It isn't in the ticket, which every request copies.
+    static REPORT: Cell<Option<(Resource, Backlog)>> = const { Cell::new(None) };
+}
+
+impl Backlog {
+    pub(super) fn report(self, resource: Resource) {
+        REPORT.set(Some((resource, self)));
+        Ticket::update(|ticket| ticket.has_backlog = true);
+    }
+
+    /// Returns the report from the poll of a request that has just ended on this thread.
+    #[inline]
+    pub fn take(ticket: &mut Ticket) -> Option<(Resource, Self)> {
+        std::mem::take(&mut ticket.has_backlog).then(|| REPORT.take())?
+    }
+}
+
+/// The limit of one method. The default admits all requests.
+#[derive(Debug, Default)]
+pub struct Throttle(Option<Limit>);
+
+#[derive(Debug)]
+struct Limit {
+    resource: Resource,
+    step: Duration,
+    drains_at: Instant,
+    /// The last time that the limit was needed.
+    needed_at: Instant,
+    /// The requests that could begin at `counted_at`.
+    tokens: f64,
+    counted_at: Instant,
+}
+
+impl Throttle {
+    /// Whether there is a limit.
+    pub fn is_active(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Begins or adjusts the limit.
+    pub fn note(&mut self, resource: Resource, backlog: Backlog, now: Instant) {
+        let Backlog { wait, step, is_long } = backlog;
+        let drains_at = now + wait.min(LONGEST);
+        if let Some(limit) = self.0.as_mut().filter(|limit| limit.resource == resource) {
+            // A queue that has just formed underestimates the step.
+            limit.step = step.max(limit.step * 15 / 16);
+            limit.drains_at = drains_at;
+        } else if is_long {
+            self.0 = Some(Limit {
+                resource,
+                step,
+                drains_at,
+                needed_at: now,
+                tokens: 0.0,
+                counted_at: now,
+            });
+        }
+    }
+
+    /// Counts a new request. Returns the overloaded resource if the request must be refused.
+    pub fn refuses(&mut self, now: Instant) -> Option<Resource> {
+        self.0.take_if(|limit| now > limit.drains_at.min(limit.needed_at) + QUIET);
+        let limit = self.0.as_mut()?;
+        // At a wait of one interval, the rate is the capacity.
+        let excess = (limit.drains_at - now).as_secs_f64() - INTERVAL.as_secs_f64();
+        let rate = (1.0 - excess / 2.0).max(0.0) / limit.step.as_secs_f64().max(1e-6);
+        let earned = rate * (now - limit.counted_at).as_secs_f64();
+        limit.tokens = (limit.tokens + earned).min(2.0 + rate / 4.0);
+        limit.counted_at = now;
+        if limit.tokens >= 1.0 {
+            limit.tokens -= 1.0;
+            return None;
+        }
+        limit.needed_at = now;
+        Some(limit.resource)
+    }
+}

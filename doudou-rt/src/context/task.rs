@@ -28,8 +28,7 @@ pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
-    Ticket::update(Ticket::add_effect);
-    let mut ticket = Ticket::get();
+    let mut ticket = Ticket::update(Ticket::fork);
     let (mut current, mut scope) = (Current { deadline: None, ..Current::get() }, Scope::get());
     tokio::spawn(async move {
         let mut future = pin!(future);

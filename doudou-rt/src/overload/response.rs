@@ -37,7 +37,7 @@ pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
     ticket.overload = Some((resource, verdict));
     (verdict == Verdict::Shed).then(|| match resource {
         // The node may be broken, so clients count this as a failure.
-        Resource::Login => unavailable("database_unavailable", "the database is unavailable"),
+        Resource::Database => unavailable("database_unavailable", "the database is unavailable"),
         _ => refusal(HERE),
     })
 }

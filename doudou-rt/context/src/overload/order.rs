@@ -44,6 +44,8 @@ pub(super) struct Claim {
     pub(super) may_shed: bool,
     /// Whether it counts toward the [`Backlog`] of its method.
     pub(super) is_counted: bool,
+    /// Whether its request may have very many others, so that it takes turns with new requests.
+    pub(super) is_bulk: bool,
     /// Whether its request has had no permit yet.
     pub(super) is_first: bool,
     pub(super) deadline: Option<Instant>,
@@ -128,9 +130,10 @@ impl<T> Lane<T> {
 
     /// Returns the list whose first waiter is next.
     fn next(&self, is_growing: bool, now: Instant) -> Option<usize> {
+        let is_bulk = self.lists[STARTED].front().is_some_and(|waiter| waiter.claim.is_bulk);
         let order = if !is_growing && self.grants.is_multiple_of(LATE_SHARE) {
             [LATE, STARTED, FRESH]
-        } else if now - self.admitted_at >= INTERVAL {
+        } else if now - self.admitted_at >= INTERVAL || is_bulk && self.grants % 2 == 1 {
             // Requests with very many statements must not keep all others out.
             [FRESH, STARTED, LATE]
         } else {
@@ -217,7 +220,7 @@ impl<T> Order<T> {
         };
         let is_proven = now - waiting_since >= INTERVAL && !is_within(self.slow_at, LONG, now);
         let mut related = self.holds.iter().filter(is_related);
-        flow == Flow::OTHER
+        flow.method == Flow::OTHER.method
             || flow.is_nested
             || related.all(|hold| is_proven && now - hold.since < INTERVAL)
     }

@@ -45,6 +45,8 @@ pub struct Queue {
     order: Mutex<Order<Reply>>,
     /// Has a further owner for each permit whose login is stalled.
     stalled: Arc<()>,
+    /// The same, while the database seems to be down.
+    down: Arc<()>,
 }
 
 /// The right to use the resource, until it is dropped.
@@ -64,6 +66,7 @@ impl Queue {
         Arc::new(Self {
             resource,
             stalled: Arc::default(),
+            down: Arc::default(),
             order: Mutex::new(Order::new(size, has_reserve)),
         })
     }
@@ -79,12 +82,18 @@ impl Queue {
     }
 
     /// Blames any overload on the logins, until the result is dropped.
-    pub fn blame_logins(&self) -> impl Send + use<> {
-        Arc::clone(&self.stalled)
+    pub fn blame_logins(&self, is_down: bool) -> impl Send + use<> {
+        Arc::clone(if is_down { &self.down } else { &self.stalled })
     }
 
     fn cause(&self) -> Resource {
-        if Arc::strong_count(&self.stalled) > 1 { Resource::Login } else { self.resource }
+        if Arc::strong_count(&self.down) > 1 {
+            Resource::Database
+        } else if Arc::strong_count(&self.stalled) > 1 {
+            Resource::Login
+        } else {
+            self.resource
+        }
     }
 
     /// Whether any work waits for a permit.
@@ -190,14 +199,16 @@ impl Queue {
             let is_started = has_started();
             let ticket = Ticket::get();
             let is_first = ticket.admitted & stage == 0 && ticket.waiters == 0;
-            let is_counted = ticket.sheds && ticket.waiters < COUNTED;
+            let is_bulk = ticket.waiters >= COUNTED;
+            let is_counted = ticket.sheds && !is_bulk;
             let may_shed = ticket.sheds && !is_started;
             let deadline = Current::own_deadline();
             let left = deadline.map_or(LONGEST, |deadline| LONGEST.min(deadline - now));
             let mut patience = if may_shed { limit.min(left) } else { limit };
             let has_parcel = parcel.is_some();
             let (sender, mut receiver) = oneshot::channel();
-            let claim = Claim { flow, is_started, may_shed, is_counted, is_first, deadline };
+            let claim =
+                Claim { flow, is_started, may_shed, is_counted, is_bulk, is_first, deadline };
             let ((id, is_cut), backlog) = self.change(|order| {
                 if self.resource == Resource::Writer && ticket.parcel != 0 {
                     order.promote(ticket.parcel);
@@ -320,7 +331,10 @@ mod tests {
         let other = queue.order().pass_on(held.id, |_| true, Instant::now());
         // The lane learns that a write is slow.
         let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + LONGEST);
-        assert!(other.is_some() && slow.is_some());
+        let number = |reply: Option<Reply>| {
+            (reply.unwrap().parcel.unwrap() as Box<dyn Any>).downcast::<Numbered>().unwrap().0
+        };
+        assert_eq!([other, slow].map(number), [0, 1]);
         let _rest = ticket.during(|| Vec::from_iter((10..20_000).map(submit)));
         drop(held);
         assert!(started.lock().unwrap().iter().copied().eq(2..20_000));

@@ -23,6 +23,7 @@ struct Request {
     effect: Option<u64>,
     /// The number of times that the caller sends it again after a response.
     repeats: u32,
+    is_bulk: bool,
     done: usize,
     /// The time until the response, and whether that was a success.
     end: Option<(u64, bool)>,
@@ -40,6 +41,7 @@ fn arrivals(method: u16, count: u64, time: Range<u64>, statements: &'static [u64
             timeout: None,
             effect: None,
             repeats: 0,
+            is_bulk: false,
             done: 0,
             end: None,
         }
@@ -87,9 +89,17 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
                     let is_started = request.done > 0 || request.effect.is_some();
                     let may_shed = sheds && !is_started;
                     let deadline = request.timeout.map(|time| instant(request.arrival + time));
+                    let is_bulk = request.is_bulk;
                     let is_first = request.done == 0;
-                    let claim =
-                        Claim { flow, is_started, may_shed, is_counted: sheds, is_first, deadline };
+                    let claim = Claim {
+                        flow,
+                        is_started,
+                        may_shed,
+                        is_counted: sheds && !is_bulk,
+                        is_bulk,
+                        is_first,
+                        deadline,
+                    };
                     let (id, _) = order.join(claim, at, now);
                     if sheds && is_started {
                         throttle.note(Resource::Pool, order.backlog(flow, now), now);
@@ -267,4 +277,13 @@ fn an_overtaken_request_does_not_run_after_its_deadline() {
     assert!(
         run(10, false, [surge])[0].iter().all(|one| one.done == 0 || one.end < Some((2201, true)))
     );
+}
+
+#[test]
+fn an_import_takes_turns_with_the_new_requests_of_its_method() {
+    let import = with(arrivals(3, 200, 0..1, &[50; 20]), |branch| {
+        branch.is_bulk = true;
+        branch.effect = Some(0);
+    });
+    assert_served(&run(10, true, [import, arrivals(3, 150, SURGE, &[50])])[1], 500, 150);
 }

@@ -22,13 +22,16 @@ pub enum Resource {
     Cpu,
     /// Another service, which has shed a call.
     Callee,
-    /// The logins to a database, which fail or are slow.
+    /// The logins to a database, which is full or slow.
     Login,
+    /// A database that can't be reached.
+    Database,
 }
 
 impl Resource {
     /// All resources.
-    pub const ALL: [Self; 5] = [Self::Pool, Self::Writer, Self::Cpu, Self::Callee, Self::Login];
+    pub const ALL: [Self; 6] =
+        [Self::Pool, Self::Writer, Self::Cpu, Self::Callee, Self::Login, Self::Database];
 
     /// Returns the label in metrics, the trouble that follows a method's name, and the cure.
     pub fn texts(self) -> [&'static str; 3] {
@@ -45,9 +48,12 @@ impl Resource {
             Self::Callee => {
                 ["callee", "calls an overloaded service", "see the overview of that service"]
             }
+            Self::Database => {
+                ["database", "cannot connect to the database", "the log has the cause"]
+            }
             Self::Login => [
                 "login",
-                "waits for logins to the database, which fail or are slow",
+                "waits for logins to the database, which are refused or slow",
                 "see the log, and check the server and its limit of connections",
             ],
         }
@@ -180,6 +186,13 @@ impl Ticket {
         self.swap();
         let _swapped = Swapped(self);
         work()
+    }
+
+    /// Records that the request starts a task, and returns the task's ticket. A request may start
+    /// any number, so each counts as one of many waiters.
+    pub fn fork(&mut self) -> Self {
+        self.add_effect();
+        Self { waiters: u8::MAX / 2, parcel: 0, ..*self }
     }
 
     /// Whether it belongs to a request.

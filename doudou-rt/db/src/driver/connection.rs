@@ -242,6 +242,8 @@ impl Connection {
         } else {
             self.attempt(writes, |link| link.run_script(script)).await
         };
+        // Any function may have made a setting for the next statements of a pinned connection.
+        self.has_state |= !is_pure && (self.depth == 0 || is_query);
         match result {
             Err(Error::Timeout) if commits_early => Err(Error::Unconfirmed),
             result => result,

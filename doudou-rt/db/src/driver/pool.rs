@@ -226,7 +226,7 @@ impl Pool {
             if let Ok(taken) = timeout(SLOW_LOGIN / 4, &mut taking).await {
                 return taken;
             }
-            let _blame = self.permits.blame_logins();
+            let _blame = self.permits.blame_logins(!self.is_alive());
             return taking.await;
         }
         // The source's own pool keeps its connections, and needs the spent ones back.
@@ -319,8 +319,11 @@ impl Pool {
     /// Whether connections are in use, and the database has lately shown that it works.
     pub(crate) fn is_working(&self) -> bool {
         // One permit may be that of the caller.
-        self.permits.held() > 1
-            && !self.source.is_down()
+        self.permits.held() > 1 && self.is_alive()
+    }
+
+    fn is_alive(&self) -> bool {
+        !self.source.is_down()
             && self.stock.last_offer().is_some_and(|time| time.elapsed() < SIGN_OF_LIFE)
     }
 

@@ -267,13 +267,28 @@ async fn stalled_logins_are_named_and_a_working_pool_stays_ready() {
     options.pool_size = 2;
     let db = Db::connect_with(options).await.unwrap();
     let _held = db.connection().await.unwrap();
-    let _stalled = counter.entrance.lock().await;
+    let mut stalled = counter.entrance.lock().await;
     let mut waiting = Box::pin(db.connection());
     assert!(futures_util::FutureExt::now_or_never(&mut waiting).is_none());
     db.ready()().await.unwrap();
     assert!(futures_util::FutureExt::now_or_never(&mut waiting).is_none());
     let node = Node::start(db.clone(), true, &[]).await;
-    let response = node.late("read").await.unwrap();
-    assert!(response.status() == 503 && !response.headers().contains_key("x-overloaded"));
+    assert_shed(&node.late("read").await.unwrap(), "node");
     assert!(node.page("prometheus").await.contains(r#"resource="login""#));
+    *stalled = true;
+    drop((stalled, waiting));
+    until("the outage", async || {
+        let response = async {
+            tokio::time::sleep(Duration::from_millis(400)).await;
+            node.late("read").await.unwrap()
+        };
+        tokio::select! {
+            _ = db.connection() => false,
+            response = response => {
+                !response.headers().contains_key("x-overloaded")
+                    && response.text().await.unwrap().contains("database_unavailable")
+            }
+        }
+    })
+    .await;
 }

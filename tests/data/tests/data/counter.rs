@@ -18,8 +18,8 @@ pub(crate) struct Counter {
     pipeline: bool,
     trips: Arc<AtomicU64>,
     logins: Arc<AtomicU64>,
-    /// New connections wait while it is locked.
-    pub(crate) entrance: Arc<tokio::sync::Mutex<()>>,
+    /// New connections wait while it is locked, and are closed if it is `true`.
+    pub(crate) entrance: Arc<tokio::sync::Mutex<bool>>,
 }
 
 async fn forward(mut client: TcpStream, target: String, trips: Arc<AtomicU64>) -> Option<()> {
@@ -61,7 +61,9 @@ impl Counter {
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 logins.fetch_add(1, Ordering::Relaxed);
-                drop(entrance.lock().await);
+                if *entrance.lock().await {
+                    continue;
+                }
                 tokio::spawn(forward(client, target.clone(), Arc::clone(&trips)));
             }
         });

@@ -110,9 +110,14 @@ async fn a_login_is_finished_although_its_caller_no_longer_needs_it() {
 async fn a_session_whose_user_cannot_undo_its_setting_is_not_kept() {
     on_servers(&[("DB_POOL_SIZE", "1")], async |db, _| {
         let (set, get) = match db.backend() {
-            Backend::Postgres => ("SET app.own = 'a'", "SELECT current_setting('app.own', true)"),
-            _ => ("SET @own = 'a'", "SELECT CAST(@own AS char)"),
+            Backend::Postgres => ("SELECT set_own()", "SELECT current_setting('app.own', true)"),
+            _ => ("SELECT 'a' INTO @own", "SELECT CAST(@own AS char)"),
         };
+        if db.backend() == Backend::Postgres {
+            let sql =
+                "CREATE FUNCTION set_own() RETURNS text RETURN set_config('app.own', 'a', false)";
+            db.execute(sql, ()).await.unwrap();
+        }
         let pinned = db.connection().await.unwrap();
         pinned.execute(set, ()).await.unwrap();
         assert!(nap(&pinned, 1000.0).now_or_never().is_none());

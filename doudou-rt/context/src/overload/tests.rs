@@ -126,7 +126,7 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
             let request = &mut requests[at];
             match decision {
                 Decision::Granted(id) => {
-                    plan(request.statements[request.done], at, Event::Release(id))
+                    plan(request.statements[request.done], at, Event::Release(id));
                 }
                 _ => request.end = Some((time - request.arrival, false)),
             }

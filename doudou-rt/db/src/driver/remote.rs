@@ -1,8 +1,9 @@
 //! The behaviour that all database servers share: logging in, failovers, and stopping a session.
 //!
-//! The session of a cancelled statement is killed by the connection that replaces it, so the pool
+//! The session of a dropped write is killed by the connection that replaces it, so the pool
 //! reserves no place for that.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,6 +24,7 @@ use crate::value::Bound;
 const TEST_AFTER: Duration = Duration::from_millis(500);
 /// The time that the server has to answer that test, or to accept a goodbye.
 const TEST_LIMIT: Duration = Duration::from_secs(1);
+const WARNING_PAUSE: Duration = Duration::from_secs(10);
 const MAX_IDLE: Duration = Duration::from_mins(10);
 const MAX_AGE: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
@@ -46,6 +48,9 @@ pub(crate) trait Server: Send + Sync + 'static {
     }
 
     fn remote(&self) -> &Remote;
+
+    /// See [`Source::forget_statements`].
+    fn forget_statements(&self) {}
 
     /// See [`Source::search`].
     fn search(code: StoredCode<'_>) -> Option<Search>;
@@ -72,25 +77,16 @@ pub(crate) enum Kill {
 }
 
 /// Implements [`Link::canceller`].
-pub(crate) fn canceller<S: Server>(server: &Arc<S>, session: &S::Identity) -> Arc<dyn Cancel> {
-    Arc::new(Canceller { server: Arc::clone(server), session: session.clone() })
+pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
+    Arc::new(Canceller::<S>(session.clone()))
 }
 
-struct Canceller<S: Server> {
-    server: Arc<S>,
-    session: S::Identity,
-}
+struct Canceller<S: Server>(S::Identity);
 
 impl<S: Server> Cancel for Canceller<S> {
-    fn cancel(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async move {
-            let remote = self.server.remote();
-            let _turn = remote.stopping.lock().await;
-            let Ok(mut link) = self.server.log_in(remote.tenure()).await else { return false };
-            let existed = S::kill(&mut link, &self.session, Kill::Statement).await;
-            Box::new(link).close().await;
-            existed.unwrap_or(false)
-        })
+    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool> {
+        let link = (through as &mut dyn Any).downcast_mut().expect("a pool has one type of link");
+        Box::pin(async move { S::kill(link, &self.0, Kill::Statement).await.unwrap_or(false) })
     }
 }
 
@@ -113,6 +109,9 @@ pub(crate) struct Remote {
     retired_at: Mutex<Option<Instant>>,
     /// Whether the server ever accepted writes. If not, it is taken for a replica by design.
     was_writable: AtomicBool,
+    /// See [`Source::is_down`].
+    is_down: AtomicBool,
+    warned_at: Mutex<Option<Instant>>,
     /// Lets one replacement connect at a time. Holds the time at which the server was last lost.
     stopping: tokio::sync::Mutex<Option<Instant>>,
 }
@@ -133,6 +132,8 @@ impl Remote {
             generation: AtomicU64::new(0),
             retired_at: Mutex::default(),
             was_writable: is_writable.into(),
+            is_down: false.into(),
+            warned_at: Mutex::default(),
             stopping: tokio::sync::Mutex::default(),
         }
     }
@@ -140,6 +141,19 @@ impl Remote {
     fn tenure(&self) -> Tenure {
         let generation = self.generation.load(Ordering::Relaxed);
         Tenure { generation, opened: Instant::now(), is_spoiled: false }
+    }
+
+    /// Logs a refusal now and then, because its callers may be shed before they see it.
+    fn note_login(&self, refusal: Option<&Refusal>) {
+        self.is_down.store(refusal.is_some_and(|refusal| !refusal.is_full), Ordering::Relaxed);
+        let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(Refusal { message, may_pass: true, .. }) = refusal
+            && last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE)
+        {
+            *last = Some(Instant::now());
+            let name = &self.name;
+            doudou_text::log!(WARN, "cannot connect to {name}: {message}");
+        }
     }
 
     /// Keeps all open connections from being used again.
@@ -183,7 +197,8 @@ impl Remote {
         !tenure.is_spoiled
             && tenure.generation == self.generation.load(Ordering::Relaxed)
             && idle < MAX_IDLE
-            && tenure.opened.elapsed() < MAX_AGE
+            // A connection that has just returned is asked again before its next use.
+            && (idle.is_zero() || tenure.opened.elapsed() < MAX_AGE)
     }
 
     /// Implements [`Link::test`].
@@ -223,6 +238,7 @@ impl<S: Server> Source for Arc<S> {
                         stalled.notify_one();
                     }
                     let answer = if let Ok(answer) = early { answer } else { login.await };
+                    remote.note_login(answer.as_ref().err());
                     match answer {
                         Ok(link) => return Some(link),
                         Err(refusal) => {
@@ -254,6 +270,14 @@ impl<S: Server> Source for Arc<S> {
     #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         S::shares_reads(self)
+    }
+
+    fn forget_statements(&self) {
+        S::forget_statements(self);
+    }
+
+    fn is_down(&self) -> bool {
+        self.remote().is_down.load(Ordering::Relaxed)
     }
 
     fn size(&self) -> Option<(usize, usize)> {

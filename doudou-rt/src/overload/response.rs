@@ -1,0 +1,81 @@
+//! The responses of an overloaded server.
+
+use doudou_context::overload::{Resource, Ticket, Verdict};
+use http::StatusCode;
+use http::header::{HeaderName, HeaderValue, RETRY_AFTER};
+
+use crate::service::Panicked;
+use crate::{Problem, Response};
+
+/// Tells a client that the node is busy, and not broken. Its values follow.
+pub(crate) const X_OVERLOADED: HeaderName = HeaderName::from_static("x-overloaded");
+/// The node has shed the request, which another node may take.
+pub(crate) const HERE: &str = "node";
+/// A service that the node called is overloaded. Retries at each level would multiply its load.
+const FURTHER_ON: &str = "callee";
+/// The same, but the request may have had an effect.
+pub(crate) const MIDWAY: &str = "midway";
+
+fn unavailable(code: &str, cause: &str) -> Response {
+    let detail = format_args!("{cause}; the request had no effect, so repeat it later");
+    let mut response = Problem::new(503).with_code(code).with_detail(detail).into_response();
+    response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    response
+}
+
+fn refusal(place: &'static str) -> Response {
+    let mut response = unavailable("overloaded", Problem::OVERLOADED);
+    response.headers_mut().insert(X_OVERLOADED, HeaderValue::from_static(place));
+    response
+}
+
+/// Returns the response that replaces an unfinished handler, if a queue has refused its request.
+#[cold]
+pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
+    let Some((resource, Verdict::Refused)) = ticket.overload else { return None };
+    let verdict = if ticket.has_effect() { Verdict::Delayed } else { Verdict::Shed };
+    ticket.overload = Some((resource, verdict));
+    (verdict == Verdict::Shed).then(|| match resource {
+        // The node may be broken, so clients count this as a failure.
+        Resource::Database => unavailable("database_unavailable", "the database is unavailable"),
+        _ => refusal(HERE),
+    })
+}
+
+/// Passes the overload of another service on to the client, if the request has failed after it.
+#[cold]
+pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
+    let status = response.status();
+    let is_shed = matches!(ticket.overload, Some((_, Verdict::Shed)));
+    let has_met = ticket.overload == Some((Resource::Callee, Verdict::Delayed))
+        && response.extensions().get::<Panicked>().is_none();
+    // A handler may relay the response of another service, after work of its own.
+    let is_relayed =
+        ticket.is_request() && !is_shed && response.headers().contains_key(X_OVERLOADED);
+    if !status.is_server_error() || !(has_met || is_relayed) {
+        return;
+    }
+    if has_met
+        && status == StatusCode::INTERNAL_SERVER_ERROR
+        && ticket.sheds
+        && !ticket.has_effect()
+    {
+        ticket.overload = Some((Resource::Callee, Verdict::Shed));
+        *response = refusal(FURTHER_ON);
+    } else {
+        // Fails only if the header map is full.
+        let _ = response.headers_mut().try_insert(X_OVERLOADED, HeaderValue::from_static(MIDWAY));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relayed_refusal_invites_no_retry() {
+        let mut response = refusal(HERE);
+        mark_failure(&mut Ticket::new(None, true), &mut response);
+        assert_eq!(response.headers()[X_OVERLOADED], MIDWAY);
+    }
+}

@@ -6,6 +6,22 @@ use crate::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, SUBSCRIPTION
 use crate::dialect::Dialect;
 use crate::plan::Error;
 
+/// The `line` of an event whose tenant was deleted. Readers skip it.
+pub const ERASED_LINE: &str = "erased";
+
+/// Escapes all other characters of JSON than ASCII, as the column `context` stores it.
+#[must_use]
+pub fn ascii_json(json: &str) -> String {
+    let mut ascii = String::new();
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii() => ascii.push(byte.into()),
+            _ => ascii += &format!("\\u{unit:04x}"),
+        }
+    }
+    ascii
+}
+
 /// A table whose name takes the prefix.
 struct Table {
     /// It must be in `names::PREFIXED`.

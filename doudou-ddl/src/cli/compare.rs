@@ -68,7 +68,7 @@ impl Compared<'_> {
             tables => format!("nothing to do: {tables} tables match their structs"),
         };
         (self.pass.is_empty() && self.for_jobs.is_empty() && !self.pass.is_refused())
-            .then(|| format!("{kept}{pending}{summary}\n"))
+            .then(|| format!("{kept}{pending}{}{summary}\n", pending::tenants(&self.pass.survey)))
     }
 }
 

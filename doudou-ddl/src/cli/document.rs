@@ -32,6 +32,8 @@ struct Document<'a, T> {
     later_statements: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pending: Vec<Pending<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenants: Option<String>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     inexpressible: &'a [Kept],
 }
@@ -53,6 +55,7 @@ pub(crate) fn plan(
         work: survey.work(),
         later_statements,
         pending: pending::list(survey),
+        tenants: survey.second_tenant(),
         inexpressible: &[],
     })
 }
@@ -72,6 +75,7 @@ pub(crate) fn schema(
         work: Vec::new(),
         later_statements: &[],
         pending: Vec::new(),
+        tenants: None,
         inexpressible,
     })
 }

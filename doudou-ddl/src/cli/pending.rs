@@ -61,6 +61,11 @@ pub(crate) fn remaining(survey: &Survey) -> String {
     waiting + &section("not done", lines(survey, |it| matches!(it.verdict, Verdict::Left(_))))
 }
 
+/// Says whether a second tenant may be admitted. Empty unless the tables are getting tenants.
+pub(crate) fn tenants(survey: &Survey) -> String {
+    section("tenants", survey.second_tenant())
+}
+
 /// Formats all that a plan's statements don't show. Empty if there is nothing.
 pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     let next = survey.work().into_iter().chain(lines(survey, |it| it.verdict == Verdict::Next));
@@ -69,6 +74,7 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
         section("with these statements", forecast.iter().map(|sql| format!("{sql};"))),
         section("caution", survey.cautions()),
         remaining(survey),
+        tenants(survey),
         section("refused", lines(survey, |it| matches!(it.verdict, Verdict::Refused(_)))),
     ]
     .concat()

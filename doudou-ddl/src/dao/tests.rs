@@ -157,3 +157,20 @@ fn the_build_checks_by_the_databases_that_the_package_enables() {
         assert_eq!(output.map(|it| !it.contains("compile_error!")), builds, "{dependency}");
     }
 }
+
+#[test]
+fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
+    let known = "#[derive(Table)] pub struct Org { #[dd(pk, tenant)] pub id: u8 }
+        #[derive(Table)] pub struct A { #[dd(tenant)] pub owner: u8 } #[derive(Table)]";
+    for (other, warns) in [
+        ("pub struct B { pub owner: u8 }", true),
+        ("#[dd(view)] pub struct B { pub org_id: Option<u8> }", true),
+        ("#[dd(shared)] pub struct B { #[dd(references(Org.id))] pub owner: u8 }", false),
+        ("pub struct B { #[dd(references(Org.id, across_tenants))] pub owner: u8 }", false),
+        ("pub struct B { pub id: u8 }", false),
+    ] {
+        let output = generate("shared", Some(&format!("{known} {other}")));
+        assert!(!output.contains("compile_error!"), "{output}");
+        assert_eq!(output.contains("every tenant sees all rows of `B`"), warns, "{other}");
+    }
+}

@@ -131,7 +131,12 @@ pub(super) fn field(table: &Table, column: &Column, naming: &mut Naming<'_>) -> 
         doc,
         nullable: column.nullable || not_null.is_some(),
         states_column: false,
-        items: column_items(column).into_iter().chain(not_null).chain(comment).collect(),
+        items: column_items(column)
+            .into_iter()
+            .chain(not_null)
+            .chain(flag("tenant", column.is_tenant))
+            .chain(comment)
+            .collect(),
         ty: types::rust_type(&column.ty, of_enum.map_or("", String::as_str)),
         own_enum,
         shared_enum,

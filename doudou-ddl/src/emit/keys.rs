@@ -30,6 +30,9 @@ impl Placed {
 pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
     let mut placed = Placed::default();
     match &table.primary_key {
+        Some(key) if spans_tenants(key, table) => {
+            placed.of_table.push(with_reach(index_on_struct(key), key, table));
+        }
         Some(key) if fits_on_fields(key, table) => {
             key.columns().for_each(|column| placed.on_field(column, index_on_field(key)));
         }
@@ -37,9 +40,13 @@ pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
         None => {}
     }
     let (on_struct, on_fields) = table.indexes.split_at(table.first_index_on_field());
-    placed.of_table.extend(on_struct.iter().map(index_on_struct));
+    placed
+        .of_table
+        .extend(on_struct.iter().map(|index| with_reach(index_on_struct(index), index, table)));
     for index in on_fields {
-        index.columns().for_each(|column| placed.on_field(column, index_on_field(index)));
+        index.columns().for_each(|column| {
+            placed.on_field(column, with_reach(index_on_field(index), index, table));
+        });
     }
     for key in &table.foreign_keys {
         match (&*key.columns, &*key.references) {
@@ -63,6 +70,25 @@ pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
         Item::list("exclude", vec![Item::text("name", &it.name), Item::text("sql", &it.definition)])
     }));
     placed
+}
+
+/// Whether a key of a table with tenants is unique among the rows of all.
+fn spans_tenants(index: &Index, table: &Table) -> bool {
+    let mut columns = index.columns().filter_map(|name| table.column(name));
+    index.kind <= IndexKind::Unique
+        && table.tenant().is_some()
+        && !table.is_view
+        && !columns.any(|column| column.is_tenant || column.auto.is_some())
+}
+
+/// Adds `across_tenants` to the item of an index that needs it.
+fn with_reach(item: Item, index: &Index, table: &Table) -> Item {
+    let across = vec![Item::plain("across_tenants")];
+    match item {
+        _ if !spans_tenants(index, table) => item,
+        Item::Plain(name) => Item::List(name, across),
+        Item::List(name, items) => Item::List(name, [items, across].concat()),
+    }
 }
 
 /// Whether `pk` on each field fully describes the primary key.

@@ -82,7 +82,7 @@ mod sqlx;
 mod stored;
 mod syntax;
 mod table;
-mod tenants;
+pub(crate) mod tenants;
 mod types;
 mod unnamed;
 
@@ -142,6 +142,8 @@ pub(crate) struct Site {
     pub(crate) ident: String,
     /// Pairs of field name (without `r#`) and column name. Embedded fields are omitted.
     pub(crate) fields: Vec<(String, String)>,
+    /// Whether the struct has `shared`.
+    pub(crate) is_shared: bool,
 }
 
 /// Checks the drafts against the rules of a database, and returns their tables.
@@ -192,7 +194,16 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
         let fields =
             structure.columns().map(|(field, column)| (field.to_owned(), column.to_owned()));
         let (at, ident) = (span.range().start, structure.ident.clone());
-        sites.insert(name.clone(), Site { file, at, ident, fields: fields.collect() });
+        sites.insert(
+            name.clone(),
+            Site {
+                file,
+                at,
+                ident,
+                fields: fields.collect(),
+                is_shared: structure.settings.is_shared,
+            },
+        );
     }
     parallel::discard(structs);
     let diagnostics = Diagnostics::new(modules.sources, found);

@@ -84,6 +84,12 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     ),
     spec("view", STRUCT, "view", "A view or another program's table, which is only read."),
     spec(
+        "shared",
+        STRUCT,
+        "shared",
+        "All tenants see all rows, although the table has a tenant's column or refers to a tenant's rows.",
+    ),
+    spec(
         "schema",
         STRUCT,
         "schema = \"auth\"",

@@ -28,6 +28,7 @@ pub(super) struct Settings {
     pub(super) inherits: Vec<reference::Target>,
     /// Whether the struct is only embedded and has no table.
     pub(super) skip: bool,
+    pub(super) is_shared: bool,
 }
 
 impl Settings {
@@ -43,6 +44,7 @@ impl Settings {
             partition_of: None,
             inherits: Vec::new(),
             skip: false,
+            is_shared: false,
         };
         let items = attribute_items(module, &item.attrs, Target::Struct, problems);
         if let Some(skip) = items.iter().find(|item| item.name == "skip") {
@@ -91,6 +93,7 @@ impl Settings {
             "row_format" => table.row_format = item.string(problems),
             "options" => table.options = item.string(problems),
             "view" => table.is_view = item.flag(problems),
+            "shared" => self.is_shared = item.flag(problems),
             "unlogged" => table.is_unlogged = item.flag(problems),
             "partition_by" => table.partition_by = item.string(problems),
             "partition_of" => self.partition_of = partition_of(item, problems),

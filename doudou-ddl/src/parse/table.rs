@@ -27,6 +27,8 @@ pub(super) struct Draft {
     pub(super) reads_zero: Vec<Option<bool>>,
     pub(super) spans: TableSpans,
     pub(super) gaps: Gaps,
+    /// `shared`.
+    pub(super) is_shared: bool,
     /// Whether it is a partition without fields, whose keys name the columns of its parent.
     borrows_columns: bool,
 }
@@ -157,6 +159,7 @@ fn draft(
         reads_zero: fields.iter().map(|field| field.reads_zero).collect(),
         spans,
         gaps,
+        is_shared: settings.is_shared,
         borrows_columns: fields.is_empty() && settings.partition_of.is_some(),
     };
     draft.add_indexes(settings, &fields, problems);

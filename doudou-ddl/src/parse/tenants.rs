@@ -1,6 +1,7 @@
 //! Keeps the keys of tables with `#[dd(tenant)]` within one tenant.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 
 use doudou_schema::Kind;
 use doudou_schema::declared::names::{foreign_key_name, index_name};
@@ -100,8 +101,12 @@ fn add_unique(draft: &mut Draft, columns: &[String]) {
 /// Reports the columns, indexes and references through which tenants could meet.
 pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     let tenants = tenants(drafts);
+    let known = tenant_columns(drafts.iter().map(|draft| &draft.table));
     for draft in drafts {
         check_references(draft, &tenants, problems);
+        if inner_keys(draft, &tenants).next().is_none() || draft.is_shared {
+            check_sharing(draft, &known, problems);
+        }
         check_indexes(draft, &tenants, problems);
         let columns = draft.table.columns.iter().zip(&draft.spans.columns);
         for (column, spans) in columns.filter(|(column, _)| column.is_tenant) {
@@ -109,6 +114,71 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
                 let message = format!("`{}` cannot be the tenant: {reason}", column.name);
                 problems.push(Problem::error(spans.of("tenant"), message).help(help));
             }
+        }
+    }
+}
+
+/// Returns the tenant columns by their names in lower case. The key of the table of tenants, such as
+/// `id`, has another meaning in other tables.
+pub(crate) fn tenant_columns<'a>(
+    tables: impl Iterator<Item = &'a Table>,
+) -> BTreeMap<String, &'a Column> {
+    let mut known = BTreeMap::new();
+    for table in tables {
+        let Some(column) = table.tenant() else { continue };
+        let mut name = column.name.to_lowercase();
+        if table.key_columns().eq([&*column.name]) && !name.ends_with("_id") {
+            name = format!("{}_{name}", table.name.to_lowercase());
+        }
+        known.insert(name, column);
+    }
+    known
+}
+
+/// Reports a struct with a tenant column that states neither `tenant` nor `shared`, or both.
+fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mut Vec<Problem>) {
+    let Draft { table, spans, ident, is_shared, .. } = draft;
+    if *is_shared && table.tenant().is_some() {
+        let message = format!("`{ident}` has a tenant, so it can't be shared");
+        problems.push(
+            Problem::error(spans.table.of("shared"), message).help("remove `shared` or `tenant`"),
+        );
+    }
+    let is_stated = |column: &Column| {
+        let mut keys = table.foreign_keys.iter().zip(&spans.foreign_keys);
+        *is_shared
+            || table.tenant().is_some()
+            || keys.any(|(key, spans)| crosses(spans) && key.columns.contains(&column.name))
+    };
+    let mut columns = table.columns.iter().zip(&spans.columns).filter(|_| !known.is_empty());
+    if let Some((column, spans)) = columns
+        .find(|(column, _)| known.contains_key(&column.name.to_lowercase()) && !is_stated(column))
+    {
+        let message = format!(
+            "every tenant sees all rows of `{ident}`, although it has the tenant column `{}`",
+            column.name
+        );
+        let help = "mark the field with `#[dd(tenant)]`, or the struct with `#[dd(shared)]`";
+        problems.push(Problem::warning(spans.whole, message).help(help));
+    }
+}
+
+/// Marks the column of a described table or view that is the tenant in other tables. A column that
+/// can't be a tenant as it is stays unmarked, and gets the build's warning.
+pub(crate) fn mark(table: &mut Table, known: &BTreeMap<String, &Column>) {
+    for column in &mut table.columns {
+        let Some(model) = known.get(&column.name.to_lowercase()) else { continue };
+        if table.is_view {
+            // The catalogue knows neither of these for the column of a view.
+            column.nullable = false;
+            column.collation.clone_from(&model.collation);
+        }
+        if !column.nullable
+            && column.generated.is_none()
+            && discriminant(&column.ty) == discriminant(&model.ty)
+        {
+            column.is_tenant = true;
+            return;
         }
     }
 }
@@ -147,6 +217,9 @@ fn check_references(draft: &Draft, tenants: &Tenants, problems: &mut Vec<Problem
     for (key, spans) in inner_keys(draft, tenants) {
         let (_, theirs) = &tenants[&key.parent];
         let Some(own) = draft.table.tenant() else {
+            if draft.is_shared {
+                return;
+            }
             let message = format!(
                 "every tenant sees all rows of `{}`, although they refer to the rows of one",
                 draft.ident

@@ -173,6 +173,17 @@ pub(crate) trait Dialect: Sync {
         format!("UPDATE {table} SET {set} WHERE {range} AND {condition}")
     }
 
+    /// Returns the statements that insert rows with given values in `id`, which a counter then skips.
+    fn insert_with_ids(
+        &self,
+        table: &TableName,
+        _id: &Column,
+        columns: &str,
+        rows: &str,
+    ) -> String {
+        format!("INSERT INTO {} ({columns}) VALUES {rows}", self.table(table))
+    }
+
     /// Whether the server sets `on_update` columns, unless an update assigns them.
     fn touches_rows(&self) -> bool {
         false

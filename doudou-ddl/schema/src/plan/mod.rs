@@ -5,7 +5,7 @@ pub(crate) mod blocking;
 mod clauses;
 mod cost;
 mod error;
-mod options;
+pub(crate) mod options;
 mod policy;
 mod run;
 pub(crate) mod wording;

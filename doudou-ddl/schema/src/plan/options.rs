@@ -39,6 +39,34 @@ pub struct Options {
     pub(crate) updated_tables: Vec<String>,
     /// The fields that may read less than their columns hold, by table and column.
     pub(crate) fields: BTreeMap<(String, String), Column>,
+    /// The indexes and foreign keys that are dropped despite `keep_undeclared`.
+    pub(crate) replaced_keys: Vec<ReplacedKey>,
+}
+
+/// An index or a foreign key whose successor includes the tenant column.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReplacedKey {
+    pub(crate) table: String,
+    pub(crate) kind: KeyKind,
+    /// Each column of the table, and whether the key uses it. Names of keys differ by database.
+    pub(crate) columns: Vec<(String, bool)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyKind {
+    Index { is_unique: bool },
+    Foreign,
+}
+
+impl Options {
+    /// Whether an undeclared key is replaced. `uses` tells whether it has a column.
+    pub(crate) fn replaces(&self, table: &str, kind: KeyKind, uses: impl Fn(&str) -> bool) -> bool {
+        self.replaced_keys.iter().any(|key| {
+            key.table == table
+                && key.kind == kind
+                && key.columns.iter().all(|(name, is_used)| uses(name) == *is_used)
+        })
+    }
 }
 
 impl Options {

@@ -119,6 +119,24 @@ impl Dialect for Postgres {
         format!("quote_literal({})", names::identifier(&column.name))
     }
 
+    fn insert_with_ids(&self, table: &TableName, id: &Column, columns: &str, rows: &str) -> String {
+        let table = self.table(table);
+        let insert =
+            format!("INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE VALUES {rows}");
+        if id.auto.is_none() {
+            return insert;
+        }
+        let sequence = format!(
+            "pg_get_serial_sequence({}, {})::regclass",
+            self.string(&table),
+            self.string(&id.name)
+        );
+        let last = format!("max({})", self.identifier(&id.name));
+        format!(
+            "{insert}; SELECT setval({sequence}, {last}) FROM {table} HAVING {last} >= nextval({sequence})"
+        )
+    }
+
     /// With `ENABLE ALWAYS`, it also runs in bulk loads and logical replication.
     fn create(&self, trigger: &Trigger<'_>) -> String {
         let body = Body {

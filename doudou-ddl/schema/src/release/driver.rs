@@ -202,6 +202,9 @@ impl Release {
                 move_links(connection, &pass.survey.facts).await?;
             }
             if pass.is_empty() {
+                if number == 0 {
+                    self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
+                }
                 self.settle(connection, &pass.survey).await?;
                 return Ok((report, pass));
             }
@@ -215,7 +218,11 @@ impl Release {
             report = Report { done: [report.done, part.done].concat(), ..part };
             self.learned.has_changed = true;
             if report.failed.is_none() && !report.interrupted {
+                self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
                 report.interrupted = !self.run_tasks(connection, &pass, progress).await?;
+                if !pass.survey.has_only_statements() {
+                    self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
+                }
             }
             if report.failed.is_some() || report.interrupted {
                 return Ok((report, pass));

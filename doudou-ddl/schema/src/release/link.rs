@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::rule::mentions;
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
 use crate::dialect::trigger::Filling;
@@ -151,6 +152,22 @@ pub(super) enum Action {
 }
 
 impl Task {
+    /// Returns the SQL of its fill, if that has a subquery.
+    pub(super) fn subquery(&self) -> Option<&str> {
+        let (Action::Fill(filling) | Action::RepairFill { filling, .. }) = &self.action else {
+            return None;
+        };
+        Some(&*filling.value.sql).filter(|sql| mentions(sql, "select"))
+    }
+
+    /// Whether its fill may read a column of another table.
+    pub(super) fn reads(&self, table: &TableName, column: &str) -> bool {
+        *table != self.table
+            && self
+                .subquery()
+                .is_some_and(|sql| mentions(sql, &table.name) && mentions(sql, column))
+    }
+
     /// Describes it for a plan or a log. Bookkeeping has no description.
     pub(super) fn describe(&self) -> Option<String> {
         let Link { target, .. } = &self.link;

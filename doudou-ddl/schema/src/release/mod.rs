@@ -19,6 +19,7 @@
 //! | the command | require `cents`, make `price` optional | remove the trigger | `Closed` |
 //! | the command | drop `price` | remove the record | |
 
+mod adoption;
 mod attachment;
 mod backfill;
 mod bridge;

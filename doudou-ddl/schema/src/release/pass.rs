@@ -67,6 +67,7 @@ impl Release {
     pub(super) fn options(&self, bridge: &Bridge, facts: &Facts) -> Options {
         let mut options = self.options.clone();
         options.keep_undeclared |= bridge.keeps_undeclared;
+        options.replaced_keys.clone_from(&bridge.replaced_keys);
         // Services add columns at the end, and moving one would rebuild a table that is in use.
         options.ignore_order |= facts.records.has_versions;
         let updates = bridge

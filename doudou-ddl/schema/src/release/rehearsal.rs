@@ -25,7 +25,10 @@ impl Rehearsal<'_> {
         let Filling { value, down, .. } = &filling.strict(dialect);
         let mut operations = Vec::from_iter(down.iter().filter_map(|old| self.compile(old)));
         let finds_rows = task.link.fills_new_column() || actual.column(&value.column).is_some();
-        if finds_rows && value.inputs.iter().all(|input| self.has_values(input)) {
+        if finds_rows
+            && !self.reads_unfinished_table()
+            && value.inputs.iter().all(|input| self.has_values(input))
+        {
             operations.push(task.trial(
                 dialect,
                 &actual.full_name(),
@@ -56,6 +59,24 @@ impl Rehearsal<'_> {
         );
         let doing = format!("trying the `fill` of `{}`.`{}`", self.task.table, formula.column);
         mentions(&formula.sql, "select").then_some(Operation::Try { query, doing })
+    }
+
+    /// Whether the fill reads a column that this pass adds to another table, or fills there. It is
+    /// then only tried before its trigger is created.
+    fn reads_unfinished_table(&self) -> bool {
+        let Survey { bridge, facts, .. } = self.survey;
+        let reads_new_column = |table: &Table| {
+            table.columns.iter().any(|column| {
+                self.task.reads(&table.full_name(), &column.name)
+                    && facts.table_of(table).is_none_or(|old| old.column(&column.name).is_none())
+            })
+        };
+        self.task.subquery().is_some()
+            && (bridge.tables.iter().any(reads_new_column)
+                || bridge
+                    .tasks
+                    .iter()
+                    .any(|other| self.task.reads(&other.table, &other.link.target)))
     }
 
     /// Whether an input exists, and doesn't wait for another task to fill it.

@@ -168,6 +168,13 @@ pub(super) fn mentions(sql: &str, name: &str) -> bool {
     })
 }
 
+/// Whether the SQL of a `fill` is a literal, or a conversion of one.
+pub(super) fn is_constant(sql: &str, table: &Table) -> bool {
+    !mentions(sql, "select")
+        && !sql.contains("()")
+        && !table.columns.iter().any(|column| mentions(sql, &column.name))
+}
+
 /// Removes the columns that a subquery qualifies with another name than one of `own`, such as `t.id`.
 pub(super) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
     let is_part = |letter: char| letter.is_alphanumeric() || "_.\"`".contains(letter);

@@ -10,6 +10,7 @@ use super::undeclared::{Comparison, Fate, note};
 use super::violations::Outlook;
 use super::write;
 use crate::mysql::model::IndexKind;
+use crate::plan::options::KeyKind;
 use crate::plan::{Change, Kept, Object, Risk, Sign};
 
 /// Records the changes of the indexes, and returns the statements for them.
@@ -48,7 +49,15 @@ pub(super) fn compare(
         let (mut used, computed) = split(&content.1);
         used.extend((0..computed.len()).filter_map(|at| column_at(&computed, at)));
         let dropped = comparison.dropped(&used);
+        // The index of a foreign key goes with that key.
+        let kind = if is_own && name.contains(".fk_") {
+            KeyKind::Foreign
+        } else {
+            KeyKind::Index { is_unique: content.0 }
+        };
+        let uses = |name: &str| used.iter().any(|own| own.eq_ignore_ascii_case(name));
         let stays = if is_replaced
+            || comparison.options.replaces(&table.name, kind, uses)
             || is_own && (dropped.is_some() || !comparison.options.keep_undeclared)
         {
             changes.push(change(Sign::Remove, &object, "not in the struct", Risk::Safe));

@@ -6,6 +6,7 @@ use super::impact::{Converted, on_expression};
 use super::tokens::{default_string, has, identifier, string};
 use super::write::indexes;
 use crate::mysql::model::{IndexKind, Table};
+use crate::plan::options::KeyKind;
 use crate::plan::{AtStake, Change, Kept, Options, Risk, Sign};
 
 /// The two states of a table, and the columns that differ.
@@ -48,8 +49,13 @@ impl Comparison<'_> {
                 if rule.inline.is_some() || new.iter().any(|new| same(new, rule)) {
                     continue;
                 }
+                let uses =
+                    |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
+                let is_replaced = rule.kind == Kind::ForeignKey
+                    && self.options.replaces(&self.table.name, KeyKind::Foreign, uses);
                 // A struct once declared this rule.
                 if self.options.keep_undeclared
+                    && !is_replaced
                     && rule.kind != Kind::PrimaryKey
                     && self.dropped(&rule.columns).is_none()
                     && !added().any(|new| replaces(new, rule))

@@ -359,3 +359,21 @@ fn generated_code_fits_the_dependencies_of_a_service() {
         assert!(text.starts_with(&format!("#[derive({derive})]\npub enum Mood")), "{text}");
     }
 }
+
+#[test]
+fn a_new_struct_with_the_tenant_column_is_marked() {
+    let folder = std::env::temp_dir().join(format!("doudou-marked-{}", std::process::id()));
+    std::fs::create_dir_all(&folder).unwrap();
+    let read = || declare(&folder, "", Kind::Postgres).unwrap();
+    let known = "#[derive(Table)] pub struct A { #[dd(tenant)] pub org: i64 }";
+    let others = "#[derive(Table)] pub struct B { #[dd(pk)] pub id: i64, #[dd(unique)] pub code: i64, pub org: i64 }
+        #[derive(Table)] #[dd(view)] pub struct C { pub org: Option<i64> }";
+    std::fs::write(folder.join("mod.rs"), [known, others].concat()).unwrap();
+    let stored = [read().declared, read().views].concat();
+    std::fs::write(folder.join("mod.rs"), known).unwrap();
+    write(&update_declared(&folder, "", &read(), &stored, None).unwrap()).unwrap();
+    let Parsed { declared, views, diagnostics, .. } = read();
+    std::fs::remove_dir_all(&folder).unwrap();
+    assert_eq!(diagnostics.iter().count(), 0, "{diagnostics:?}");
+    assert_eq!(declared.iter().chain(&views).filter_map(Table::tenant).count(), 3);
+}

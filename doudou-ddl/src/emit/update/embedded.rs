@@ -115,8 +115,13 @@ impl Embedded {
                     let model = users.iter().find(needs_option).unwrap_or(first);
                     let fields =
                         vec![(name_of(field).trim_start_matches("r#").into(), column.clone())];
-                    let site =
-                        &Site { file: place.0.clone(), at, ident: item.ident.to_string(), fields };
+                    let site = &Site {
+                        file: place.0.clone(),
+                        at,
+                        ident: item.ident.to_string(),
+                        fields,
+                        is_shared: false,
+                    };
                     let task =
                         Task { site, module: root::module_path(domain, &place.0), ..**model };
                     source.enter(site);

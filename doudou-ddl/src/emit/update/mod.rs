@@ -16,6 +16,7 @@ mod source;
 mod structs;
 mod types;
 
+use std::borrow::Cow;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -32,7 +33,7 @@ use super::describe::describe;
 use super::naming::Naming;
 use super::package::{Derives, note_missing_crates};
 use super::{File, fresh, render};
-use crate::parse::{Diagnostics, ParseError, Parsed, Site};
+use crate::parse::{Diagnostics, ParseError, Parsed, Site, tenants};
 
 /// A planned change to a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,6 +122,16 @@ pub fn update_for_rows(
     fresh: Option<&[Table]>,
     optional: BTreeSet<(TableName, String)>,
 ) -> Result<Vec<FileEdit>, EmitError> {
+    let known = tenants::tenant_columns(parsed.declared.iter().chain(&parsed.views));
+    let mut tables = Cow::Borrowed(tables);
+    if !known.is_empty() {
+        let new = tables
+            .to_mut()
+            .iter_mut()
+            .filter(|table| !parsed.sites.contains_key(&table.full_name().to_string()));
+        new.for_each(|table| tenants::mark(table, &known));
+    }
+    let tables = &*tables;
     let mut naming = Naming::new(prefix, Derives::of(domain), tables);
     naming.optional = optional;
     let mut edits = if parsed.files.is_empty() {
@@ -237,11 +248,11 @@ impl<'a> Run<'a> {
         let fresh: BTreeMap<_, _> = fresh.iter().map(|table| (table.full_name(), table)).collect();
         let mut files: BTreeMap<&Path, Vec<Option<&Table>>> = BTreeMap::new();
         for (name, (declared, site)) in &self.structs {
-            // The database doesn't show `tenant` and `view`, so a regenerated struct would lose them.
+            // The database doesn't show `tenant`, `shared` and `view`, so they would be lost.
             let table = fresh
                 .get(name)
                 .copied()
-                .filter(|_| declared.tenant().is_none() && !declared.is_view);
+                .filter(|_| declared.tenant().is_none() && !declared.is_view && !site.is_shared);
             files.entry(&site.file).or_default().push(table);
         }
         let root = root::file(self.domain).and_then(|root| std::path::absolute(root).ok());

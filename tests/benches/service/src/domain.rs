@@ -22,6 +22,7 @@ pub struct Ticket {
 
 /// The same columns, without the attribute.
 #[derive(Debug, Table)]
+#[dd(shared)]
 pub struct Plain {
     #[dd(pk, auto)]
     pub id: i64,

@@ -4,6 +4,7 @@ use super::counts::{self, duplicates};
 use super::table::{Clause, Group, Pair};
 use crate::mysql::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPart, same_name};
 use crate::mysql::sql::{self, identifier};
+use crate::plan::options::KeyKind;
 use crate::plan::{Change, Kept, Object, Risk, Sign};
 
 /// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
@@ -99,7 +100,15 @@ pub(super) fn indexes(
         }
     }
     for old in gone {
+        let kind = KeyKind::Index { is_unique: old.kind == IndexKind::Unique };
+        let uses = |name: &str| {
+            old.parts.iter().any(|part| match &part.key {
+                IndexKey::Column(own) => same_name(own, name),
+                IndexKey::Expression(sql) => sql.contains(&identifier(name)),
+            })
+        };
         if let Some(kept) = &mut kept
+            && !pair.options.replaces(&pair.declared.name, kind, uses)
             && old.columns().all(|name| pair.desired.column(name).is_some())
         {
             kept.push(Kept::undeclared("index", &old.name));

@@ -7,6 +7,7 @@ use super::table::Pair;
 use crate::mysql::model::{Check, ForeignKey, same_name};
 use crate::mysql::sql::identifier;
 use crate::plan::Kept;
+use crate::plan::options::KeyKind;
 
 pub(super) fn keep_checks(pair: &mut Pair<'_>, kept: &mut Vec<Kept>) {
     let Pair { desired, actual, .. } = &*pair;
@@ -49,7 +50,9 @@ pub(super) fn keep_foreign_keys(pair: &mut Pair<'_>, kept: &mut Vec<Kept>) {
                 && !actual.foreign_keys.iter().any(|key| same_name(&key.name, &new.name))
     };
     let stays = |old: &&ForeignKey| {
+        let uses = |name: &str| old.columns.iter().any(|own| same_name(own, name));
         old.columns.iter().all(|name| desired.column(name).is_some())
+            && !pair.options.replaces(&pair.declared.name, KeyKind::Foreign, uses)
             && !desired.foreign_keys.iter().any(|new| replaces(new, old))
     };
     let keys: Vec<ForeignKey> = actual.foreign_keys.iter().filter(stays).cloned().collect();

@@ -4,6 +4,7 @@
 
 use super::step::{Slot, Step, change};
 use super::{Diff, pair_keys};
+use crate::plan::options::KeyKind;
 use crate::plan::{Change, Kept, Object, Sign, TableLock, Work};
 use crate::postgres::expression::mentions;
 use crate::postgres::model::{Check, ForeignKey, Link, Oid, Table, write};
@@ -158,7 +159,10 @@ impl Diff<'_> {
             let (link, is_wanted) = (&key.link, is_wanted(new, &key.name));
             let successor = added().find(|it| it.link.columns == link.columns);
             let loses_column = link.columns.iter().any(|name| self.states[at].gone.contains(name));
-            if self.options.keep_undeclared && !loses_column && !is_wanted && successor.is_none() {
+            let uses = |name: &str| link.columns.iter().any(|own| own == name);
+            let is_replaced = successor.is_some()
+                || self.options.replaces(&self.label(&new.name), KeyKind::Foreign, uses);
+            if self.options.keep_undeclared && !loses_column && !is_wanted && !is_replaced {
                 self.keep(&new.name, Kept::undeclared("foreign key", &key.name));
                 continue;
             }

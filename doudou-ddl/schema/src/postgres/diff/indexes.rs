@@ -6,6 +6,7 @@ use super::dependents::Needed;
 use super::step::{Slot, Step, change};
 use super::{Diff, pair_keys};
 use crate::declared::Deferral;
+use crate::plan::options::KeyKind;
 use crate::plan::{Conflict, Kept, Object, Sign, TableLock, Work};
 use crate::postgres::expression::mentions;
 use crate::postgres::model::{Index, Role, Shape, Table, write};
@@ -117,7 +118,13 @@ impl Diff<'_> {
         let loses_column = self.states[at].gone.iter().any(|name| index.shape.uses(name));
         let succeeds =
             |it: &Index| it.name == index.name || it.role == Role::Primary && index.role == it.role;
-        let is_replaced = new.indexes.iter().any(succeeds) || index.name.starts_with(LEFTOVER);
+        let kind = KeyKind::Index { is_unique: index.role.is_unique() };
+        let is_replaced = new.indexes.iter().any(succeeds)
+            || index.role != Role::Exclusion
+                && self
+                    .options
+                    .replaces(&self.label(&new.name), kind, |name| index.shape.uses(name))
+            || index.name.starts_with(LEFTOVER);
         if self.options.keep_undeclared && !loses_column && !is_replaced {
             if is_wanted {
                 let message = format!(

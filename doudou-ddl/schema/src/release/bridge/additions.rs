@@ -2,11 +2,12 @@
 
 use super::Role;
 use super::state::{Pair, blank};
+use super::table_of_tenants;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::rule::Rule;
+use crate::release::rule::{Rule, is_constant};
 use crate::release::usage::zero;
 
 impl<'a> Pair<'a> {
@@ -23,6 +24,16 @@ impl<'a> Pair<'a> {
             let risk = "reads and changes the rows of all tenants, so admit a second tenant only when it is gone";
             self.note(format!("keep tenants apart by `{name}`"), Verdict::Now).caution =
                 sentence(&unaware, risk);
+            // The old keys hold until the rows have their tenant, and the new keys can be built.
+            self.bridge.keeps_undeclared |= own.fill.is_some();
+            if let Some(fill) = own.fill.as_ref().filter(|sql| is_constant(sql, self.actual))
+                && let Some((tenants, _)) = table_of_tenants(&self.situation.facts.wanted, self.own)
+            {
+                self.note(
+                    format!("insert the tenant {fill} into `{}`, unless it exists", tenants.name),
+                    Verdict::Next,
+                );
+            }
         }
         if own.fill.is_some() {
             self.need(change, Verdict::Now);

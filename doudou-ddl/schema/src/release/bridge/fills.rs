@@ -422,6 +422,23 @@ impl<'a> Pair<'a> {
     }
 }
 
+/// Puts the tasks of each table behind those of the tables that its fills read.
+pub(super) fn order_tables(tasks: &mut Vec<Task>) {
+    if tasks.iter().all(|task| task.subquery().is_none()) {
+        return;
+    }
+    let mut rest = Vec::from_iter(tasks.chunk_by(|one, next| one.table == next.table));
+    let mut ordered = Vec::new();
+    while !rest.is_empty() {
+        let waits = |task: &Task| {
+            rest.iter().copied().flatten().any(|other| task.reads(&other.table, &other.link.target))
+        };
+        let next = rest.iter().position(|own| !own.iter().any(waits)).unwrap_or(0);
+        ordered.extend_from_slice(rest.remove(next));
+    }
+    *tasks = ordered;
+}
+
 /// Whether a foreign key of the table sets the column to `NULL`.
 fn is_cleared(table: &Table, column: &String) -> bool {
     let clears = Some(declared::Action::SetNull);

@@ -18,6 +18,7 @@ mod state;
 mod succession;
 mod superseded;
 mod tables;
+mod tenants;
 mod types;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,11 +29,13 @@ use super::link::{Action, Task};
 use super::meaning::effect;
 use super::version::Version;
 use crate::declared::{ForeignKey, Table, TableName};
+use crate::plan::options::ReplacedKey;
 
 pub(crate) use former::choose_former_names;
 pub(super) use former::{has_history, recall_renames, undo_renames, without_history};
 pub(super) use settled::unsettled;
 pub(super) use tables::bridge;
+pub(super) use tenants::{adds_tenant, table_of_tenants};
 
 /// The kind of program that runs a sync.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,6 +109,8 @@ pub(super) struct Bridge {
     pub(super) keeps_undeclared: bool,
     /// Whether tables without a struct must stay.
     pub(super) keeps_tables: bool,
+    /// The keys that go in any case, because their successors include the tenant column.
+    pub(super) replaced_keys: Vec<ReplacedKey>,
 }
 
 impl Bridge {

@@ -164,6 +164,9 @@ impl<'a> Pair<'a> {
                 && !self.leaves_null(used, rule)
         });
         if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Primary) {
+            if self.add_tenant_to_key(rule, &change, &violating) {
+                return;
+            }
             let steps = "finds rows by the present key; add a unique index instead";
             self.need(change, Verdict::unless_used(&violating, steps)).costs(cost::MAY_COPY);
             return;

@@ -55,7 +55,9 @@ pub(in crate::release) fn bridge(situation: &Situation<'_>) -> Bridge {
             key.parent.name.clone_from(name);
         }
     }
-    await_unique_parents(&mut bridge);
+    await_unique_parents(wanted, &mut bridge);
+    super::tenants::replace_keys(situation, &mut bridge);
+    super::fills::order_tables(&mut bridge.tasks);
     if kind.retypes_under_foreign_keys()
         && (situation.role != Role::Command || bridge.keeps_undeclared)
     {
@@ -179,8 +181,8 @@ impl Pair<'_> {
 }
 
 /// Leaves out the foreign keys whose referenced columns aren't unique yet.
-fn await_unique_parents(bridge: &mut Bridge) {
-    let mut waiting = Vec::new();
+fn await_unique_parents(wanted: &[Table], bridge: &mut Bridge) {
+    let mut waiting = super::tenants::postponed_keys(wanted, bridge);
     for table in &bridge.tables {
         for index in table.indexes.iter().filter(|index| index.kind == IndexKind::Plain) {
             let columns: Vec<_> = index.columns().map(str::to_owned).collect();

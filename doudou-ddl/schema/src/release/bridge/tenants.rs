@@ -1,0 +1,164 @@
+//! Gives keys and indexes their form with the tenant column.
+
+use std::collections::BTreeSet;
+
+use super::state::Pair;
+use super::{Bridge, Situation};
+use crate::declared::{Column, IndexKind, Table, TableName};
+use crate::plan::options::{KeyKind, ReplacedKey};
+use crate::release::difference::{Verdict, cost};
+use crate::release::rule::{Rule, may_be};
+use crate::release::version::Version;
+
+/// Returns the table that has a row for each tenant of `own`, with its id column: the one that the
+/// tenant column refers to, or else the one that numbers the tenants.
+pub(in crate::release) fn table_of_tenants<'a>(
+    tables: &'a [Table],
+    own: &Table,
+) -> Option<(&'a Table, &'a Column)> {
+    let tenant = own.tenant()?;
+    let mut others = tables.iter().filter(|table| table.full_name() != own.full_name());
+    if let Some(key) = own.foreign_keys.iter().find(|key| key.columns == [&*tenant.name]) {
+        let parent = others.find(|table| table.full_name() == key.parent)?;
+        return Some((parent, parent.column(&key.references[0])?));
+    }
+    others.find_map(|table| {
+        Some((table, table.tenant().filter(|id| id.auto.is_some() && id.ty == tenant.ty)?))
+    })
+}
+
+/// Whether `new` has exactly the columns of `old` and the tenant column of `table`.
+pub(in crate::release) fn adds_tenant(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
+    table.tenant().is_some_and(|tenant| !old.uses(&tenant.name))
+        && table
+            .columns
+            .iter()
+            .all(|column| new.uses(&column.name) == (column.is_tenant || old.uses(&column.name)))
+}
+
+impl Pair<'_> {
+    /// Decides about a primary key that gains the tenant column. Returns `false` for any other
+    /// change. The present key stays while it is needed; it serves as long as there is one tenant.
+    pub(super) fn add_tenant_to_key(
+        &mut self,
+        new: Rule<'_>,
+        change: &str,
+        needing: &[&Version],
+    ) -> bool {
+        let (Some(old), Some(tenant)) = (&self.actual.primary_key, self.table.tenant()) else {
+            return false;
+        };
+        if !adds_tenant(self.own, Rule::Index(old), new) {
+            return false;
+        }
+        let hold = self
+            .delay(needing, None)
+            .or_else(|| self.delay(&[], Some(&tenant.name)))
+            .or(tenant.nullable.then_some(Verdict::Next));
+        if hold.is_some() {
+            self.table.primary_key = Some(old.clone());
+            self.bridge.keeps_undeclared = true;
+        }
+        self.note(change.to_owned(), hold.unwrap_or(Verdict::Now)).costs(cost::MAY_COPY);
+        true
+    }
+}
+
+/// Returns the table, the columns and the verdict of each key of a tenant table that isn't built yet.
+pub(super) fn postponed_keys(
+    wanted: &[Table],
+    bridge: &Bridge,
+) -> Vec<(TableName, Vec<String>, Verdict)> {
+    let mut keys = Vec::new();
+    for own in wanted.iter().filter(|own| own.tenant().is_some()) {
+        let name = own.full_name().to_string();
+        for key in own.keys().filter(|key| key.kind <= IndexKind::Unique) {
+            let change = format!("add the {}", Rule::Index(key).text());
+            let mut postponed =
+                bridge.differences.iter().filter(|found| found.verdict != Verdict::Now);
+            if let Some(found) =
+                postponed.find(|found| found.table == name && found.change == change)
+            {
+                keys.push((
+                    own.full_name(),
+                    key.columns().map(str::to_owned).collect(),
+                    found.verdict.clone(),
+                ));
+            }
+        }
+    }
+    keys
+}
+
+/// Drops the keys that have a successor with the tenant column, once no version needs them. A
+/// service otherwise keeps undeclared keys, and an old unique one would span all tenants.
+pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
+    for own in &situation.facts.wanted {
+        let Some(tenant) = own.tenant() else { continue };
+        let (Some(actual), Some(planned)) =
+            (situation.facts.table_of(own), bridge.table(&own.full_name()))
+        else {
+            continue;
+        };
+        let is_adopting = actual.column(&tenant.name).is_none_or(|column| column.nullable);
+        let declared =
+            BTreeSet::from_iter(Rule::all(own).chain(Rule::all(planned)).map(Rule::text));
+        let is_replaced = |old: &Rule<'_>| {
+            let text = old.text();
+            let has_it = |version: &Version| {
+                version
+                    .table(own)
+                    .is_some_and(|used| used.rules.iter().any(|rule| may_be(&text, rule)))
+            };
+            let needs_it = |version: &&Version| {
+                has_it(version)
+                    || version.table(own).is_some_and(|used| used.column(&tenant.name).is_none())
+            };
+            (is_adopting || old.restricts() && situation.facts.records.versions.iter().any(has_it))
+                && !situation.running.iter().any(needs_it)
+                && Rule::all(planned)
+                    .any(|new| adds_tenant(own, *old, new) && succeeds(own, *old, new))
+        };
+        let (replaced, kept): (Vec<_>, Vec<_>) =
+            Rule::all(actual).filter(|old| !declared.contains(&old.text())).partition(is_replaced);
+        // A planner can't tell keys with the same columns apart.
+        let kept = Vec::from_iter(kept.into_iter().filter_map(|rule| identify(actual, rule)));
+        let replaced = replaced.into_iter().filter_map(|rule| identify(actual, rule));
+        bridge.replaced_keys.extend(replaced.filter(|key| !kept.contains(key)));
+    }
+}
+
+/// Whether `new` does the work of `old` within a tenant.
+fn succeeds(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
+    match (old, new) {
+        (Rule::Foreign(old), Rule::Foreign(new)) => old.parent == new.parent,
+        (Rule::Index(old), Rule::Index(new)) if old.kind == IndexKind::Unique => {
+            new.kind <= old.kind
+        }
+        (Rule::Index(old), Rule::Index(_) | Rule::Foreign(_)) if old.kind == IndexKind::Plain => {
+            let is_successor = match new {
+                Rule::Index(new) => new.kind <= old.kind,
+                // Some databases give each foreign key an index of the same name.
+                _ => old.name.starts_with("fk_"),
+            };
+            is_successor
+                && !table
+                    .foreign_keys
+                    .iter()
+                    .any(|key| old.columns().next() == Some(&key.columns[0]))
+        }
+        _ => false,
+    }
+}
+
+fn identify(table: &Table, rule: Rule<'_>) -> Option<ReplacedKey> {
+    let kind = match rule {
+        Rule::Index(index) if index.kind != IndexKind::Primary => {
+            KeyKind::Index { is_unique: rule.restricts() }
+        }
+        Rule::Foreign(_) => KeyKind::Foreign,
+        _ => return None,
+    };
+    let columns = table.columns.iter().map(|column| (column.name.clone(), rule.uses(&column.name)));
+    Some(ReplacedKey { table: table.full_name().to_string(), kind, columns: columns.collect() })
+}

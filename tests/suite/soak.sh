@@ -45,7 +45,7 @@ soak() {
     conversions-*) DOUDOU_SOAK=1 run_tests --test data -- "conversions::on_$database" ;;
     large-table) DOUDOU_ROWS=5000000 run_tests --test ddl -- --nocapture a_killed_copy ;;
     differential) DOUDOU_ROUNDS=1 run_tests --test data -- differential:: ;;
-    tenants) DOUDOU_SOAK=200 run_tests --test data -- tenants:: ;;
+    tenants) DOUDOU_SOAK=200 run_tests --test data --test calls -- tenants:: ;;
     plans) DOUDOU_ROWS=1000000 DOUDOU_WITH_MYSQL=1 run_tests --test data -- per_parent searches_use ;;
     topics)
         DOUDOU_ROUNDS=10 run_tests --test calls -- proof::topics

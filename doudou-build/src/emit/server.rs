@@ -521,6 +521,10 @@ impl<'a> Server<'a> {
             lines!(code, "let Some(subscriber) = {CODEC}::Subscriber::of(&parts.headers) else {{");
             lines!(code, "return Ok({CODEC}::Subscriber::finished());\n}};");
         }
+        let mut headers = method.params.iter().filter(|param| param.place == Place::Header);
+        if has_events && headers.any(|param| param.wire.eq_ignore_ascii_case("last-event-id")) {
+            code.push("let subscriber = subscriber.resumable();");
+        }
         if is_secured_stream(self.service, method) {
             code.push("let subscriber = subscriber.during(validity, &server.auth, route, parts);");
         }

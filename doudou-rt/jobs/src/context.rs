@@ -52,14 +52,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// Writes JSON in ASCII, which a database of any encoding can store.
 pub(crate) fn ascii_json(value: &impl Serialize) -> String {
-    let mut ascii = String::new();
-    for unit in serde_json::to_string(value).unwrap_or_default().encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte) if byte.is_ascii() => ascii.push(byte.into()),
-            _ => ascii += &format!("\\u{unit:04x}"),
-        }
-    }
-    ascii
+    doudou_schema::jobs::ascii_json(&serde_json::to_string(value).unwrap_or_default())
 }
 
 /// The column `context`.

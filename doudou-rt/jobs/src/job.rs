@@ -10,6 +10,7 @@ use doudou_db::{Db, Error, Result};
 use serde::Serialize;
 
 use crate::context::{Context, Priority};
+use crate::owner::{Owner, within_tenant};
 use crate::store::{Due, LONGEST_NAME, New, Store, digest, millis, since_1970};
 
 /// The size limit of a payload, in bytes.
@@ -87,6 +88,7 @@ impl Job {
         Later {
             job: self,
             db: db.clone(),
+            owner: Owner::of(db),
             due: Due::After(0),
             unique: None,
             key: None,
@@ -128,6 +130,7 @@ impl fmt::Debug for Job {
 pub struct Later {
     job: Job,
     db: Db,
+    owner: Owner,
     due: Due,
     unique: Option<String>,
     key: Option<String>,
@@ -183,11 +186,19 @@ impl Later {
 
     /// Returns the row to insert, or `None` if the job is known to be a duplicate.
     async fn into_row(self) -> Result<Option<New>> {
-        let Self { job, db, due, mut unique, key, priority } = self;
+        let Self { job, db, owner, due, mut unique, key, priority } = self;
         let (kind, payload) = job.call?;
         check_name("unique key", unique.as_deref(), &kind)?;
         check_name("key", key.as_deref(), &kind)?;
-        unique = unique.map(|unique| within_tenant(&db, unique));
+        if let Some(name) = unique.as_deref().filter(|_| owner.is_inherited) {
+            let former =
+                job.scope.as_ref().map_or(name.to_owned(), |scope| digest(&[&scope.name, name]));
+            let stored = Store::of(&db).payload_with(&kind, &former).await?;
+            if stored.is_some_and(|stored| owner.recognises(name, [&stored, &payload])) {
+                return Ok(None);
+            }
+        }
+        unique = unique.map(|unique| owner.qualify(&unique));
         if let (Some(unique), Some(Scope { name, contains })) = (&mut unique, job.scope) {
             let unscoped = Store::of(&db).payload_with(&kind, unique).await?;
             if unscoped.is_some_and(|payload| contains(&name, &payload)) {
@@ -197,18 +208,11 @@ impl Later {
         }
         let mut context = Context::of_current_request();
         context.key = key.map(|key| within_tenant(&db, key));
-        context.tenant = db.tenant_id().map(str::to_owned);
+        context.tenant = owner.tenant;
         context.priority = priority;
         context.unique.clone_from(&unique);
         Ok(Some(New { unique, ..New::of(&kind, payload, context, due) }))
     }
-}
-
-/// Returns the stored form of a key or name, which differs between the tenants of handles.
-pub(crate) fn within_tenant(db: &Db, name: String) -> String {
-    let Some(tenant) = db.tenant_id() else { return name };
-    let name = format!("tenant {}: {name}", serde_json::Value::from(tenant));
-    if name.chars().count() > LONGEST_NAME { digest(&[&name]) } else { name }
 }
 
 /// Refuses a key or name that some database couldn't store.

@@ -15,6 +15,7 @@ mod cron;
 mod job;
 mod kind;
 mod metrics;
+mod owner;
 mod schedule;
 mod signals;
 mod store;

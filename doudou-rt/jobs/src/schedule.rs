@@ -8,7 +8,8 @@ use doudou_db::{Db, Result};
 
 use crate::context::{Context, Recurrence};
 use crate::cron::{Missed, Rule};
-use crate::job::{Job, check_name, within_tenant};
+use crate::job::{Job, check_name};
+use crate::owner::{Owner, within_tenant};
 use crate::store::Store;
 
 /// A schedule that is stored when this value is awaited.
@@ -30,6 +31,7 @@ use crate::store::Store;
 pub struct Schedule {
     job: Job,
     db: Db,
+    owner: Owner,
     recurrence: Recurrence,
     key: Option<String>,
 }
@@ -40,21 +42,39 @@ impl Job {
     /// `name`. If `db` is a transaction, that happens exactly if it commits.
     pub fn schedule(self, db: &Db, name: impl Display, cron: &str) -> Schedule {
         let recurrence = Recurrence {
-            name: within_tenant(db, name.to_string()),
+            name: name.to_string(),
             rule: Rule { cron: cron.into(), zone: "UTC".into() },
             missed: Missed::All,
             stored_until: 0,
             latest: None,
         };
-        Schedule { job: self, db: db.clone(), recurrence, key: None }
+        Schedule { job: self, db: db.clone(), owner: Owner::of(db), recurrence, key: None }
     }
 
     /// Removes the method's schedule of this `name`, whatever its arguments are. Returns whether it
     /// existed. Ticks that are already stored as jobs still run.
     pub async fn unschedule(self, db: &Db, name: impl Display) -> Result<bool> {
-        let name = within_tenant(db, name.to_string());
-        Store::of(db).unschedule(&self.call?.0, &name).await
+        let name = name.to_string();
+        let (kind, payload) = self.call?;
+        let owner = Owner::of(db);
+        let store = Store::of(db);
+        let had_former = has_former(&store, &owner, [&kind, &name, &payload]).await?
+            && store.unschedule(&kind, &name).await?;
+        Ok(store.unschedule(&kind, &owner.qualify(&name)).await? || had_former)
     }
+}
+
+/// Whether the owner has a schedule whose name is stored without its tenant.
+async fn has_former(
+    store: &Store,
+    owner: &Owner,
+    [kind, name, payload]: [&str; 3],
+) -> Result<bool> {
+    Ok(owner.is_inherited
+        && store
+            .scheduled_payload(kind, name)
+            .await?
+            .is_some_and(|stored| owner.recognises(name, [&stored, payload])))
 }
 
 impl Schedule {
@@ -76,15 +96,20 @@ impl Schedule {
         Self { key: Some(key.to_string()), ..self }
     }
 
-    async fn store(self) -> Result<()> {
+    async fn store(mut self) -> Result<()> {
         let (kind, payload) = self.job.call?;
+        let name = self.recurrence.name;
+        self.recurrence.name = self.owner.qualify(&name);
         check_name("schedule name", Some(&self.recurrence.name), &kind)?;
         check_name("key", self.key.as_deref(), &kind)?;
         self.recurrence.rule.ticks().map_err(invalid)?;
         let mut context = Context::default();
         context.key = self.key.map(|key| within_tenant(&self.db, key));
-        context.tenant = self.db.tenant_id().map(str::to_owned);
-        Store::of(&self.db).schedule(&kind, &payload, context, self.recurrence).await
+        let store = Store::of(&self.db);
+        let former =
+            has_former(&store, &self.owner, [&kind, &name, &payload]).await?.then_some(&*name);
+        context.tenant = self.owner.tenant;
+        store.schedule(&kind, &payload, context, self.recurrence, former).await
     }
 }
 

@@ -27,6 +27,9 @@ use tokio::time::{Instant, Sleep, sleep};
 /// Idle time after which a keep-alive comment is sent.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
+/// Default age at which the protected stream of a topic is interrupted.
+const MAX_AGE: Duration = Duration::from_mins(1);
+
 const EVENT_STREAM: &str = "text/event-stream";
 
 /// The id of the last event of a finished stream.
@@ -35,6 +38,9 @@ const END_ID: &str = "doudou-end";
 /// The client that requests an event stream.
 pub struct Subscriber {
     is_event_source: bool,
+    /// Whether the method takes `Last-Event-ID`.
+    is_resumable: bool,
+    is_secured: bool,
     /// The id after which it asks to continue.
     last_id: Option<Box<[u8]>>,
     /// Ends with the client's credentials.
@@ -55,7 +61,13 @@ impl Subscriber {
             has(ACCEPT.as_str(), EVENT_STREAM) && has(CACHE_CONTROL.as_str(), "no-cache");
         let last_id = headers.get("last-event-id").filter(|id| !id.is_empty());
         let last_id = last_id.map(|id| id.as_bytes().into());
-        (!has("last-event-id", END_ID)).then_some(Self { is_event_source, last_id, expiry: None })
+        (!has("last-event-id", END_ID)).then_some(Self {
+            is_event_source,
+            is_resumable: false,
+            is_secured: false,
+            last_id,
+            expiry: None,
+        })
     }
 
     /// Limits the stream to the validity of the request's credentials.
@@ -67,7 +79,27 @@ impl Subscriber {
         route: &'static Route,
         parts: &Parts,
     ) -> Self {
-        Self { expiry: super::expiry::watch(validity, auth, route, parts), ..self }
+        Self {
+            expiry: super::expiry::watch(validity, auth, route, parts),
+            is_secured: true,
+            ..self
+        }
+    }
+
+    /// Notes that the method takes the id after which a stream continues.
+    #[must_use]
+    pub fn resumable(self) -> Self {
+        Self { is_resumable: true, ..self }
+    }
+
+    /// Makes the stream end at its maximum age, if it has one.
+    pub(crate) fn limit_age<T>(&mut self, events: &EventStream<T>) {
+        let is_protected =
+            events.start.as_ref().is_some_and(|start| self.is_secured || start.has_tenant);
+        if let Some(age) = events.max_age.or((is_protected && self.is_resumable).then_some(MAX_AGE))
+        {
+            self.expiry = Some(super::expiry::limit(self.expiry.take(), age));
+        }
     }
 
     /// Builds the response that closes an `EventSource`.
@@ -86,11 +118,12 @@ impl Subscriber {
     /// 500 for an invalid status code, and for a topic's stream that doesn't continue after the
     /// client's last event.
     pub fn events<T: Serialize + 'static>(
-        self,
+        mut self,
         status: u16,
         events: EventStream<T>,
     ) -> Result<Response, Rejection> {
         self.check_start(&events)?;
+        self.limit_age(&events);
         respond(status, events, Some(self))
     }
 

@@ -1,4 +1,4 @@
-//! Detects that the credentials of an open stream are no longer valid.
+//! Detects that the credentials of an open stream are no longer valid, or must be authorised again.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub(super) fn watch<A: Authenticate>(
     parts: &Parts,
 ) -> Option<BoxFuture<Problem>> {
     let revoked: BoxFuture<Problem> = match validity.is_revocable {
-        true => Box::pin(revocation(auth.clone(), route, Arc::new(parts.clone()))),
+        true => Box::pin(revocation(auth.clone(), route, Arc::new(parts.clone()), validity)),
         false => Box::pin(validity.end.map(|_| pending())?),
     };
     let Some(end) = validity.end else { return Some(revoked) };
@@ -32,25 +32,47 @@ pub(super) fn watch<A: Authenticate>(
     Some(Box::pin(async move { limited.await.unwrap_or_else(expired) }))
 }
 
+/// Returns the problem after which a client resumes its stream, so that the method runs again.
+fn interruption() -> Problem {
+    Problem::new(503)
+        .with_code("StreamInterrupted")
+        .with_detail("the stream must be authorised again; resume it after the last event")
+}
+
+/// Returns a future that ends with `expiry`, or at the latest after `age`.
+pub(super) fn limit(expiry: Option<BoxFuture<Problem>>, age: Duration) -> BoxFuture<Problem> {
+    // Streams that began together must not all resume together.
+    let age = age - age / 1000 * (doudou_context::random() % 250) as u32;
+    let limited = timeout(age, expiry.unwrap_or_else(|| Box::pin(pending())));
+    Box::pin(async move { limited.await.unwrap_or_else(|_| interruption()) })
+}
+
 /// Whether a problem refuses the caller. A hook may do that with any client error, such as a 404.
 fn is_final(problem: &Problem) -> bool {
     problem.status.is_client_error() && !matches!(problem.status.as_u16(), 408 | 429)
 }
 
-/// Waits for a refusal. An outage of the database or the provider is none.
+/// Waits for a refusal, or for another tenant. An outage of the database or the provider is neither.
 async fn revocation<A: Authenticate>(
     auth: Arc<A>,
     route: &'static Route,
     parts: Arc<Parts>,
+    first: Validity,
 ) -> Problem {
     loop {
         sleep(INTERVAL).await;
         let auth = auth.clone();
         let parts = parts.clone();
         // In a task of its own, so that a client that stops reading holds no database connection.
-        let check = async move { try_schemes(&*auth, route, &parts).await.err()?.problem };
+        let check = async move {
+            try_schemes(&*auth, route, &parts)
+                .await
+                .map(|(_, validity)| validity)
+                .map_err(|refusals| refusals.problem)
+        };
         match tokio::spawn(check).await {
-            Ok(Some(problem)) if is_final(&problem) => return *problem,
+            Ok(Ok(latest)) if latest.tenant != first.tenant => return interruption(),
+            Ok(Err(Some(problem))) if is_final(&problem) => return *problem,
             Ok(_) => {}
             Err(panic) => return Problem::internal(&panic),
         }

@@ -26,6 +26,7 @@ pub(super) fn respond<T: Serialize + 'static>(
     mut events: EventStream<T>,
 ) -> Result<Response, Rejection> {
     subscriber.check_start(&events)?;
+    subscriber.limit_age(&events);
     let start = events.start.take().map(|start| start.id);
     let is_topic = start.is_some();
     let mut id_of = events.id_of.take();

@@ -1,5 +1,6 @@
 //! The table of keys and their answers.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -39,6 +40,14 @@ struct Answer {
     retry: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
+    /// The tenants whose handles the method used. `Db::delete_tenant` finds the record by these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    owners: Vec<Owner>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Owner {
+    tenant: String,
 }
 
 impl Answer {
@@ -86,6 +95,7 @@ impl Key {
         response: &http::Response<Bytes>,
         is_undone: bool,
         keep: Duration,
+        tenants: BTreeSet<String>,
     ) -> db::Result<()> {
         let headers = response.headers().iter();
         let answer = Answer {
@@ -97,6 +107,12 @@ impl Key {
             undone: Some(is_undone),
             retry: self.retry,
             tenant: self.tenant.id().cloned(),
+            // A stated tenant keeps its record when another one is deleted.
+            owners: tenants
+                .into_iter()
+                .filter(|_| self.tenant.id().is_none())
+                .map(|tenant| Owner { tenant })
+                .collect(),
         };
         let answer =
             serde_json::to_string(&answer).map_err(|error| db::Error::Other(error.into()))?;

@@ -128,7 +128,7 @@ impl Keyed {
         let result = db.transaction(|db| async move {
             db.adopt(work).await.map_err(|error| Undo::Failed(Box::new(error.into_response())))
         });
-        let result = result.await;
+        let (result, tenants) = Db::with_used_tenants(result).await;
         let is_undone = result.is_err();
         let response = match result {
             Err(Undo::Failed(response)) => {
@@ -158,7 +158,7 @@ impl Keyed {
             return Err(db::Error::Unsupported(reason).into());
         }
         let response = http::Response::from_parts(head, body);
-        key.complete(&db, &response, is_undone, self.policy.keep).await?;
+        key.complete(&db, &response, is_undone, self.policy.keep, tenants).await?;
         Ok(response.map(Into::into))
     }
 }

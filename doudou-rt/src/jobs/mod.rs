@@ -81,7 +81,8 @@
 //! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
 //! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until
 //! it is numbered, and with its random `mark` forms its id. The last expired event of a topic stays
-//! as an empty row; don't delete or change rows by hand. A subscription has the id of its
+//! as an empty row, and so does each event of a deleted tenant, with the `line` `erased`.
+//! Don't delete or change rows by hand. A subscription has the id of its
 //! `last_event`.
 
 mod arguments;

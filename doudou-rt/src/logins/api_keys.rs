@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::sessions::Sessions;
 use super::table::{New, Row};
-use crate::db::Keyed;
+use crate::db::{self, Db, Keyed};
 use crate::{Error, Result};
 
 pub(super) const KIND: &str = "api-key";
@@ -33,10 +33,13 @@ pub struct ApiKey {
 struct Detail {
     name: String,
     scopes: Vec<String>,
+    /// The account's tenant at the key's creation, by which `Db::delete_tenant` finds the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tenant: Option<String>,
 }
 
 pub(super) fn read(row: &Row) -> Result<ApiKey> {
-    let Detail { name, scopes } = serde_json::from_str(&row.detail)?;
+    let Detail { name, scopes, .. } = serde_json::from_str(&row.detail)?;
     let now = SystemTime::now();
     let id = row.id.clone();
     Ok(ApiKey { id, name, scopes, created_at: now - row.age, expires_at: now + row.remaining })
@@ -54,9 +57,17 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         scopes: &[&str],
         lifetime: Duration,
     ) -> Result<String> {
-        let account = &serde_json::to_string(&account)?;
+        let key = serde_json::to_string(&account)?;
+        let mut tenant = None;
+        if T::HAS_TENANT {
+            tenant = match self.table.0.all_tenants().get::<T>(account).await {
+                Err(db::Error::NotFound { .. }) => None,
+                found => Db::tenant_of(&found?),
+            };
+        }
+        let account = &key;
         let scopes = scopes.iter().copied().map(str::to_owned).collect();
-        let detail = &serde_json::to_string(&Detail { name: name.to_owned(), scopes })?;
+        let detail = &serde_json::to_string(&Detail { name: name.to_owned(), scopes, tenant })?;
         self.issue(New { kind: KIND, account, detail, lifetime, ..New::default() }).await
     }
 

@@ -15,6 +15,9 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Maximum memory of one hash in KiB, so that a damaged row can't exhaust the machine.
 pub(super) const MOST_MEMORY: u32 = 1 << 20;
 
+/// Tells whether a password has a hash of another algorithm.
+pub(super) type Verifier = Arc<dyn Fn(&str, &str) -> bool + Send + Sync>;
+
 pub(super) struct Hasher {
     params: Params,
     /// Held only during Argon2, never during a query.
@@ -103,6 +106,21 @@ impl Hasher {
         let argon2 = Argon2::new(stored.algorithm, stored.version, stored.params.clone());
         // `Output` compares in constant time.
         Ok(self.run(argon2, password, stored.salt).await? == stored.output)
+    }
+
+    /// Asks a verifier, on one of the threads.
+    pub(super) async fn verify_with(
+        &self,
+        verifier: Verifier,
+        password: String,
+        hash: String,
+    ) -> Result<bool> {
+        let thread = self.threads.clone().acquire_owned().await?;
+        let work = move || {
+            let _thread = thread;
+            verifier(&password, &hash)
+        };
+        Ok(tokio::task::spawn_blocking(work).await?)
     }
 
     async fn run(

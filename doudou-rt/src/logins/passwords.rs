@@ -6,7 +6,7 @@ use std::sync::Arc;
 use argon2::Params;
 
 use super::browser::is_trusted;
-use super::hashing::{Hasher, MOST_MEMORY, Stored, enter, stamp};
+use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
 use super::table::{Table, digest};
 use super::throttle::{self, Client, Throttle};
 use crate::config::notice;
@@ -57,6 +57,7 @@ pub struct Passwords<T, V = String> {
     hasher: Arc<Hasher>,
     shortest: usize,
     origins: Arc<[String]>,
+    legacy: Option<Verifier>,
 }
 
 impl<T: db::Table, V> Passwords<T, V>
@@ -111,7 +112,26 @@ where
             notice(format_args!("LOGIN_HASH_KIB and LOGIN_HASH_PASSES are too low for production"));
         }
         let hasher = Hasher::new(params, threads.into());
-        Ok(Self { db: db.pool(), column, hasher, shortest, origins: session_origins[..].into() })
+        Ok(Self {
+            db: db.pool(),
+            column,
+            hasher,
+            shortest,
+            origins: session_origins[..].into(),
+            legacy: None,
+        })
+    }
+
+    /// Accepts imported hashes, such as bcrypt's. `verify` gets the password and a stored value that
+    /// is neither empty nor Argon2. If it returns `true`, the login replaces that value with Argon2.
+    ///
+    /// It runs on the threads for hashes, so it may block.
+    #[must_use]
+    pub fn with_legacy_verifier(
+        self,
+        verify: impl Fn(&str, &str) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        Self { legacy: Some(Arc::new(verify)), ..self }
     }
 
     /// Returns the value to store for a new password: a PHC string of about 100 characters.
@@ -138,7 +158,7 @@ where
     /// # Errors
     ///
     /// 401 `WrongPassword`. 429 `TooManyAttempts` after too many failures. 503 if no thread becomes
-    /// free within 30 seconds.
+    /// free within 30 seconds. 500 if `account` selects several rows.
     pub async fn verify<P>(
         &self,
         context: &Context<P>,
@@ -153,8 +173,13 @@ where
         let client = Client { ip: throttle::address(context), is_foreign };
         // The second round is for a hash that a concurrent login or reset has replaced.
         for _ in 0..2 {
-            let found = self.db.checked_later().find(account.clone().select(self.column)).await?;
-            let mut hash = found.and_then(Into::<Option<String>>::into).unwrap_or_default();
+            let mut found =
+                self.db.checked_later().list(account.clone().select(self.column).limit(2)).await?;
+            if found.len() > 1 {
+                let mistake = "the condition of `Passwords::verify` matches several accounts; add the tenant to it, or use a unique column";
+                return Err(db::Error::Unsupported(mistake.to_owned()).into());
+            }
+            let mut hash = found.pop().and_then(Into::<Option<String>>::into).unwrap_or_default();
             let having = |hash: &str| account.clone().and(self.column.eq(hash));
             if let Some(new) = self.compare(&account, &hash, password, client).await? {
                 self.db
@@ -179,25 +204,38 @@ where
         client: Client,
     ) -> Result<Option<String>> {
         let stored = Stored::parse(hash);
+        let legacy = self.legacy.clone().filter(|_| stored.is_none() && !hash.is_empty());
         // The salt identifies an account however its name is spelled, and a reset clears the limits.
-        let identity = match stored {
-            Some(_) => digest(&[&stamp(hash)]),
-            None => digest(&[&format!("{:?}", account.to_sql(self.db.backend())?)]),
+        let identity = match stored.is_some() || legacy.is_some() {
+            true => digest(&[&stamp(hash)]),
+            false => digest(&[&format!("{:?}", account.to_sql(self.db.backend())?)]),
         };
         let throttle = Throttle::new(Table(self.db.clone()), &identity, client);
         throttle.check().await?;
         let turn = enter(&self.hasher.logins).await?;
         // The attempts that were ahead in the queue may have used up a limit.
         let allowed = throttle.check().await?;
-        if stored.is_none() && hash.starts_with('$') {
-            tracing::warn!("an account can't log in until a reset, because its hash isn't Argon2");
+        if stored.is_none() && legacy.is_none() && hash.starts_with('$') {
+            tracing::warn!(
+                "an account can't log in, because its hash isn't Argon2; see `with_legacy_verifier`"
+            );
         }
         let hasher = self.hasher.clone();
         let password = password.to_owned();
+        let hash = hash.to_owned();
         // In a task of its own, so that a caller can't avoid the count by disconnecting.
         let attempt = tokio::spawn(async move {
             let _turn = turn;
-            if !hasher.matches(&password, stored.as_ref()).await? {
+            let mut upgraded = None;
+            let is_right = match legacy {
+                Some(verifier) => {
+                    // A wrong password must not cost less than an unknown account.
+                    upgraded = Some(hasher.hash(&password).await?);
+                    hasher.verify_with(verifier, password.clone(), hash).await?
+                }
+                None => hasher.matches(&password, stored.as_ref()).await?,
+            };
+            if !is_right {
                 throttle.record_failure(&allowed).await?;
                 return Err(wrong_password());
             }
@@ -205,7 +243,7 @@ where
             match stored.filter(|stored| !hasher.is_current(stored)) {
                 // The salt stays, because sessions and limits are bound to it.
                 Some(old) => hasher.hash_with(&password, old.salt).await.map(Some),
-                None => Ok(None),
+                None => Ok(upgraded),
             }
         });
         attempt.await?
@@ -222,6 +260,7 @@ impl<T, V> Clone for Passwords<T, V> {
             db: self.db.clone(),
             hasher: self.hasher.clone(),
             origins: self.origins.clone(),
+            legacy: self.legacy.clone(),
             ..*self
         }
     }

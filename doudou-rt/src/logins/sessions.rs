@@ -3,10 +3,15 @@
 //! A refresh token has two random parts. The first stays the same and finds the session, whose row
 //! has the digest of the second. So every earlier token is recognised, without a row for each.
 //!
+//! Each second part is derived from the previous one and a random salt, which is stored for the grace
+//! period. So a repeated renewal gets the same refresh token, in whichever order the responses arrive.
+//!
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
 //! effect at once on all replicas.
 
 use std::fmt;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -27,6 +32,7 @@ use crate::{
 
 const SESSION: &str = "session";
 const ACCESS: &str = "access";
+const GRACE: &str = "grace";
 
 #[derive(Settings)]
 pub(super) struct SessionSettings {
@@ -39,6 +45,9 @@ pub(super) struct SessionSettings {
     /// Time after the login at which a session ends.
     #[default("720h")]
     session_lifetime: Duration,
+    /// Time after a renewal for which the previous refresh token still works.
+    #[default("30s")]
+    session_refresh_grace: Duration,
     /// Other origins whose pages may send requests with the cookies.
     pub(super) session_origins: Vec<String>,
 }
@@ -137,6 +146,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         if !mistakes.is_empty() {
             return Err(ConfigError::Settings { mistakes });
         }
+        let own_name = name.to_owned();
+        db.register_accounts(name, move |account: &T| {
+            Some(digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]))
+        });
         let table = Table(db.clone());
         Ok(Self {
             table,
@@ -173,7 +186,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         self.tokens(&session, &secret, &account, stamp, lifetime).await
     }
 
-    /// Exchanges a refresh token for new tokens. A second use of the same token ends the session,
+    /// Exchanges a refresh token for new tokens. Within `SESSION_REFRESH_GRACE`, a repeat gets
+    /// the same refresh token, unless that has been used. Any other reuse ends the session,
     /// because one of its two users has stolen it.
     ///
     /// # Errors
@@ -188,11 +202,30 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(invalid());
         }
         // The rotation comes last, so that the old token survives a failure of the database.
-        let new = new_secret()?;
+        let salt = new_secret()?;
+        let new = digest(&[old, &salt]);
         let tokens = self.tokens(session, &new, &row.account, &stamp, lifetime).await?;
-        let [old, new] = [old, &new].map(|secret| digest(&[secret, &stamp]));
-        if self.table.swap(&row.id, &old, &new, lifetime).await? {
+        let [before, after] = [old, &new].map(|secret| digest(&[secret, &stamp]));
+        let grace = New {
+            id: &self.id(GRACE, &after),
+            kind: GRACE,
+            parent: &row.id,
+            detail: &salt,
+            lifetime: self.settings.session_refresh_grace,
+            ..New::default()
+        };
+        if !grace.lifetime.is_zero() {
+            self.table.insert(grace).await?;
+        }
+        if self.table.swap(&row.id, &before, &after, lifetime).await? {
             return Ok(tokens);
+        }
+        let current = self.find(SESSION, session).await?.detail;
+        if let Some(grace) = self.table.find(&self.id(GRACE, &current)).await? {
+            let successor = digest(&[old, &grace.detail]);
+            if digest(&[&successor, &stamp]) == current {
+                return Ok(Tokens { refresh_token: format!("{session}.{successor}"), ..tokens });
+            }
         }
         if self.table.delete(&row.id).await? {
             tracing::warn!(
@@ -297,7 +330,11 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let has_role = |role: &str| (self.has_role)(&account, role);
         check_grants(caller.route(), has_role, has_scope)?;
         Admission::grant(has_role, has_scope);
-        Admission::with(|admission| admission.validity.is_revocable = true);
+        let hash = |id| NonZeroU64::new(BuildHasherDefault::<DefaultHasher>::new().hash_one(id));
+        Admission::with(|admission| {
+            admission.validity.is_revocable = true;
+            admission.validity.tenant = Db::tenant_of(&account).and_then(hash);
+        });
         caller.valid_until(SystemTime::now() + row.remaining);
         Ok(account)
     }

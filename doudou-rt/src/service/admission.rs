@@ -3,6 +3,7 @@
 //! They are task-local, so that they pass through an `Authenticate` that wraps another one.
 
 use std::cell::RefCell;
+use std::num::NonZeroU64;
 use std::time::SystemTime;
 
 use crate::Route;
@@ -27,6 +28,8 @@ pub struct Validity {
     pub(crate) end: Option<SystemTime>,
     /// Whether they may be revoked earlier, and can safely be verified again.
     pub(crate) is_revocable: bool,
+    /// A hash of the principal's tenant, if that is known.
+    pub(crate) tenant: Option<NonZeroU64>,
 }
 
 impl Admission {

@@ -126,7 +126,11 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
         let after = requested.as_deref().filter(|id| !id.is_empty());
         let reader =
             Box::pin(self.untyped.read(db, key.as_deref(), after)).await.map_err(refusal)?;
-        let start = Start { id: reader.start().to_string(), requested };
+        let start = Start {
+            id: reader.start().to_string(),
+            requested,
+            has_tenant: db.tenant_id().is_some(),
+        };
         let has_all_keys = key.is_none();
         let mut events =
             EventStream::of_items(stream::unfold(reader, move |mut reader| async move {

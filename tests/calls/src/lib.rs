@@ -6,6 +6,7 @@ pub mod desk;
 pub mod domain;
 pub mod owned;
 pub mod press;
+pub mod tenants;
 pub mod vault;
 
 doudou_rt::include_tables!(pub mod dao, "domain");

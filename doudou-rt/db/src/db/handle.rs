@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use doudou_context::recording::{self, Kind};
 
+use super::accounts::Accounts;
 use super::lease::{Lease, Slot};
 use super::merged::Unmergeable;
 use super::queue::Queue;
@@ -57,6 +58,7 @@ pub(super) struct Shared {
     pub(super) lanes: Lanes,
     pub(super) unmergeable: Unmergeable,
     pub(super) tenant_tables: Arc<TenantTables>,
+    pub(super) accounts: Accounts,
     /// The versions that stay recorded until the pool is closed.
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
@@ -97,6 +99,7 @@ impl Db {
             lanes: Lanes::default(),
             unmergeable: Unmergeable::default(),
             tenant_tables: Arc::default(),
+            accounts: Accounts::default(),
             started: Mutex::default(),
             cleanup: OnceLock::new(),
             job_state: OnceLock::new(),

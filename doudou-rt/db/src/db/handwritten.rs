@@ -42,6 +42,7 @@ impl Db {
     ///
     /// PostgreSQL's operator `?` is written `??`. SQL that names a table with `#[dd(tenant)]` needs
     /// `{tenant}`, which stands for the id of the handle's tenant, or [`all_tenants`](Self::all_tenants).
+    /// With a tenant's handle, each such table in the statement is limited to that tenant.
     ///
     /// The text can be built at run time, but values from outside belong in `arguments`. It fails
     /// with `Error::Unsupported` if it would end the open transaction. If it leaves a transaction

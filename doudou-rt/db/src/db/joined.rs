@@ -22,6 +22,10 @@ impl Db {
     pub(super) fn joined(&self) -> Option<Self> {
         let is_own =
             |db: &Self| self.0.pinned.is_none() && Arc::ptr_eq(&db.0.shared, &self.0.shared);
-        JOINED.try_with(|db| is_own(db).then(|| db.clone())).ok().flatten()
+        JOINED
+            .try_with(|db| is_own(db).then(|| db.clone()))
+            .ok()
+            .flatten()
+            .inspect(|_| self.note_tenant())
     }
 }

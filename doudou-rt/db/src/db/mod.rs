@@ -1,5 +1,6 @@
 //! [`Db`] and its operations. Generic methods only convert types; other functions do the work.
 
+mod accounts;
 mod additions;
 mod any_row;
 mod foreign_keys;
@@ -11,6 +12,7 @@ mod joined;
 mod lease;
 mod lent;
 mod merged;
+mod offboarding;
 mod own_tables;
 mod page;
 mod queue;

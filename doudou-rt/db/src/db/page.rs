@@ -230,6 +230,11 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
     (parts.len() == select.sorts.len()).then_some(ranges)
 }
 
+/// Returns the ranges of the rows after the one with these sort values.
+pub(super) fn ranges_after(select: &Select, values: &[Bound]) -> Option<Vec<Node>> {
+    read_cursor(select, &write_cursor(select, values))
+}
+
 /// Returns the query for a page plus one row that shows whether more follow, and its ranges.
 fn continue_at(mut select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;

@@ -73,7 +73,8 @@ impl Db {
     /// an insert, wider types, further indexes and tables. Outside development it leaves those as
     /// they are, because a newer version may need them. It never drops a table, a column, an index
     /// or a constraint, and never cuts a value or adds one that its field cannot read. Each change
-    /// is logged, and each difference that stays is logged as a warning.
+    /// is logged, and each difference that stays is logged as a warning. The one exception is a key
+    /// that is replaced by the same key with the tenant column.
     ///
     /// Tables that the structs cannot work with are an [`Error::Schema`] that names the cure. So is a
     /// SQLite table that another tool made: `doudou ddl sync` converts it, and [`SyncMode::Off`] uses
@@ -266,6 +267,9 @@ impl Db {
                     .await;
                 result?;
             }
+            let provided =
+                sync.release.provide_tenants(&mut connection, &rest.survey, &mut Log).await;
+            provided.map_err(failed)?;
         }
     }
 

@@ -58,6 +58,9 @@ fn log(statement: &Statement) {
 }
 
 pub(super) fn log_pending(survey: &Survey) {
+    if let Some(text) = survey.second_tenant() {
+        Log.noted(&text);
+    }
     for difference @ Difference { table, verdict, .. } in survey.differences() {
         match verdict {
             Verdict::Waits { .. } => doudou_text::log!(INFO, table, "postponed: {difference}"),

@@ -1,5 +1,7 @@
 //! Handles for one tenant, for all, and with settings of the server.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use doudou_context::{Current, recording};
@@ -10,7 +12,13 @@ use super::tenancy::{AllTenants, Tenancy, Tenant};
 use crate::backend;
 use crate::error::{Error, Result};
 use crate::sql::{Reach, Settings, View};
+use crate::table::Table;
 use crate::value::Bound;
+
+tokio::task_local! {
+    /// See [`Db::with_used_tenants`].
+    static USED: RefCell<BTreeSet<String>>;
+}
 
 impl<S: Tenancy> Db<S> {
     /// Returns a handle that reads and changes only one tenant's rows in the tables with
@@ -88,7 +96,25 @@ impl Db {
         };
         Current::set_tenant(&text);
         recording::set_tenant(&text);
-        self.with_reach(Reach::One(id, text))
+        let db = self.with_reach(Reach::One(id, text));
+        db.note_tenant();
+        db
+    }
+
+    pub(super) fn note_tenant(&self) {
+        let _ = USED.try_with(|used| used.borrow_mut().extend(self.tenant_id().map(str::to_owned)));
+    }
+
+    /// Runs `work`, and also returns the tenants of the handles that it makes, or joins to a transaction.
+    #[doc(hidden)]
+    pub async fn with_used_tenants<F: Future>(work: F) -> (F::Output, BTreeSet<String>) {
+        USED.scope(RefCell::default(), async { (work.await, USED.with(RefCell::take)) }).await
+    }
+
+    /// Returns the id of a row's tenant, as [`tenant_id`](Self::tenant_id) spells it.
+    #[doc(hidden)]
+    pub fn tenant_of<T: Table>(row: &T) -> Option<String> {
+        Some(row.bind_column(T::shape().tenant()?).to_tagged().split_off(1))
     }
 
     /// Returns the id of this handle's tenant.

@@ -164,9 +164,7 @@ impl Db {
             Box::pin(async move {
                 let result = match &changes {
                     Some(changes) => session.update(&rows, changes, false).await,
-                    None => {
-                        session.write(session.builder.delete(&rows)?, false, &[], Some(&rows)).await
-                    }
+                    None => session.delete(&rows).await,
                 };
                 let mut count = result.map(|done| done.affected);
                 if operation == "delete" && matches!(count, Ok(0)) {
@@ -192,6 +190,14 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Removes rows. It may leave a transaction for [`Self::end`].
+    async fn delete(&mut self, rows: &Rows) -> Result<Outcome> {
+        if let Some(accounts) = self.shared.accounts.affected(rows, None) {
+            Box::pin(self.end_logins(accounts)).await?;
+        }
+        self.write(self.builder.delete(rows)?, false, &[], Some(rows)).await
+    }
+
     /// Updates rows. It may leave a transaction for [`Self::end`].
     pub(super) async fn update(
         &mut self,
@@ -199,6 +205,9 @@ impl Session<'_> {
         changes: &Changes,
         returning: bool,
     ) -> Result<Outcome> {
+        if let Some(accounts) = self.shared.accounts.affected(rows, Some(changes)) {
+            Box::pin(self.end_logins(accounts)).await?;
+        }
         let statement = self.builder.update(rows, changes, returning)?;
         let is_computed = |it: &&(usize, Change)| {
             matches!(it.1, Change::By(_) | Change::From(_) | Change::Computed(_))

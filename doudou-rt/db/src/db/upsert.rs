@@ -250,6 +250,10 @@ impl Session<'_> {
     }
 
     async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {
+        if let Some(account) = self.shared.accounts.upserted(upsert) {
+            let ended = Box::pin(self.end_logins(account)).await;
+            self.undo_failed(ended).await?;
+        }
         if self.builder.can.locks_rows || upsert.is_partial {
             return Box::pin(self.upsert_with_row_locks(upsert)).await;
         }

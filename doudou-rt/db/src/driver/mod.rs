@@ -18,3 +18,8 @@ pub(crate) use pool::Place;
 pub(crate) use pool::Pool;
 pub use pool::in_background;
 pub(crate) use prepared::{Keep, Prepared};
+
+tokio::task_local! {
+    /// Set while a transaction begins that only reads, and so needs no lock of the whole database.
+    pub(crate) static ONLY_READS: ();
+}

@@ -108,6 +108,11 @@ impl Builder {
         [if shape.takes_prefix() { &self.prefix } else { "" }, shape.name()].concat()
     }
 
+    /// Returns the quoted name of one of doudou's own tables.
+    pub(crate) fn own_table(&self, name: &str) -> String {
+        self.dialect.quote(&[&self.prefix, name].concat())
+    }
+
     /// Returns the name of a table with its namespace.
     pub(crate) fn full_name(&self, shape: &Shape) -> TableName {
         TableName { namespace: shape.table().namespace.clone(), name: self.table(shape) }

@@ -316,6 +316,14 @@ pub(crate) trait Dialect: Send + Sync {
         None
     }
 
+    /// Returns the sort keys that give the rows of a table without a key one order within a snapshot.
+    fn row_order(&self, table: &declared::Table) -> String;
+
+    /// Returns a subquery with one row and no columns, if the database has one.
+    fn empty_row(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the SQL of an attribute as the table has it.
     fn declared(&self, _: &declared::Table, sql: &str) -> String {
         sql.to_owned()

@@ -5,6 +5,7 @@ mod builder;
 mod cache;
 mod coerce;
 mod condition;
+mod confine;
 pub(crate) mod decimal;
 mod dialect;
 mod folded;

@@ -36,6 +36,15 @@ impl Builder {
         .map(|statement| reading(statement, select))
     }
 
+    /// Selects a slice of a table without a key. Within a snapshot, no two slices overlap.
+    pub(crate) fn select_slice(&self, select: &Select) -> Result<Statement> {
+        let shape = select.rows.shape;
+        let writer =
+            self.writer().query(&QueryStatement::Select(self.source(select, Content::Results)?));
+        let writer = writer.text(" ORDER BY ").text(&self.dialect.row_order(shape.table()));
+        Ok(reading(writer.window(window(select)).finish(shape), select))
+    }
+
     /// Selects a page, with the total of all pages as the last column of each row.
     pub(crate) fn page(&self, select: &Select) -> Result<Statement> {
         self.cached(Outline::select(self, select, true), || {

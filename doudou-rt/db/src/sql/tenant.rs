@@ -11,6 +11,7 @@ use doudou_schema::declared::Type;
 use sea_query::{BinOper, Expr, ExprTrait as _};
 
 use super::builder::Builder;
+use super::confine::confine;
 use super::scope::Scope;
 use super::tokens::{self, Kind, Token, is_at};
 use super::tree::{Change, Changes, Node, Right, Term};
@@ -18,7 +19,7 @@ use crate::error::{Error, Result};
 use crate::table::{Shape, Tables};
 use crate::value::Bound;
 
-const PLACEHOLDER: &str = "{tenant}";
+pub(super) const PLACEHOLDER: &str = "{tenant}";
 
 /// Names and values of settings of the server, in the order in which they are set.
 pub(crate) type Settings = Vec<(String, String)>;
@@ -172,8 +173,8 @@ impl Builder {
         }
     }
 
-    /// Makes each `{tenant}` of handwritten SQL an argument. Fails if the SQL names one of `tables` that
-    /// has tenants, and neither one tenant nor all are meant.
+    /// Limits each of `tables` in handwritten SQL to the tenant, and makes each `{tenant}` an argument.
+    /// Fails if the SQL names one that has tenants, and neither one tenant nor all are meant.
     pub(crate) fn bind_tenant<'s>(
         &self,
         sql: &'s str,
@@ -188,10 +189,12 @@ impl Builder {
         }
         let refuse = |problem: &str| Err(Error::Unsupported(format!("`{sql:.200}` {problem}")));
         let tokens = tokens::split(sql, self.dialect.syntax());
-        let is_placeholder = |token: &Token<'_>| sql[token.start..].starts_with(PLACEHOLDER);
-        let has_placeholder = tokens.iter().any(is_placeholder);
+        let has_placeholder =
+            tokens.iter().any(|token| sql[token.start..].starts_with(PLACEHOLDER));
         let names = possible_tables(&tokens);
-        for shape in tables.filter(|shape| names.contains(&self.table(shape).to_ascii_lowercase()))
+        let tables = Vec::from_iter(tables.copied());
+        for shape in
+            tables.iter().filter(|shape| names.contains(&self.table(shape).to_ascii_lowercase()))
         {
             if let Some((column, _)) = self.tenant(shape)?.filter(|_| !has_placeholder) {
                 let column = &shape.columns()[column].name;
@@ -207,6 +210,16 @@ impl Builder {
         let Reach::One(id, _) = self.reach() else {
             return refuse("has `{tenant}`, and so needs `db.tenant(id)`");
         };
+        let sql = &match confine(self, sql, &tokens, &tables) {
+            Ok(confined) => confined,
+            Err(problem) => {
+                return refuse(&format!(
+                    "can't be limited to its tenant: {problem}, or use `db.all_tenants()`"
+                ));
+            }
+        };
+        let tokens = tokens::split(sql, self.dialect.syntax());
+        let is_placeholder = |token: &Token<'_>| sql[token.start..].starts_with(PLACEHOLDER);
         let mut text = String::with_capacity(sql.len());
         let mut copied = 0;
         let marks = tokens.iter().filter(|token| token.kind == Kind::Mark || is_placeholder(token));
@@ -234,7 +247,9 @@ fn is_exact(ty: &Type, id: &Bound) -> bool {
 /// Returns the names in a statement, except for strings, qualifiers and aliases.
 fn possible_tables(tokens: &[Token<'_>]) -> Vec<String> {
     let may_be_table = |at: &usize| {
-        !tokens[*at].text.ends_with('\'')
+        // Some databases take a string for the name of a table.
+        (!tokens[*at].text.ends_with('\'')
+            || is_at(tokens, at.wrapping_sub(1), "FROM JOIN UPDATE INTO ."))
             && !is_at(tokens, at + 1, ".")
             && !is_at(tokens, at.wrapping_sub(1), "AS")
     };

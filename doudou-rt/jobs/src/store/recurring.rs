@@ -35,17 +35,31 @@ impl Store {
         Ok((payload, Context::read(&context), now))
     }
 
+    /// Returns the payload of a schedule, if that exists.
+    pub(crate) async fn scheduled_payload(&self, kind: &str, name: &str) -> Result<Option<String>> {
+        let sql = format!("SELECT payload FROM {} WHERE id = ?", self.jobs());
+        Ok(self.db.query(&sql, (id_of(kind, name),)).await?.pop())
+    }
+
     /// Creates or replaces a schedule. The time before a change is settled by the former schedule.
+    /// It also replaces the schedule that has `former_name`.
     pub(crate) async fn schedule(
         &self,
         kind: &str,
         payload: &str,
         mut context: Context,
         mut new: Recurrence,
+        former_name: Option<&str>,
     ) -> Result<()> {
         self.atomically(|store| async move {
             if context.key.is_some() {
                 store.require_turns().await?;
+            }
+            if let Some(name) = former_name {
+                let id = id_of(kind, name);
+                let (payload, mut former, now) = store.lock_schedule(&id, kind).await?;
+                store.store_ticks(kind, &payload, &mut former, now).await?;
+                store.delete_rows(JOBS, &[id]).await?;
             }
             let id = id_of(kind, &new.name);
             let (former_payload, mut former, now) = store.lock_schedule(&id, kind).await?;

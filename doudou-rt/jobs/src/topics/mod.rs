@@ -21,7 +21,7 @@ pub use self::reader::{Entry, ReadError, Reader};
 pub(crate) use self::subscription::Follower;
 pub use self::subscription::{Deliveries, Delivery, Halt, Subscription};
 use crate::context::Context;
-use crate::job::within_tenant;
+use crate::owner::within_tenant;
 pub use crate::store::events::{Event, Position};
 use crate::store::events::{Log, NewEvent};
 pub use crate::store::subscriptions::Standing;

@@ -6,6 +6,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use doudou_db::Error;
+use doudou_schema::jobs::ERASED_LINE;
 
 use super::feed::{Feed, LARGEST_QUEUE, Next, Seat, weight};
 use super::subscription::Origin;
@@ -155,6 +156,15 @@ impl Reader {
 
     /// Waits for the next entry.
     pub async fn next(&mut self) -> Result<Entry, ReadError> {
+        loop {
+            match self.advance().await? {
+                Entry::Event(event) if event.line == ERASED_LINE => {}
+                entry => return Ok(entry),
+            }
+        }
+    }
+
+    async fn advance(&mut self) -> Result<Entry, ReadError> {
         loop {
             if let Some(event) = self.page.pop_front() {
                 return Ok(Entry::Event(Arc::new(event)));

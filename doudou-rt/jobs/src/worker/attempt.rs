@@ -18,6 +18,7 @@ use super::Prepared;
 use crate::context::Tally;
 use crate::kind::{Attempt, Failure, Kind};
 use crate::metrics::METRICS;
+use crate::owner::JOB_TENANT;
 use crate::store::{Change, Claimed, Due, New, Note, Record, Store, duration, millis};
 
 /// The most bytes of an error that are kept.
@@ -56,7 +57,10 @@ impl Prepared {
         let result = if is_hopeless {
             Err(Failure::permanent("no worker has lived to end an attempt; the job may kill them"))
         } else {
-            let work = in_background(run(kind, &self.store, &job)).instrument(span.clone());
+            let work = in_background(
+                JOB_TENANT.scope(job.context.tenant.clone(), run(kind, &self.store, &job)),
+            )
+            .instrument(span.clone());
             let limited =
                 tokio::time::timeout(kind.timeout, contained(&mut current, &mut root, work)).await;
             limited.unwrap_or_else(|_| {

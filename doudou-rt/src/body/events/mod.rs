@@ -10,6 +10,7 @@ use futures_util::{Stream, StreamExt, stream};
 use std::fmt;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 /// A stream of values that a service sends one by one, as server-sent events.
 ///
@@ -47,12 +48,15 @@ pub struct EventStream<T> {
     pub(crate) id_of: Option<IdOf<T>>,
     /// Set on a server, for the stream of a topic.
     pub(crate) start: Option<Box<Start>>,
+    pub(crate) max_age: Option<Duration>,
 }
 
 /// The beginning of a topic's stream.
 pub(crate) struct Start {
     /// The id that the method has passed to the topic.
     pub(crate) requested: Option<String>,
+    /// Whether the method has passed a tenant's handle.
+    pub(crate) has_tenant: bool,
     /// The id of the position before the first event.
     pub(crate) id: String,
 }
@@ -138,6 +142,16 @@ impl<T> EventStream<T> {
         Self { id_of: Some(Box::new(move |event| id_of(event).to_string())), start: None, ..self }
     }
 
+    /// Interrupts the stream with a 503 in the last quarter of `age`. The client then resumes it, so
+    /// the method checks the caller again. [`Duration::MAX`] turns that off.
+    ///
+    /// Default: one minute for a topic's stream, if its method takes `Last-Event-ID`, and has
+    /// `#[security]` or passes a tenant's handle. Other streams have no limit.
+    #[must_use]
+    pub fn with_max_age(self, age: Duration) -> Self {
+        Self { max_age: Some(age), ..self }
+    }
+
     /// Leaves out the values for which `keeps` returns `false`, such as those that the caller may
     /// not see. Unlike a filter of the [`Stream`], it keeps the ids.
     ///
@@ -169,7 +183,7 @@ impl<T> EventStream<T> {
     pub(crate) fn of_items(
         items: impl Stream<Item = Result<Item<T>, StreamError>> + Send + 'static,
     ) -> Self {
-        Self { items: Some(Box::pin(items)), id_of: None, start: None }
+        Self { items: Some(Box::pin(items)), id_of: None, start: None, max_age: None }
     }
 
     /// Returns the next item, also if it has no value.

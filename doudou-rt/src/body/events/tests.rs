@@ -154,3 +154,16 @@ async fn an_id_that_a_client_cannot_send_back_is_a_500() {
         assert!(matches!(&*items, [Err(StreamError::Problem(it))] if it.status == 500), "{id:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_a_protected_stream_that_can_resume_has_a_default_age() {
+    for (has_tenant, is_resumable) in [(true, true), (true, false), (false, true)] {
+        let mut events = EventStream::<u8>::new(stream::pending());
+        events.start = Some(Box::new(Start { id: "0-0".into(), requested: None, has_tenant }));
+        let client = subscriber(&[]).unwrap();
+        let client = if is_resumable { client.resumable() } else { client };
+        let body = client.events(200, events).unwrap().into_body().collect();
+        let ended = tokio::time::timeout(Duration::from_secs(61), body).await;
+        assert_eq!(ended.is_ok(), has_tenant && is_resumable);
+    }
+}

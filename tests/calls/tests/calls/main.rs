@@ -38,6 +38,7 @@ mod server;
 #[path = "../../../src/skip.rs"]
 mod skip;
 mod stored;
+mod tenants;
 mod topics;
 mod trips;
 

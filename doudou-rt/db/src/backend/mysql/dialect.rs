@@ -331,6 +331,13 @@ impl Dialect for MySqlDialect {
         Some(format!(" ON DUPLICATE KEY UPDATE {0} = LAST_INSERT_ID({0})", self.quote(id?)))
     }
 
+    fn row_order(&self, table: &declared::Table) -> String {
+        // A sort of the values would ignore their letter case and their ends.
+        let digests =
+            table.columns.iter().map(|column| format!("sha2({}, 224)", self.quote(&column.name)));
+        Vec::from_iter(digests).join(", ")
+    }
+
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
         handwritten::condition(sql, arguments)
     }

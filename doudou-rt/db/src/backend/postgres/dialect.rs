@@ -306,8 +306,16 @@ impl Dialect for PostgresDialect {
         Some((SKIP_IDS, vec![qualified(table).into(), clip(column).into(), id.into()]))
     }
 
+    fn empty_row(&self) -> Option<&'static str> {
+        Some("(SELECT)")
+    }
+
     fn declared(&self, table: &declared::Table, sql: &str) -> String {
         doudou_schema::postgres::translate(table, sql).unwrap_or_else(|_| sql.to_owned())
+    }
+
+    fn row_order(&self, _: &declared::Table) -> String {
+        "tableoid, ctid".to_owned()
     }
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {

@@ -341,6 +341,10 @@ impl Dialect for SqliteDialect {
         doudou_schema::sqlite::translate(&table, sql).unwrap_or_else(|_| sql.to_owned())
     }
 
+    fn row_order(&self, _: &declared::Table) -> String {
+        "_rowid_".to_owned()
+    }
+
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr> {
         let empty = Catalogue::default();
         handwritten::condition(sql, arguments, self.catalogue.as_deref().unwrap_or(&empty), table)

@@ -19,7 +19,9 @@ use sqlx::{
 use super::errors::{classify, may_have_committed};
 use super::file::{File, Origin};
 use super::{collations, handwritten};
-use crate::driver::{Attempt, Damage, Failure, Keep, Link, Outcome, Prepared, Script, Step};
+use crate::driver::{
+    Attempt, Damage, Failure, Keep, Link, ONLY_READS, Outcome, Prepared, Script, Step,
+};
 use crate::error::{BoxError, Error};
 use crate::sql::Statement;
 use crate::table::Shape;
@@ -178,6 +180,7 @@ impl Link for SqliteLink {
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             let sql = match step {
+                Step::Begin(_) if ONLY_READS.try_get().is_ok() => Some("BEGIN".to_owned()),
                 // A deferred transaction fails without waiting when it upgrades its lock.
                 Step::Begin(_) => Some("BEGIN IMMEDIATE".to_owned()),
                 Step::Commit => Some("COMMIT".to_owned()),

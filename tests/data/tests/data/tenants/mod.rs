@@ -119,7 +119,7 @@ async fn jobs_and_schedules_belong_to_their_tenant() {
 }
 
 #[tokio::test]
-async fn keys_of_jobs_count_within_their_tenant_and_a_job_has_no_tenant_of_its_own() {
+async fn keys_of_jobs_count_within_their_tenant_and_a_job_gets_a_plain_handle() {
     for pool in databases().await {
         let failing = Kind::new("report", async |attempt: Attempt| {
             let error = attempt.db().query::<i64>("SELECT id FROM ticket", ()).await.unwrap_err();

@@ -9,8 +9,8 @@ use sqlx::PgConnection;
 use super::{add_tickets, new_ticket};
 use crate::postgres_server::servers;
 
-/// The misplaced `OR` reaches all tenants.
-const LEAK: &str = "SELECT count(*) FROM ticket WHERE org = {tenant} AND gone OR score = 0";
+/// Only row-level security can limit the function.
+const LEAK: &str = "SELECT count(*) FROM tickets() WHERE org = {tenant} AND gone OR score = 0";
 const STATE: &str = "SELECT current_user || ' ' || coalesce(current_setting('app.user', true), '')";
 
 async fn start(url: &str, role: &str, mode: &str) -> doudou_db::Result<Db> {
@@ -46,6 +46,10 @@ async fn a_role_and_settings_hold_for_their_handle_only() {
         start(&url, "second", "apply").await.unwrap();
         let pool = start(&url, "walled", "check").await.unwrap();
         add_tickets(&pool).await;
+        database
+            .run("CREATE FUNCTION tickets() RETURNS SETOF ticket LANGUAGE sql AS 'TABLE ticket'")
+            .await
+            .unwrap();
         handwritten_sql_is_walled(&pool).await;
         settings_stay_with_their_handle(&pool).await;
     }

@@ -158,3 +158,24 @@ async fn neither_a_foreign_page_nor_waiting_sign_ups_keep_the_owner_out() {
     sign_ups.retain_mut(|sign_up| sign_up.now_or_never().is_none());
     assert_eq!(log_in(&passwords, "192.0.2.1", "ada", RIGHT).await, 200);
 }
+
+#[tokio::test]
+async fn an_imported_hash_is_upgraded_and_an_ambiguous_lookup_fails() {
+    let imported = format!("$2b$12${RIGHT}");
+    for db in databases().await {
+        let passwords =
+            replica(&db).with_legacy_verifier(|password, hash| hash.ends_with(password));
+        let id = new_account(&db, "ada", &imported).await;
+        new_account(&db, "guest", "").await;
+        assert_eq!(log_in(&replica(&db), "192.0.2.1", "ada", RIGHT).await, 401);
+        assert_eq!(log_in(&passwords, "192.0.2.1", "guest", "").await, 401);
+        assert_eq!(log_in(&passwords, "192.0.2.1", "ada", "wrong").await, 401);
+        assert_eq!(db.get::<Account>(id).await.unwrap().password_hash, imported);
+        let logins = (0..4).map(|_| log_in(&passwords, "192.0.2.1", "ada", RIGHT));
+        assert_eq!(join_all(logins).await, [200; 4]);
+        assert_eq!(log_in(&replica(&db), "192.0.2.1", "ada", RIGHT).await, 200);
+
+        let both = passwords.verify(&context(Request::post("/")), account::ID.ge(id), RIGHT).await;
+        assert_has(&format!("{:?}", both.err()), &["several accounts"]);
+    }
+}

@@ -95,7 +95,8 @@ async fn no_token_or_password_is_logged_or_recorded() {
     };
     read(post("/keys", "password=correct-horse").header("cookie", cookies)).await;
     let renewal = format!("refreshToken={}", read(post("/tokens", form)).await);
-    read(post("/refresh", &renewal)).await;
+    let next = format!("refreshToken={}", read(post("/refresh", &renewal)).await);
+    read(post("/refresh", &next)).await;
     assert_eq!(post("/refresh", &renewal).send().await.unwrap().status(), 401);
     send(post("/reset", "name=ada")).await;
     let link = replica.output("mail.txt");

@@ -26,6 +26,7 @@ fn replica(db: &Db) -> Sessions<Account> {
         ("SESSION_ACCESS_LIFETIME", "90m"),
         ("SESSION_IDLE_TIMEOUT", "150m"),
         ("SESSION_LIFETIME", "210m"),
+        ("SESSION_REFRESH_GRACE", "30m"),
         ("SESSION_ORIGINS", "https://app.example.com"),
     ];
     Sessions::from_values(db, "shop", identify, values).unwrap()
@@ -89,6 +90,10 @@ async fn random_steps_agree_with_a_model() {
                 8..16 if is_live && position == last => {
                     issued.push((now, sessions.renew(&tokens.refresh_token).await.unwrap()));
                 }
+                8..16 if is_live && position + 1 == last && issued[last].0 == now => {
+                    let repeated = sessions.renew(&tokens.refresh_token).await.unwrap();
+                    assert_eq!(repeated.refresh_token, issued[last].1.refresh_token, "{step}");
+                }
                 8..16 => {
                     assert_eq!(status(sessions.renew(&tokens.refresh_token).await), 401, "{step}");
                     *is_ended = true;
@@ -103,12 +108,31 @@ async fn random_steps_agree_with_a_model() {
 }
 
 #[tokio::test]
-async fn a_token_is_used_once_even_by_concurrent_calls() {
+async fn a_token_is_used_once_except_in_its_grace_period() {
     for db in databases().await {
         let sessions = replica(&db);
         let ada = new_account(&db, "ada", "").await;
         let first = sessions.start(&db.get(ada).await.unwrap()).await.unwrap();
         let renewed = join_all((0..8).map(|_| sessions.renew(&first.refresh_token))).await;
+        let renewed = Vec::from_iter(renewed.into_iter().map(Result::unwrap));
+        let retried = replica(&db).renew(&first.refresh_token).await.unwrap();
+        for tokens in &renewed {
+            assert_eq!(tokens.refresh_token, retried.refresh_token);
+            assert_eq!(statuses(&sessions, &tokens.access_token).await[0], 200);
+        }
+        let_pass(&db, 31).await;
+        assert_eq!(status(sessions.renew(&first.refresh_token).await), 401);
+        assert_eq!(statuses(&sessions, &retried.access_token).await, [401; 3]);
+
+        let strict = Sessions::<Account>::from_values(
+            &db,
+            "shop",
+            identify,
+            [("SESSION_REFRESH_GRACE", "0s")],
+        )
+        .unwrap();
+        let first = strict.start(&db.get(ada).await.unwrap()).await.unwrap();
+        let renewed = join_all((0..8).map(|_| strict.renew(&first.refresh_token))).await;
         let [winner] = &Vec::from_iter(renewed.iter().flatten())[..] else { panic!("{renewed:?}") };
         assert_eq!(statuses(&sessions, &winner.access_token).await, [401; 3]);
 

@@ -1,0 +1,219 @@
+//! Deletes the rows of a tenant, children first.
+//!
+//! Each batch commits by itself and no progress is stored, so a repeated call finds what is left.
+
+use doudou_schema::declared::{Action, ForeignKey, Type};
+use sea_query::BinOper;
+
+use super::{Batches, all_rows};
+use crate::db::handle::Db;
+use crate::error::{Error, Result};
+use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Term};
+use crate::table::{Shape, Tables};
+use crate::value::Bound;
+
+const OPERATION: &str = "delete_tenant";
+
+impl Db {
+    /// Permanently deletes a tenant: its rows in `tables`, also soft-deleted ones, and its jobs,
+    /// schedules, events, recorded responses, sessions and API keys.
+    ///
+    /// It works in short transactions, and deletes the row in the table of tenants last. After an
+    /// error or a crash, call it again. Stop the tenant's requests first, or they may add rows.
+    ///
+    /// It fails with [`Error::Unsupported`], and deletes nothing, in a transaction, if `id` doesn't
+    /// have the type of each tenant column, or if the deletion would remove or orphan a row of
+    /// another tenant.
+    pub async fn delete_tenant(&self, tables: Tables, id: impl Into<Bound>) -> Result<()> {
+        let id = id.into();
+        Box::pin(self.tenant(id.clone()).erase(tables, id)).await
+    }
+
+    async fn erase(&self, tables: Tables, id: Bound) -> Result<()> {
+        let shapes = children_first(self.tables_of_tenant(OPERATION, tables).await?);
+        for (rows, parent) in outside_references(tables, &shapes, &id) {
+            let child = rows.shape.name();
+            if self.all_tenants().count_rows(OPERATION, &Select::new(rows)).await? > 0 {
+                return Err(Error::Unsupported(format!(
+                    "cannot delete the tenant: rows of `{child}` that aren't its own refer to its rows in `{parent}`; change or delete those first"
+                )));
+            }
+        }
+        // One of the running jobs may be this deletion, which must survive a crash.
+        self.delete_waiting_jobs().await?;
+        let bulk =
+            shapes.iter().rposition(|shape| !has_row_per_tenant(shape)).map_or(0, |at| at + 1);
+        self.delete_tables(&shapes, bulk).await?;
+        self.delete_own_rows().await?;
+        // Running jobs may have added rows until now.
+        self.delete_tables(&shapes, shapes.len()).await?;
+        for shape in shapes {
+            if self.count_rows(OPERATION, &Select::new(all_rows(shape))).await? > 0 {
+                let problem = format!(
+                    "`{}` still has rows of the tenant; stop the requests or triggers that write them, and call `delete_tenant` again",
+                    shape.name()
+                );
+                return Err(Error::Other(problem.into()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes the tenant's rows in the first `count` tables.
+    async fn delete_tables(&self, shapes: &[&'static Shape], count: usize) -> Result<()> {
+        for (shape, columns) in backward_references(shapes) {
+            let rows = Rows::new(shape, Node::IsNull(Term::column(columns[0]), false));
+            let mut changes = Changes::default();
+            for column in columns {
+                changes.set(column, Change::To(Bound::Null));
+            }
+            match self.change_in_batches(rows.with_deleted(), Some(changes)).await {
+                // A constraint needs the reference. Deleting the newest rows first may still work.
+                Err(Error::Invalid { .. } | Error::Duplicate(_)) => {}
+                other => other?,
+            }
+        }
+        for shape in &shapes[..count] {
+            self.change_in_batches(all_rows(shape), None).await?;
+        }
+        Ok(())
+    }
+
+    /// Updates rows, or deletes them if `changes` is `None`, from the highest key down.
+    async fn change_in_batches(&self, rows: Rows, changes: Option<Changes>) -> Result<()> {
+        let shape = rows.shape;
+        let key = batch_key(shape);
+        let change = |keys: &[Bound]| {
+            self.change_rows(
+                OPERATION,
+                Rows::among(shape, &key, keys).with_deleted(),
+                changes.clone(),
+            )
+        };
+        let mut batches = Batches::new(rows, &key, &key, true);
+        while batches.has_more() {
+            let keys = batches.next(&mut self.session(OPERATION).await?).await?;
+            if keys.is_empty() {
+                break;
+            }
+            match change(&keys.concat()).await {
+                // Some databases check a reference within the table after each row.
+                Err(Error::ForeignKey { .. } | Error::Deadlock) => {
+                    for key in &keys {
+                        change(key).await?;
+                    }
+                }
+                other => _ = other?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the primary key, or else some columns that can be sorted and compared exactly.
+fn batch_key(shape: &Shape) -> Vec<usize> {
+    let is_exact = |at: &usize| {
+        let column = &shape.columns()[*at];
+        column.is_tenant
+            || !column.nullable
+                && matches!(
+                    column.ty,
+                    Type::Int { .. } | Type::Uuid | Type::Date | Type::DateTime | Type::Instant
+                )
+    };
+    match shape.key() {
+        [] => (0..shape.columns().len()).filter(is_exact).take(4).collect(),
+        key => key.to_vec(),
+    }
+}
+
+fn has_row_per_tenant(shape: &Shape) -> bool {
+    shape.key() == shape.tenant().as_slice()
+}
+
+fn references(shape: &Shape) -> impl Iterator<Item = &ForeignKey> {
+    shape.table().foreign_keys.iter().filter(|key| !key.is_virtual)
+}
+
+fn optional_columns(shape: &Shape, key: &ForeignKey) -> Vec<usize> {
+    let columns = key.columns.iter().filter_map(|name| shape.position(name));
+    columns.filter(|at| shape.columns()[*at].nullable).collect()
+}
+
+/// Orders tables before those that they refer to. A cycle is cut at an optional reference.
+fn children_first(mut rest: Vec<&'static Shape>) -> Vec<&'static Shape> {
+    let mut ordered = Vec::new();
+    while let Some(next) = (0..rest.len()).min_by_key(|at| {
+        let parent = rest[*at];
+        let children = rest.iter().filter(|child| !std::ptr::eq(**child, parent));
+        let is_required = children
+            .flat_map(|child| {
+                references(child)
+                    .filter(|key| parent.is_parent_of(key))
+                    .map(|key| optional_columns(child, key).is_empty())
+            })
+            .max();
+        (is_required == Some(true), has_row_per_tenant(parent), is_required.is_some())
+    }) {
+        ordered.push(rest.remove(next));
+    }
+    ordered
+}
+
+/// Returns the optional columns that refer to their own table or to an earlier one.
+fn backward_references(shapes: &[&'static Shape]) -> Vec<(&'static Shape, Vec<usize>)> {
+    let mut found = Vec::new();
+    for (at, shape) in shapes.iter().enumerate() {
+        let keys = references(shape)
+            .filter(|key| shapes[..=at].iter().any(|parent| parent.is_parent_of(key)));
+        found.extend(
+            keys.map(|key| (*shape, optional_columns(shape, key)))
+                .filter(|(_, columns)| !columns.is_empty()),
+        );
+    }
+    found
+}
+
+/// Returns the rows of others that would stop the deletion halfway, or that it would take from
+/// another tenant, each with the name of the table that they refer to.
+fn outside_references(
+    tables: Tables,
+    parents: &[&'static Shape],
+    id: &Bound,
+) -> Vec<(Rows, &'static str)> {
+    let mut found = Vec::new();
+    for &child in tables.0 {
+        for key in references(child) {
+            let Some(&parent) = parents.iter().find(|parent| parent.is_parent_of(key)) else {
+                continue;
+            };
+            let stays_within = |other: &ForeignKey| {
+                let mut pairs = other.columns.iter().zip(&other.references);
+                other.parent == key.parent
+                    && key.columns.iter().all(|name| other.columns.contains(name))
+                    && pairs.any(|(own, theirs)| {
+                        child.position(own) == child.tenant()
+                            && parent.position(theirs) == parent.tenant()
+                    })
+            };
+            let is_harmless = match key.on_delete {
+                Some(Action::SetNull | Action::SetDefault) => true,
+                Some(Action::Cascade) if child.tenant().is_none() => true,
+                _ => references(child).any(stays_within),
+            };
+            let sides =
+                key.columns.last().and_then(|name| child.reference(child.position(name)?, parent));
+            let Some([columns, target_columns]) = sides.filter(|_| !is_harmless) else { continue };
+            let own = Rows::by(parent, parent.tenant().as_slice(), vec![id.clone()]).with_deleted();
+            let refers = own.related_through(Relation { columns, target: parent, target_columns });
+            let is_foreign = child.tenant().map_or(Node::Absent, |column| {
+                Node::Compare(Term::column(column), BinOper::NotEqual, Right::Value(id.clone()))
+            });
+            found.push((
+                Rows::new(child, refers.combine(BinOper::And, is_foreign)).with_deleted(),
+                parent.name(),
+            ));
+        }
+    }
+    found
+}

@@ -1,0 +1,8 @@
+//! An application before and after it gets tenants.
+
+pub mod after;
+pub mod before;
+pub mod office;
+
+doudou_rt::include_tables!(pub mod dao, "after");
+doudou_rt::include_tables!(pub mod old_dao, "before");

@@ -9,5 +9,6 @@ fn main() {
     doudou_ddl::compile("owned");
     doudou_ddl::compile("tenants/before");
     doudou_ddl::compile("tenants/after");
+    doudou_ddl::compile("tenants/sites");
     doudou_build::compile("tenants/office.rs");
 }

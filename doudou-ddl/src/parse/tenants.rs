@@ -165,7 +165,7 @@ fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mu
 
 /// Marks the column of a described table or view that is the tenant in other tables. A column that
 /// can't be a tenant as it is stays unmarked, and gets the build's warning.
-pub(crate) fn mark(table: &mut Table, known: &BTreeMap<String, &Column>) {
+pub(crate) fn mark(table: &mut Table, known: &BTreeMap<String, &Column>, declared: &[Table]) {
     for column in &mut table.columns {
         let Some(model) = known.get(&column.name.to_lowercase()) else { continue };
         if table.is_view {
@@ -173,10 +173,16 @@ pub(crate) fn mark(table: &mut Table, known: &BTreeMap<String, &Column>) {
             column.nullable = false;
             column.collation.clone_from(&model.collation);
         }
-        if !column.nullable
-            && column.generated.is_none()
-            && discriminant(&column.ty) == discriminant(&model.ty)
-        {
+        let leaves_tenant = table.foreign_keys.iter().any(|key| {
+            let parent = declared.iter().find(|parent| parent.full_name() == key.parent);
+            let mut pairs = key.columns.iter().zip(&key.references);
+            parent.and_then(Table::tenant).is_some_and(|theirs| {
+                pairs.any(|(own, referenced)| (*own == column.name) != (*referenced == theirs.name))
+            })
+        });
+        let is_alike = discriminant(&column.ty) == discriminant(&model.ty)
+            && (column.ty != Type::Text || column.collation == model.collation);
+        if is_alike && !column.nullable && column.generated.is_none() && !leaves_tenant {
             column.is_tenant = true;
             return;
         }

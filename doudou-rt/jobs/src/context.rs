@@ -74,6 +74,9 @@ pub(crate) struct Context {
     pub(crate) unique: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tenant: Option<String>,
+    /// Whether its unique key or name is meant for all tenants, so that no tenant takes it over.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_shared: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) priority: Priority,
     /// The name of the schedule that stored the job, if that was created at run time.

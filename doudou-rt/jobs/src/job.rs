@@ -193,7 +193,7 @@ impl Later {
         if let Some(name) = unique.as_deref().filter(|_| owner.is_inherited) {
             let former =
                 job.scope.as_ref().map_or(name.to_owned(), |scope| digest(&[&scope.name, name]));
-            let stored = Store::of(&db).payload_with(&kind, &former).await?;
+            let stored = Store::of(&db).unowned_payload(&kind, "unique_key", &former).await?;
             if stored.is_some_and(|stored| owner.recognises(name, [&stored, &payload])) {
                 return Ok(None);
             }
@@ -209,6 +209,7 @@ impl Later {
         let mut context = Context::of_current_request();
         context.key = key.map(|key| within_tenant(&db, key));
         context.tenant = owner.tenant;
+        context.is_shared = unique.is_some() && db.has_all_tenants();
         context.priority = priority;
         context.unique.clone_from(&unique);
         Ok(Some(New { unique, ..New::of(&kind, payload, context, due) }))

@@ -1,6 +1,9 @@
 //! Decides which tenant a new job or schedule belongs to.
 
+use std::sync::Once;
+
 use doudou_db::Db;
+use serde_json::{Map, Value};
 
 use crate::store::{LONGEST_NAME, digest};
 
@@ -33,13 +36,29 @@ impl Owner {
     }
 
     /// Whether a job or schedule that has `name` without a tenant is this tenant's: it has the same
-    /// arguments, or its name has the tenant's id.
+    /// arguments, or the tenant's id in its name and in the same argument.
     pub(crate) fn recognises(&self, name: &str, [stored, payload]: [&str; 2]) -> bool {
+        let Some(tenant) = &self.tenant else { return false };
         let words = |text: &str| {
             format!(" {} ", text.replace(|letter: char| !letter.is_alphanumeric(), " "))
         };
-        stored == payload && !matches!(payload, "{}" | "null")
-            || self.tenant.as_ref().is_some_and(|tenant| words(name).contains(&words(tenant)))
+        let [old, new] = [stored, payload]
+            .map(|json| serde_json::from_str::<Map<String, Value>>(json).unwrap_or_default());
+        let is_id = |value: &Value| value.to_string().trim_matches('"') == tenant;
+        let is_named = words(name).contains(&words(tenant));
+        stored == payload && (is_named || !new.is_empty())
+            || is_named
+                && new
+                    .iter()
+                    .any(|(argument, value)| is_id(value) && old.get(argument) == Some(value))
+    }
+
+    /// Warns once of a plain handle, which doesn't find the schedules that a tenant's job has stored.
+    pub(crate) fn warn_if_unstated(&self, db: &Db, kind: &str) {
+        static WARNING: Once = Once::new();
+        if self.tenant.is_none() && db.has_tenants() && !db.has_all_tenants() {
+            WARNING.call_once(|| tracing::warn!(kind, "a plain handle doesn't find the schedules of tenants or of their jobs; use `db.tenant(id)`, or `db.all_tenants()`"));
+        }
     }
 }
 
@@ -50,6 +69,6 @@ pub(crate) fn within_tenant(db: &Db, key: String) -> String {
 
 fn qualified(tenant: Option<&str>, name: String) -> String {
     let Some(tenant) = tenant else { return name };
-    let name = format!("tenant {}: {name}", serde_json::Value::from(tenant));
+    let name = format!("tenant {}: {name}", Value::from(tenant));
     if name.chars().count() > LONGEST_NAME { digest(&[&name]) } else { name }
 }

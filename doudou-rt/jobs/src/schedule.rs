@@ -57,6 +57,7 @@ impl Job {
         let name = name.to_string();
         let (kind, payload) = self.call?;
         let owner = Owner::of(db);
+        owner.warn_if_unstated(db, &kind);
         let store = Store::of(db);
         let had_former = has_former(&store, &owner, [&kind, &name, &payload]).await?
             && store.unschedule(&kind, &name).await?;
@@ -108,7 +109,9 @@ impl Schedule {
         let store = Store::of(&self.db);
         let former =
             has_former(&store, &self.owner, [&kind, &name, &payload]).await?.then_some(&*name);
+        self.owner.warn_if_unstated(&self.db, &kind);
         context.tenant = self.owner.tenant;
+        context.is_shared = self.db.has_all_tenants();
         store.schedule(&kind, &payload, context, self.recurrence, former).await
     }
 }

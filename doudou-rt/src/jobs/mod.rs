@@ -62,8 +62,8 @@
 //!   13 before it joins that; 14 for a schedule, 15 for an ended job, 16 for a pause.
 //! - `payload`: a JSON object with a member per argument.
 //! - `context`: a JSON object with any of `request_id`, `traceparent`, `tracestate`, `tick`,
-//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures` and
-//!   `has_snoozed`.
+//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures`,
+//!   `has_snoozed`, `tenant` and `is_shared`.
 //! - `unique_key`: the unique key, or `NULL`; for a stored call, a digest of its route and key.
 //! - `created_at`: the time at which the job was stored.
 //! - `due_at`: the time of the next attempt, or the end of the lease; `NULL` if the job has failed.

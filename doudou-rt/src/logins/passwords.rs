@@ -230,7 +230,9 @@ where
             let is_right = match legacy {
                 Some(verifier) => {
                     // A wrong password must not cost less than an unknown account.
-                    upgraded = Some(hasher.hash(&password).await?);
+                    let new = hasher.hash(&password).await?;
+                    // bcrypt reads 72 bytes, so a typo after those would become the password.
+                    upgraded = (password.len() < 72 || !hash.starts_with("$2")).then_some(new);
                     hasher.verify_with(verifier, password.clone(), hash).await?
                 }
                 None => hasher.matches(&password, stored.as_ref()).await?,

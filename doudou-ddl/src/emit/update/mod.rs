@@ -129,7 +129,7 @@ pub fn update_for_rows(
             .to_mut()
             .iter_mut()
             .filter(|table| !parsed.sites.contains_key(&table.full_name().to_string()));
-        new.for_each(|table| tenants::mark(table, &known));
+        new.for_each(|table| tenants::mark(table, &known, &parsed.declared));
     }
     let tables = &*tables;
     let mut naming = Naming::new(prefix, Derives::of(domain), tables);

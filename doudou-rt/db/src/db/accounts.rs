@@ -41,6 +41,10 @@ impl Accounts {
             .collect()
     }
 
+    pub(super) fn has(&self, shape: &Shape) -> bool {
+        !self.holders(shape).is_empty()
+    }
+
     /// Returns the accounts among `rows` that a write deletes or restores. `None` as `changes`
     /// removes the rows.
     pub(super) fn affected(&self, rows: &Rows, changes: Option<&Changes>) -> Option<Rows> {

@@ -86,6 +86,11 @@ impl Session<'_> {
         rows: Rows,
         changes: Option<&Changes>,
     ) -> Result<Vec<AnyRow>> {
+        if changes.is_none()
+            && let Some(accounts) = self.shared.accounts.affected(&rows, None)
+        {
+            Box::pin(self.end_logins(accounts)).await?;
+        }
         if !self.builder.can.update_returns {
             return self.change_by_key(row_type, rows, changes).await;
         }

@@ -108,6 +108,11 @@ impl Builder {
         [if shape.takes_prefix() { &self.prefix } else { "" }, shape.name()].concat()
     }
 
+    /// See [`Dialect::word_purges`].
+    pub(crate) fn word_purges(&self) -> Option<&'static str> {
+        self.dialect.word_purges()
+    }
+
     /// Returns the quoted name of one of doudou's own tables.
     pub(crate) fn own_table(&self, name: &str) -> String {
         self.dialect.quote(&[&self.prefix, name].concat())

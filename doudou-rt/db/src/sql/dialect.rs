@@ -319,6 +319,12 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns the sort keys that give the rows of a table without a key one order within a snapshot.
     fn row_order(&self, table: &declared::Table) -> String;
 
+    /// Returns a query for the statements that remove deleted words from full-text indexes, if those
+    /// are tables.
+    fn word_purges(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns a subquery with one row and no columns, if the database has one.
     fn empty_row(&self) -> Option<&'static str> {
         None

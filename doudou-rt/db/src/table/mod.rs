@@ -250,6 +250,19 @@ impl Shape {
         Some([own, theirs])
     }
 
+    /// Whether a foreign key, or one with more columns, ties this table's tenant to its parent's.
+    pub(crate) fn stays_within_tenant(&self, key: &ForeignKey, parent: &Self) -> bool {
+        self.table().foreign_keys.iter().any(|other| {
+            let mut pairs = other.columns.iter().zip(&other.references);
+            other.parent == key.parent
+                && key.columns.iter().all(|name| other.columns.contains(name))
+                && pairs.any(|(own, theirs)| {
+                    self.position(own) == self.tenant()
+                        && parent.position(theirs) == parent.tenant()
+                })
+        })
+    }
+
     pub(crate) fn is_parent_of(&self, key: &ForeignKey) -> bool {
         key.parent.name == self.name() && key.parent.namespace == self.table().namespace
     }

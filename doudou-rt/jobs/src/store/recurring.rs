@@ -35,10 +35,9 @@ impl Store {
         Ok((payload, Context::read(&context), now))
     }
 
-    /// Returns the payload of a schedule, if that exists.
+    /// Returns the payload of a schedule, if that exists and isn't meant for all tenants.
     pub(crate) async fn scheduled_payload(&self, kind: &str, name: &str) -> Result<Option<String>> {
-        let sql = format!("SELECT payload FROM {} WHERE id = ?", self.jobs());
-        Ok(self.db.query(&sql, (id_of(kind, name),)).await?.pop())
+        self.unowned_payload(kind, "id", &id_of(kind, name)).await
     }
 
     /// Creates or replaces a schedule. The time before a change is settled by the former schedule.

@@ -23,6 +23,21 @@ impl Store {
         Ok(rows.map_err(|error| super::insert::explained(kind, error))?.pop().map(|text| text.0))
     }
 
+    /// Returns the payload of the row with a value in a unique column, unless it is meant for all tenants.
+    pub(crate) async fn unowned_payload(
+        &self,
+        kind: &str,
+        column: &str,
+        value: &str,
+    ) -> Result<Option<String>> {
+        let sql =
+            format!("SELECT payload, context FROM {} WHERE {column} = ? AND kind = ?", self.jobs());
+        let row: Option<(Text, Text)> = self.db.query(&sql, (value, kind)).await?.pop();
+        Ok(row
+            .filter(|(_, context)| !Context::read(&context.0).is_shared)
+            .map(|(payload, _)| payload.0))
+    }
+
     /// Prepares the insert of a job with a unique key. Returns `false` if that is known to be taken.
     pub(super) async fn reserve(&self, kind: &str, unique: Option<&str>) -> Result<bool> {
         let (Some(share), Some(key)) = (self.dialect.gap_lock, unique) else { return Ok(true) };

@@ -39,7 +39,7 @@ pub struct Ticket {
 
 #[derive(Debug, Table)]
 pub struct Label {
-    #[dd(pk, tenant, fill = "1")]
+    #[dd(pk, tenant, fill = "1", references(Org.id))]
     pub org_id: i64,
     #[dd(pk)]
     pub text: String,

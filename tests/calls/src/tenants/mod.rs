@@ -3,6 +3,8 @@
 pub mod after;
 pub mod before;
 pub mod office;
+pub mod sites;
 
 doudou_rt::include_tables!(pub mod dao, "after");
 doudou_rt::include_tables!(pub mod old_dao, "before");
+doudou_rt::include_tables!(pub mod sites_dao, "sites");

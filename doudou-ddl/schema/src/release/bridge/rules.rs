@@ -191,7 +191,11 @@ impl<'a> Pair<'a> {
             return;
         }
         let is_early = !violating.is_empty() && self.holds_at_once(rule);
-        let is_unfilled = self.unfilled.iter().any(|column| rule.uses(column));
+        // Before the primary key has the tenant, a foreign key on that would get a needless index.
+        let awaits_key = self.table.primary_key != self.own.primary_key
+            && matches!(rule, Rule::Foreign(_))
+            && self.own.tenant().is_some_and(|tenant| rule.uses(&tenant.name));
+        let is_unfilled = awaits_key || self.unfilled.iter().any(|column| rule.uses(column));
         let awaited = if is_early { &[][..] } else { &violating };
         let delay = self.delay(awaited, None).filter(|_| rule.restricts());
         let verdict = delay.or(is_unfilled.then_some(Verdict::Next)).unwrap_or(Verdict::Now);

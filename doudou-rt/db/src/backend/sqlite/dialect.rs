@@ -341,6 +341,13 @@ impl Dialect for SqliteDialect {
         doudou_schema::sqlite::translate(&table, sql).unwrap_or_else(|_| sql.to_owned())
     }
 
+    fn word_purges(&self) -> Option<&'static str> {
+        Some(
+            "SELECT printf('INSERT INTO \"%w\" (\"%w\") VALUES (''optimize'')', name, name) \
+             FROM sqlite_master WHERE sql LIKE 'CREATE VIRTUAL TABLE % USING fts5(%'",
+        )
+    }
+
     fn row_order(&self, _: &declared::Table) -> String {
         "_rowid_".to_owned()
     }

@@ -2,7 +2,7 @@
 //!
 //! Each batch commits by itself and no progress is stored, so a repeated call finds what is left.
 
-use doudou_schema::declared::{Action, ForeignKey, Type};
+use doudou_schema::declared::{Action, ForeignKey, IndexKind, Type};
 use sea_query::BinOper;
 
 use super::{Batches, all_rows};
@@ -39,14 +39,19 @@ impl Db {
                 )));
             }
         }
+        let own = self.own_tables(tables).await?;
         // One of the running jobs may be this deletion, which must survive a crash.
-        self.delete_waiting_jobs().await?;
+        self.delete_waiting_jobs(&own).await?;
         let bulk =
             shapes.iter().rposition(|shape| !has_row_per_tenant(shape)).map_or(0, |at| at + 1);
         self.delete_tables(&shapes, bulk).await?;
-        self.delete_own_rows().await?;
+        self.delete_own_rows(&own).await?;
         // Running jobs may have added rows until now.
         self.delete_tables(&shapes, shapes.len()).await?;
+        if shapes.iter().any(|shape| shape.indexes().any(|index| index.kind == IndexKind::Fulltext))
+        {
+            self.purge_words().await?;
+        }
         for shape in shapes {
             if self.count_rows(OPERATION, &Select::new(all_rows(shape))).await? > 0 {
                 let problem = format!(
@@ -100,7 +105,7 @@ impl Db {
                 // Some databases check a reference within the table after each row.
                 Err(Error::ForeignKey { .. } | Error::Deadlock) => {
                     for key in &keys {
-                        change(key).await?;
+                        change(key).await.map_err(|error| explained(shape, error))?;
                     }
                 }
                 other => _ = other?,
@@ -108,6 +113,12 @@ impl Db {
         }
         Ok(())
     }
+}
+
+fn explained(shape: &Shape, error: Error) -> Error {
+    let Error::ForeignKey { .. } = error else { return error };
+    let table = shape.name();
+    Error::Other(format!("cannot delete the tenant's rows in `{table}`: {error}; delete the rows that refer to them, and call `delete_tenant` again").into())
 }
 
 /// Returns the primary key, or else some columns that can be sorted and compared exactly.
@@ -187,19 +198,16 @@ fn outside_references(
             let Some(&parent) = parents.iter().find(|parent| parent.is_parent_of(key)) else {
                 continue;
             };
-            let stays_within = |other: &ForeignKey| {
-                let mut pairs = other.columns.iter().zip(&other.references);
-                other.parent == key.parent
-                    && key.columns.iter().all(|name| other.columns.contains(name))
-                    && pairs.any(|(own, theirs)| {
-                        child.position(own) == child.tenant()
-                            && parent.position(theirs) == parent.tenant()
-                    })
-            };
             let is_harmless = match key.on_delete {
                 Some(Action::SetNull | Action::SetDefault) => true,
-                Some(Action::Cascade) if child.tenant().is_none() => true,
-                _ => references(child).any(stays_within),
+                // The cascade must not continue from the shared table to other rows.
+                Some(Action::Cascade) if child.tenant().is_none() => {
+                    let mut keys = tables.0.iter().flat_map(|shape| references(shape));
+                    keys.all(|next| {
+                        !child.is_parent_of(next) || next.on_delete == Some(Action::SetNull)
+                    })
+                }
+                _ => child.stays_within_tenant(key, parent),
             };
             let sides =
                 key.columns.last().and_then(|name| child.reference(child.position(name)?, parent));

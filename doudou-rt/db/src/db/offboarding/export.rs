@@ -61,6 +61,8 @@ impl Session<'_> {
         let expected: u64 = self.run(count, true).await?.rows.first()?.unwrap_or(0);
         let columns = Vec::from_iter(0..shape.columns().len());
         let mut batches = Batches::new(all_rows(shape), &columns, shape.key(), false);
+        // Without a key, each batch sorts all rows.
+        let most = if shape.key().is_empty() { u64::MAX } else { BATCH };
         let mut size = 1;
         let mut written = 0;
         while batches.has_more() && written <= expected {
@@ -71,7 +73,7 @@ impl Session<'_> {
                 written += 1;
             }
             output.write_all(text.as_bytes()).await.map_err(|error| Error::Other(error.into()))?;
-            size = (size * BATCH_BYTES / (text.len() as u64 + 1)).clamp(1, BATCH.min(size * 4));
+            size = (size * BATCH_BYTES / (text.len() as u64 + 1)).clamp(1, most.min(size * 4));
         }
         if written != expected {
             return Err(Error::Unsupported(format!(
@@ -92,6 +94,9 @@ fn line(shape: &Shape, row: Vec<Bound>) -> Result<String> {
             Bound::Timestamp(time) => format!("\"{time:?}Z\""),
             Bound::Time(micros) => format!("\"{}\"", clock_text(micros)),
             Bound::Float(number) if !number.is_finite() => format!("\"{number}\""),
+            Bound::Float(number) if shape.field(at).kind == FieldKind::Single => {
+                format!("{:?}", number as f32)
+            }
             Bound::Text(json) if shape.field(at).kind == FieldKind::Json => {
                 json.replace(['\n', '\r'], " ")
             }

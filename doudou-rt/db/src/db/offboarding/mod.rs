@@ -4,6 +4,8 @@ mod delete;
 mod export;
 mod own_rows;
 
+use doudou_schema::declared::TableName;
+
 use super::handle::Db;
 use super::page::ranges_after;
 use super::session::Session;
@@ -29,7 +31,17 @@ impl Db {
             )));
         }
         let mut found = Vec::new();
+        let is_listed = |name: &TableName| {
+            tables
+                .0
+                .iter()
+                .any(|shape| shape.tenant().is_some() && shape.table().full_name() == *name)
+        };
         for shape in tables.0.iter().filter(|shape| !shape.table().is_view) {
+            // The rows of a partition are those of its parent.
+            if shape.table().partition_of.as_ref().is_some_and(|(parent, _)| is_listed(parent)) {
+                continue;
+            }
             found.extend(session.builder.tenant(shape)?.map(|_| *shape));
         }
         if found.is_empty() {

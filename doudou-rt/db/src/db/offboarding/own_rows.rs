@@ -4,34 +4,89 @@
 //! of earlier versions would lack it.
 
 use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, LOGINS};
-use doudou_schema::jobs::{ERASED_LINE, ascii_json};
+use doudou_schema::jobs::{ERASED_LINE, Feature, ascii_json};
 
 use super::BATCH;
 use crate::db::handle::Db;
 use crate::error::{Error, Result};
+use crate::table::Tables;
 use crate::value::{Bound, Read};
 
 impl Db {
-    /// Deletes the tenant's schedules, and its jobs that no worker holds.
-    pub(super) async fn delete_waiting_jobs(&self) -> Result<()> {
-        self.sweep::<String>(JOBS, "CASE WHEN lease IS NULL THEN context END", None).await
+    /// Returns those of doudou's tables that must be searched.
+    pub(super) async fn own_tables(&self, tables: Tables) -> Result<Vec<&'static str>> {
+        let mut found = Vec::new();
+        for (table, feature) in [
+            (JOBS, Feature::Jobs),
+            (KEYS, Feature::Jobs),
+            (EVENTS, Feature::Topics),
+            (LOGINS, Feature::Logins),
+        ] {
+            let is_used = tables.features().any(|own| own == feature);
+            let name = self.0.shared.pool.source.builder().own_table(table);
+            match self
+                .internal()
+                .query::<i64>(&format!("SELECT 1 FROM {name} WHERE 1 = 0"), ())
+                .await
+            {
+                Ok(_) => found.push(table),
+                // A program can start without the tables of jobs.
+                Err(Error::Schema(_)) if feature == Feature::Jobs => {}
+                // The table is missing, or belongs to another service.
+                Err(Error::Schema(_) | Error::Other(_)) if !is_used => {}
+                Err(error) => return Err(error),
+            }
+        }
+        // Logins then go with their accounts, which may have changed their tenant.
+        if tables
+            .0
+            .iter()
+            .any(|shape| shape.tenant().is_some() && self.0.shared.accounts.has(shape))
+        {
+            found.retain(|table| *table != LOGINS);
+        }
+        Ok(found)
     }
 
-    pub(super) async fn delete_own_rows(&self) -> Result<()> {
+    /// Deletes the tenant's schedules, and its jobs that no worker holds.
+    pub(super) async fn delete_waiting_jobs(&self, tables: &[&str]) -> Result<()> {
+        if tables.contains(&JOBS) {
+            self.sweep::<String>(JOBS, "CASE WHEN lease IS NULL THEN context END", None).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn delete_own_rows(&self, tables: &[&str]) -> Result<()> {
         // An event keeps its empty row, because readers of other tenants may hold its position.
         let empty = format!("line = '{ERASED_LINE}', payload = '', context = '{{}}'");
         // Subscriptions turn events into jobs, and jobs publish events.
-        self.sweep::<i64>(EVENTS, "context", Some(&empty)).await?;
-        self.sweep::<String>(KEYS, "answer", None).await?;
-        self.sweep::<String>(LOGINS, "detail", None).await?;
-        self.sweep::<String>(JOBS, "context", None).await?;
-        self.sweep::<i64>(EVENTS, "context", Some(&empty)).await
+        let events = (EVENTS, "context");
+        for (table, json) in
+            [events, (KEYS, "answer"), (LOGINS, "detail"), (JOBS, "context"), events]
+        {
+            match table {
+                _ if !tables.contains(&table) => {}
+                EVENTS => self.sweep::<i64>(table, json, Some(&empty)).await?,
+                _ => self.sweep::<String>(table, json, None).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the words of deleted rows from the full-text indexes that a dump would include.
+    pub(super) async fn purge_words(&self) -> Result<()> {
+        let Some(query) = self.0.shared.pool.source.builder().word_purges() else { return Ok(()) };
+        let db = self.internal();
+        for sql in db.query::<String>(query, ()).await? {
+            db.execute(&sql, ()).await?;
+        }
+        Ok(())
     }
 
     /// Deletes the rows whose `json` names the tenant, or else applies `assignments` to them.
     async fn sweep<Id>(&self, table: &str, json: &str, assignments: Option<&str>) -> Result<()>
     where
-        Id: Read + Into<Bound> + Clone + Default + PartialEq,
+        Id: Read + Into<Bound> + Clone + Default,
     {
         let db = self.internal();
         let table = self.0.shared.pool.source.builder().own_table(table);
@@ -49,11 +104,7 @@ impl Db {
         let mut after = Id::default();
         loop {
             let rows: Vec<(Id, i64)> =
-                match db.query(&query, (&member, ascii_json(&member), after.clone())).await {
-                    // No program on this database has the feature.
-                    Err(Error::Schema(_)) if after == Id::default() => return Ok(()),
-                    other => other?,
-                };
+                db.query(&query, (&member, ascii_json(&member), after.clone())).await?;
             let Some((last, _)) = rows.last() else { return Ok(()) };
             let last = last.clone();
             let ids: Vec<Bound> =

@@ -1,5 +1,7 @@
 //! Finds the names of tables, and the ends of `WHERE` and `ON`, by keywords and parentheses.
 
+use std::ops::Range;
+
 use crate::sql::tokens::{Kind, Token, is_at};
 
 const JOINS: &str = "JOIN STRAIGHT_JOIN INNER CROSS NATURAL LEFT RIGHT FULL";
@@ -14,6 +16,10 @@ pub(super) enum Role {
     /// Its `ON` can limit it. So can `WHERE`, unless the result may have rows without it.
     Joined {
         is_optional: bool,
+    },
+    /// It follows `RIGHT JOIN`, or a join without a condition, so only `WHERE` can limit it.
+    Preserved {
+        has_condition: bool,
     },
     /// It must be limited in its place, as in a full join.
     Enclosed,
@@ -131,9 +137,8 @@ impl Landmarks<'_> {
             {
                 level = Level::default();
             } else if let Some(role) = expected.filter(|_| !self.is(at, "TABLE")) {
-                // `{ OJ name` and `U&"name"`.
-                let is_odd = self.is(at + 1, "&") || self.is(at, "{");
-                found.push(if is_odd && at + 2 < self.0.len() {
+                // `{ OJ name`.
+                found.push(if self.is(at, "{") && at + 2 < self.0.len() {
                     (at + 2, Role::Other)
                 } else {
                     (at, role)
@@ -158,11 +163,15 @@ impl Landmarks<'_> {
         } else if is("JOIN") || is("STRAIGHT_JOIN") && level.is_in_list {
             level.has_join = true;
             let side = at - usize::from(self.follows(at, "OUTER"));
-            let is_optional = level.is_enclosed || self.follows(side, "LEFT");
-            Some(if self.follows(side, "RIGHT FULL") {
-                Role::Enclosed
-            } else {
-                Role::Joined { is_optional }
+            let is_natural = self.follows(
+                side - usize::from(self.follows(side, "LEFT RIGHT INNER")),
+                "NATURAL CROSS",
+            );
+            let is_optional = level.is_enclosed || self.follows(side, "LEFT FULL");
+            Some(match is_natural || self.follows(side, "RIGHT FULL") {
+                true if is_optional => Role::Enclosed,
+                true => Role::Preserved { has_condition: !is_natural },
+                false => Role::Joined { is_optional },
             })
         } else if is("INSERT")
             || is("REPLACE") && (at == 0 || self.follows(at, ";") || self.is(at + 1, "INTO"))
@@ -171,7 +180,7 @@ impl Landmarks<'_> {
         } else if is("MERGE") && self.is(at + 1, "INTO") {
             *level = Level { is_in_list: true, is_enclosed: true, ..*level };
             Some(Role::Merged)
-        } else if self.is(at, "TABLE IN EXISTS") && !level.is_call && !self.follows(at, ". AS")
+        } else if self.is(at, "TABLE IN EXISTS") && !level.is_call && !self.follows(at, ". AS LOCK")
             || is("TRUNCATE COPY HANDLER") && (at == 0 || self.follows(at, ";"))
         {
             Some(Role::Other)
@@ -193,7 +202,11 @@ impl Landmarks<'_> {
 
     /// Returns the alias of the table whose name ends at `name`.
     pub(super) fn alias(self, name: usize) -> Option<usize> {
-        const OTHERS: &str = "WHERE SET ON USING USE FORCE IGNORE INDEXED NOT TABLESAMPLE FOR VALUES VALUE DEFAULT OVERRIDING WITH";
+        let is_other = |at| {
+            self.is(at, "WHERE SET ON USING TABLESAMPLE FOR VALUES DEFAULT WITH")
+                || self.hint_end(at).is_some()
+                || self.is(at, "VALUE OVERRIDING") && self.is(at + 1, "( SYSTEM USER")
+        };
         let at = self.siblings(name).nth(if self.is(name + 1, "PARTITION") {
             2
         } else {
@@ -203,7 +216,106 @@ impl Landmarks<'_> {
             return self.0.get(at + 1).map(|_| at + 1);
         }
         let is_name = matches!(self.0.get(at)?.kind, Kind::Word | Kind::Quoted);
-        (is_name && !self.is(at, OTHERS) && !self.is_join(at) && !self.is_end(at)).then_some(at)
+        (is_name && !is_other(at) && !self.is_join(at) && !self.is_end(at)).then_some(at)
+    }
+
+    /// Returns the last token of the index hint that starts at `at`, if one does.
+    pub(super) fn hint_end(self, at: usize) -> Option<usize> {
+        let end = if self.is(at, "USE FORCE IGNORE") && self.is(at + 1, "INDEX KEY") {
+            (at..self.0.len()).find(|at| self.is(*at, ")"))
+        } else if self.is(at, "INDEXED") && self.is(at + 1, "BY") {
+            Some(at + 2)
+        } else {
+            (self.is(at, "NOT") && self.is(at + 1, "INDEXED")).then_some(at + 1)
+        };
+        end.filter(|end| *end < self.0.len())
+    }
+
+    /// Returns the name of each CTE, and the positions at which that name hides a table.
+    pub(super) fn ctes(self) -> Vec<(usize, Range<usize>)> {
+        let mut found = Vec::new();
+        for with in (0..self.0.len())
+            .filter(|at| self.is(*at, "WITH") && (*at == 0 || self.follows(*at, "( ;")))
+        {
+            let parts = Vec::from_iter(
+                self.siblings(with).filter(|at| !self.is(*at, "RECURSIVE NOT MATERIALIZED")),
+            );
+            let mut rest = &parts[..];
+            while let [name, next, ..] = *rest
+                && let [keyword, open, after, ref more @ ..] =
+                    rest[1 + usize::from(self.is(next, "("))..]
+                && self.is(keyword, "AS")
+                && self.is(open, "(")
+            {
+                found.push((name, after..parts[parts.len() - 1]));
+                rest = if self.is(after, ",") { more } else { &[] };
+            }
+        }
+        found
+    }
+
+    /// Whether a name is the target of a write, which no CTE hides.
+    pub(super) fn is_target(self, name: usize) -> bool {
+        let mut before =
+            (0..name).rev().filter(|at| !self.is(*at, MODIFIERS) && !self.follows(*at, "OR"));
+        before
+            .find(|at| !self.is(*at, "FROM ("))
+            .is_some_and(|at| self.is(at, "UPDATE DELETE INSERT REPLACE MERGE"))
+    }
+
+    /// Whether a joined table is within a join that has no parentheses, as `c` is in
+    /// `a LEFT JOIN b CROSS JOIN c ON …`. More conditions than joins then follow it.
+    pub(super) fn is_nested(self, table: usize, has_condition: bool) -> bool {
+        let end = self.find(table, |at| self.is(at, ",") || self.is_keyword(at, "WHERE SET"));
+        let mut open = i32::from(has_condition);
+        self.siblings(table).take_while(|at| *at < end).any(|at| {
+            open += i32::from(self.is_keyword(at, "JOIN STRAIGHT_JOIN"));
+            let is_bare = self.is_keyword(at, "JOIN")
+                && (0..at)
+                    .rev()
+                    .take_while(|at| self.is(*at, JOINS) || self.is(*at, "OUTER"))
+                    .any(|at| self.is(at, "CROSS NATURAL"));
+            open -= i32::from(is_bare || self.is_keyword(at, "ON USING"));
+            open < 0
+        })
+    }
+
+    /// Returns a token that may hide a keyword or a name: `1e0FROM`, `\NFROM` or `U&"\0061"`.
+    pub(super) fn disguised(&self) -> Option<&str> {
+        let hides = |(at, token): &(usize, &Token<'_>)| {
+            let is_literal = token.text.starts_with(|first: char| first.is_ascii_digit())
+                || self.follows(*at, "\\");
+            let ends_with = |word| token.text.to_ascii_uppercase().ends_with(word);
+            is_literal
+                && ["FROM", "JOIN", "WHERE", "UNION", "LEFT", "RIGHT"].into_iter().any(ends_with)
+                || token.text.starts_with('"')
+                    && self.follows(*at, "&")
+                    && self.follows(at - 1, "U")
+        };
+        self.0.iter().enumerate().find(hides).map(|(_, token)| token.text)
+    }
+
+    /// Returns the first of the three tokens of each `{tenant}`.
+    pub(super) fn placeholders(self) -> impl Iterator<Item = usize> {
+        (0..self.0.len()).filter(move |at| self.is(*at, "{") && self.is(at + 1, "tenant"))
+    }
+
+    /// Whether the statement asks for values other than its tenant.
+    pub(super) fn excludes_tenant(self) -> bool {
+        self.placeholders().any(|at| {
+            let is_after = |words: &[&str]| {
+                words
+                    .iter()
+                    .rev()
+                    .enumerate()
+                    .all(|(step, word)| self.follows(at.wrapping_sub(step), word))
+            };
+            is_after(&["<> !="])
+                || self.is(at + 3, "<> !=")
+                || is_after(&["IS", "NOT"])
+                || is_after(&["IS", "DISTINCT", "FROM"])
+                || is_after(&["NOT", "IN", "("])
+        })
     }
 
     /// Returns the next `WHERE` and its end, or twice the position at which it would stand.
@@ -250,10 +362,12 @@ impl Landmarks<'_> {
                 && self.siblings(table).any(|at| self.is(at, "DUPLICATE") && self.is(at + 1, "KEY"))
     }
 
-    /// Returns the names in the parentheses that open at `at`.
-    pub(super) fn column_list(self, at: usize) -> Option<Vec<String>> {
-        let names = self.siblings(at).filter_map(|at| self.0.get(at)?.name());
-        (self.is(at, "(") && !self.is(at + 1, "SELECT WITH ( )")).then(|| names.collect())
+    /// Returns the names in the parentheses that open at `at`, or in the `SET` of an insert.
+    pub(super) fn column_list(self, at: usize, role: Role) -> Option<Vec<String>> {
+        let has_list = self.is(at, "( SET") && !self.is(at + 1, "SELECT WITH ( )");
+        let list = self.siblings(at).take_while(|at| !self.is_end(*at));
+        (role == Role::Inserted && has_list)
+            .then(|| list.filter_map(|at| self.0[at].name()).collect())
     }
 
     /// Whether the statement locks the rows that it reads.

@@ -29,22 +29,78 @@ pub(super) fn confine(
         return Err("remove the `/*!` comment".to_owned());
     }
     let marks = Landmarks(tokens);
+    if let Some(text) = marks.disguised() {
+        return Err(format!("write `{text}` without escapes, and with spaces around keywords"));
+    }
+    let ctes = marks.ctes();
+    let mut used = Vec::new();
     let mut edits = Edits { builder, sql, marks, insertions: Vec::new(), clauses: BTreeMap::new() };
     for (first, role) in marks.tables() {
         let last = marks.end_of_name(first);
+        let is_cte = ctes.iter().any(|(name, range)| {
+            tokens[*name].text == tokens[first].text && range.contains(&first)
+        });
+        if is_cte && first == last && !marks.is_target(first) {
+            continue;
+        }
         let name = tokens[last].name();
         let stated = (last > first).then(|| tokens[last - 2].name()).flatten();
         let namespace =
             |shape: &Shape| shape.table().namespace.as_deref().map(str::to_ascii_lowercase);
-        let candidates = tables.iter().filter(|shape| {
-            name == Some(builder.table(shape).to_ascii_lowercase())
-                && (stated.is_none() || namespace(shape).is_none() || namespace(shape) == stated)
-        });
-        if let Some(shape) = candidates.min_by_key(|shape| namespace(shape) != stated) {
+        let has_name = |shape: &Shape| name == Some(builder.table(shape).to_ascii_lowercase());
+        let is_exact = |shape: &Shape| has_name(shape) && namespace(shape) == stated;
+        // The connection's own namespace is unknown, so it may be any that no struct states.
+        let may_be = |shape: &Shape| {
+            has_name(shape)
+                && (stated.is_none() || namespace(shape).is_none())
+                && !shape.domain.0.iter().any(|other| is_exact(other))
+        };
+        let exact = tables.iter().find(|shape| is_exact(shape));
+        if let Some(shape) = exact.or_else(|| tables.iter().find(|shape| may_be(shape))) {
             edits.limit(shape, [first, last], role)?;
+            used.push(*shape);
         }
     }
-    Ok(edits.apply())
+    refuse_crossing(marks, &used).map(|()| edits.apply())
+}
+
+/// Refuses a statement that seems to read other tenants on purpose. It would silently find no rows.
+fn refuse_crossing(marks: Landmarks<'_>, used: &[&Shape]) -> Result<(), String> {
+    if !used.is_empty() && marks.excludes_tenant() {
+        return Err("it asks for the rows of other tenants; compare with `= {tenant}`".to_owned());
+    }
+    for child in used {
+        for key in &child.table().foreign_keys {
+            let parent = child
+                .domain
+                .0
+                .iter()
+                .find(|parent| parent.is_parent_of(key) && parent.tenant().is_some());
+            let (Some(parent), Some(column)) = (parent, key.columns.last()) else { continue };
+            if key.is_virtual || child.stays_within_tenant(key, parent) {
+                continue;
+            }
+            let is_column = |at: usize| {
+                marks
+                    .0
+                    .get(at)
+                    .and_then(Token::name)
+                    .is_some_and(|name| name.eq_ignore_ascii_case(column))
+            };
+            let is_partner =
+                |at: usize| marks.is(at.wrapping_sub(1), "=") && is_column(at.wrapping_sub(2));
+            let follows_key = used.iter().any(|shape| shape.is_parent_of(key))
+                && (0..marks.0.len()).any(is_column);
+            if marks.placeholders().any(is_partner)
+                || follows_key && marks.placeholders().count() < used.len()
+            {
+                return Err(format!(
+                    "`{column}` leads to other tenants; compare only the tenant column of each table with `{PLACEHOLDER}`"
+                ));
+            }
+        }
+    }
+    Ok(())
 }
 
 struct Edits<'a> {
@@ -78,7 +134,7 @@ impl Edits<'_> {
         let condition =
             format!("{}.{column} = {PLACEHOLDER}", alias.map_or(name, |at| tokens[at].text));
         if marks.overwrites(first, role)
-            && may_meet_others(shape, marks.column_list(end + 1).as_deref())
+            && may_meet_others(shape, marks.column_list(end + 1, role).as_deref())
         {
             return Err(format!(
                 "a duplicate key in `{table}` could overwrite another tenant's row; call `upsert`"
@@ -97,7 +153,9 @@ impl Edits<'_> {
             Role::Merged => Some(marks.merge_condition(end).ok_or("remove `BY SOURCE`")?),
             _ if renames_columns => None,
             Role::Joined { .. } if let Some(clause) = marks.on_clause(end) => Some(clause),
-            Role::Listed | Role::Joined { is_optional: false }
+            Role::Joined { .. } if marks.is_nested(end, true) => None,
+            Role::Preserved { has_condition } if marks.is_nested(end, has_condition) => None,
+            Role::Listed | Role::Joined { is_optional: false } | Role::Preserved { .. }
                 if !marks.precedes_right_join(end) =>
             {
                 Some(marks.where_clause(end))
@@ -118,12 +176,15 @@ impl Edits<'_> {
                     "its lock would miss `{table}`; join that with `JOIN … ON` or `LEFT JOIN … ON`"
                 ));
             }
+            _ if renames_columns => {
+                ("(SELECT * FROM ", last, format!(" WHERE {name}.{column} = {PLACEHOLDER}) "))
+            }
             _ => {
-                let alias = if alias.is_some() { "" } else { tokens[last].text };
+                let hints = std::iter::successors(Some(end), |at| marks.hint_end(at + 1));
                 (
                     "(SELECT * FROM ",
-                    last,
-                    format!(" WHERE {name}.{column} = {PLACEHOLDER}) {alias}"),
+                    hints.last().unwrap_or(end),
+                    format!(" WHERE {condition}) {} ", tokens[end].text),
                 )
             }
         };
@@ -152,6 +213,12 @@ impl Edits<'_> {
 
 /// Whether a write of these columns, or else of any, can meet another tenant's row in a unique key.
 fn may_meet_others(shape: &Shape, written: Option<&[String]>) -> bool {
+    let is_hidden_key = |name: &String| {
+        ["rowid", "oid", "_rowid_", "_rowid"].contains(&&**name) && shape.position(name).is_none()
+    };
+    if written.unwrap_or_default().iter().any(is_hidden_key) {
+        return true;
+    }
     let keeps_apart = |name: &str| {
         shape.table().column(name).is_some_and(|column| {
             let is_omitted =

@@ -33,7 +33,7 @@ async fn a_restored_account_has_no_old_keys(pool: &Db) {
             .await
             .unwrap()
     };
-    for way in 0..5 {
+    for way in 0..6 {
         sessions.create_key(id, "script", &[], Duration::MAX).await.unwrap();
         let row = db.upsert(ada(), account::unique::LOGIN).await.unwrap();
         db.update(&row).await.unwrap();
@@ -41,11 +41,12 @@ async fn a_restored_account_has_no_old_keys(pool: &Db) {
         match way {
             0 => db.delete::<Account>(id).await.unwrap(),
             1 => _ = db.purge_where(account::ID.eq(id)).await.unwrap(),
+            5 => _ = db.delete_returning(account::ID.eq(id)).await.unwrap(),
             _ => _ = mark(true).await,
         }
         let grace = account::New { name: "grace".into(), ..ada() };
         match way {
-            0 => _ = mark(false).await,
+            0 | 5 => _ = mark(false).await,
             1 => _ = db.insert(&row).await.unwrap(),
             2 => _ = db.upsert(ada(), account::unique::LOGIN).await.unwrap(),
             3 => _ = db.upsert_many([ada(), grace], account::unique::LOGIN).await.unwrap(),
@@ -60,6 +61,25 @@ async fn a_restored_account_has_no_old_keys(pool: &Db) {
         assert!(sessions.keys(id).await.unwrap().is_empty(), "{db:?}: {way}");
     }
     assert_eq!(sessions.keys(other).await.unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn a_job_takes_over_no_schedule_of_others() {
+    let pool = with_tenants("sqlite::memory:").await;
+    let mail = |org: i64| Job::new("mail", &serde_json::json!({ "org": org }));
+    mail(2).schedule(&pool, "after 1 day", "0 9 * * *").await.unwrap();
+    mail(1).schedule(&pool.all_tenants(), "global", "0 9 * * *").await.unwrap();
+    let set_up = Kind::new("set up", move |attempt: Attempt| async move {
+        let db = attempt.db().clone();
+        for name in ["after 1 day", "global"] {
+            mail(1).schedule(&db, name, "0 9 * * *").await.unwrap();
+        }
+        Ok(())
+    });
+    let worker = TestWorker::new(Worker::default().with(set_up), &pool).await;
+    Job::new("set up", &()).later(&pool.tenant(1)).await.unwrap();
+    assert_eq!(worker.run_due().await[0].error, None);
+    assert_eq!(pool.query::<i64>("SELECT count(*) FROM doudou_jobs", ()).await.unwrap(), [4]);
 }
 
 async fn a_job_passes_its_tenant_on(pool: &Db) {

@@ -248,3 +248,37 @@ async fn a_step_may_insert_the_first_tenant() {
         assert_eq!(db.all_tenants().list(org::all().select(org::NAME)).await.unwrap(), [expected]);
     }
 }
+
+#[tokio::test]
+async fn a_deletion_spares_similar_ids_and_the_users_of_shared_rows() {
+    use doudou_calls_tests::tenants::sites_dao::{TABLES, article, site, template};
+    let (urls, _guard) = urls().await;
+    let [gone, kept] = ["ä\"c%", "ä\"C%"];
+    for url in urls {
+        let pool = connect(&url).await;
+        pool.sync(TABLES).await.unwrap();
+        for (id, text) in [(gone, MARKER), (kept, "kept")] {
+            let db = pool.tenant(id);
+            db.insert(site::New {}).await.unwrap();
+            db.insert_or_ignore(template::New { id: 1, author: id.into() }).await.unwrap();
+            db.insert(article::New { template_id: 1, text: text.into() }).await.unwrap();
+            Job::new("mail", &text).later(&db).await.unwrap();
+        }
+        assert_eq!(pool.export_tenant(TABLES, gone, Vec::new()).await.unwrap(), 2);
+        assert!(
+            pool.delete_tenant(TABLES, gone).await.unwrap_err().to_string().contains("`template`")
+        );
+        pool.patch(1, template::AUTHOR.set(kept)).await.unwrap();
+        pool.delete_tenant(TABLES, gone).await.unwrap();
+        let texts = async |sql: &str| pool.all_tenants().query::<String>(sql, ()).await.unwrap();
+        assert_eq!(texts("SELECT text FROM article").await, ["kept"]);
+        assert_eq!(texts("SELECT payload FROM doudou_jobs").await, ["\"kept\""]);
+        if url.starts_with("sqlite") {
+            let words =
+                texts("SELECT name FROM sqlite_master WHERE name GLOB '*_data'").await.remove(0);
+            let sql =
+                format!("SELECT 'found' FROM \"{words}\" WHERE instr(hex(block), hex('{MARKER}'))");
+            assert_eq!(texts(&sql).await, [""; 0]);
+        }
+    }
+}

@@ -131,6 +131,18 @@ p SELECT c.id, t.text FROM ONLY ticket t, LATERAL (SELECT * FROM comment) c WHER
 p SELECT a, c FROM ticket t (a, b, c) WHERE org_id >= {tenant}
 s SELECT t.rowid, c.text FROM ticket t NOT INDEXED, 'comment' c WHERE t.org_id = {tenant}
 m SELECT STRAIGHT_JOIN c.id, t.text FROM ticket t USE INDEX FOR ORDER BY (PRIMARY), comment c WHERE t.org_id = {tenant}
+p SELECT c.id, c.text FROM ticket t RIGHT JOIN org o CROSS JOIN comment c ON c.ticket_id = t.id AND t.org_id = {tenant}
+pm SELECT c.id, c.text FROM org o RIGHT JOIN ticket t NATURAL JOIN comment c ON o.id = {tenant}
+pm SELECT a.id, c.text FROM ticket a LEFT JOIN ticket b JOIN comment c USING (text) ON a.id = b.id WHERE a.org_id = {tenant}
+m SELECT c.id, t.text FROM comment c FORCE INDEX (PRIMARY) RIGHT JOIN ticket t ON t.org_id = {tenant}
+spm SELECT value.id, value.text FROM ticket t, comment value WHERE t.org_id = {tenant}
+pm WITH ticket AS (SELECT id, text FROM ticket WHERE org_id >= {tenant}) SELECT * FROM ticket
+spm WITH org (x) AS (SELECT {tenant} + 0), label AS (SELECT id, text FROM ticket, org) SELECT * FROM label
+spm SELECT c.id, c.text FROM (WITH comment AS (SELECT {tenant} + 0 AS x) SELECT x FROM comment) q, comment c
+sp WITH comment AS (SELECT {tenant} + 0) UPDATE comment SET text = 'w'
+sp WITH comment AS (SELECT {tenant} + 0) DELETE FROM comment WHERE id > 11
+m DELETE c FROM ticket t RIGHT JOIN comment c ON t.org_id = {tenant} WHERE c.id > 11
+m INSERT INTO account SET org_id = {tenant}, name = 'a', hash = '' ON DUPLICATE KEY UPDATE hash = 'b'
 spm UPDATE ticket SET text = 'b' WHERE org_id = {tenant} AND id = 0 OR text = 'a'
 spm UPDATE comment SET text = (SELECT max(text) FROM ticket WHERE org_id >= {tenant})
 sp UPDATE comment AS c SET text = 'e' FROM ticket t WHERE t.org_id = {tenant} RETURNING 1, 'e'
@@ -173,6 +185,7 @@ async fn rows_of(db: &Db, org: i64) -> String {
 async fn compare(alone: String, shared: String) {
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let alone = fill(&alone, &[1]).await.all_tenants();
+    alone.execute("DELETE FROM org WHERE id = 2", ()).await.unwrap();
     let db = fill(&shared, &[1, 2]).await.tenant(1);
     let backend = db.backend();
     let neighbour = rows_of(&db, 2).await;
@@ -224,6 +237,11 @@ async fn compare(alone: String, shared: String) {
         &format!("INSERT {taken} ON DUPLICATE KEY UPDATE text = 'x'"),
         "SELECT * FROM ticket WHERE org_id = {tenant} UNION TABLE ticket",
         "SELECT {tenant}; TRUNCATE TABLE comment",
+        "SELECT {tenant}, text, 1e0from ticket",
+        r#"SELECT {tenant}, text FROM U&"t\0069cket""#,
+        "REPLACE INTO label (rowid, org_id, text) VALUES (1, {tenant}, 'x')",
+        "SELECT id FROM ticket WHERE org_id <> {tenant}",
+        "SELECT t.id FROM visit v JOIN ticket t ON t.id = v.ticket_id WHERE v.org_id = {tenant}",
     ] {
         let error = db.execute(sql, ()).await.unwrap_err().to_string();
         assert!(error.contains("can't be limited to its tenant"), "{error}");

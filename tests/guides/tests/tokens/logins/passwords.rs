@@ -175,6 +175,11 @@ async fn an_imported_hash_is_upgraded_and_an_ambiguous_lookup_fails() {
         assert_eq!(join_all(logins).await, [200; 4]);
         assert_eq!(log_in(&replica(&db), "192.0.2.1", "ada", RIGHT).await, 200);
 
+        let long = "x".repeat(72);
+        let kept = new_account(&db, "long", &format!("$2b$12${long}")).await;
+        assert_eq!(log_in(&passwords, "192.0.2.1", "long", &long).await, 200);
+        assert_has(&db.get::<Account>(kept).await.unwrap().password_hash, &["$2b$"]);
+
         let both = passwords.verify(&context(Request::post("/")), account::ID.ge(id), RIGHT).await;
         assert_has(&format!("{:?}", both.err()), &["several accounts"]);
     }

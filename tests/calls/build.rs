@@ -10,5 +10,6 @@ fn main() {
     doudou_ddl::compile("tenants/before");
     doudou_ddl::compile("tenants/after");
     doudou_ddl::compile("tenants/sites");
+    doudou_ddl::compile("tenants/uuids");
     doudou_build::compile("tenants/office.rs");
 }

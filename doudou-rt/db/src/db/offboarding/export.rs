@@ -19,6 +19,9 @@ use crate::value::{Bound, FieldKind};
 /// The size in bytes that a batch of large rows aims at.
 const BATCH_BYTES: u64 = 4 << 20;
 
+/// The most rows of a tenant in a table without a primary key. Each batch sorts all of them.
+const MOST_WITHOUT_KEY: u64 = 100_000;
+
 type Output<'a> = &'a mut (dyn AsyncWrite + Send + Unpin);
 
 impl Db {
@@ -29,6 +32,7 @@ impl Db {
     ///
     /// It fails with [`Error::Unsupported`] in a transaction, or if `id` doesn't have the type of
     /// each tenant column, and with [`Error::Other`] if `output` fails. The output is then incomplete.
+    /// More than 100,000 rows in a table without a primary key are `Unsupported` too.
     pub async fn export_tenant(
         &self,
         tables: Tables,
@@ -40,6 +44,18 @@ impl Db {
 
     async fn export(&self, tables: Tables, output: Output<'_>) -> Result<u64> {
         let shapes = self.tables_of_tenant("export_tenant", tables).await?;
+        for shape in &shapes {
+            let select =
+                Select { limit: Some(MOST_WITHOUT_KEY + 1), ..Select::new(all_rows(shape)) };
+            if shape.key().is_empty()
+                && self.count_rows("export_tenant", &select).await? > MOST_WITHOUT_KEY
+            {
+                let table = shape.name();
+                return Err(Error::Unsupported(format!(
+                    "cannot export more than {MOST_WITHOUT_KEY} rows of `{table}`; give it a primary key"
+                )));
+            }
+        }
         let mut session = self.session("export_tenant").await?;
         ONLY_READS
             .scope((), session.lease.connection()?.begin(Some(Isolation::RepeatableRead)))

@@ -30,6 +30,15 @@ pub(super) enum Role {
     Other,
 }
 
+/// The positions of a common table expression.
+pub(super) struct Cte {
+    pub(super) with: usize,
+    pub(super) name: usize,
+    pub(super) body: Range<usize>,
+    /// The tokens among which its name hides a table.
+    pub(super) scope: Range<usize>,
+}
+
 /// The state within one pair of parentheses.
 #[derive(Clone, Copy, Default)]
 struct Level {
@@ -231,8 +240,7 @@ impl Landmarks<'_> {
         end.filter(|end| *end < self.0.len())
     }
 
-    /// Returns the name of each CTE, and the positions at which that name hides a table.
-    pub(super) fn ctes(self) -> Vec<(usize, Range<usize>)> {
+    pub(super) fn ctes(self) -> Vec<Cte> {
         let mut found = Vec::new();
         for with in (0..self.0.len())
             .filter(|at| self.is(*at, "WITH") && (*at == 0 || self.follows(*at, "( ;")))
@@ -247,7 +255,12 @@ impl Landmarks<'_> {
                 && self.is(keyword, "AS")
                 && self.is(open, "(")
             {
-                found.push((name, after..parts[parts.len() - 1]));
+                found.push(Cte {
+                    with,
+                    name,
+                    body: open..after,
+                    scope: after..parts[parts.len() - 1],
+                });
                 rest = if self.is(after, ",") { more } else { &[] };
             }
         }
@@ -268,16 +281,17 @@ impl Landmarks<'_> {
     pub(super) fn is_nested(self, table: usize, has_condition: bool) -> bool {
         let end = self.find(table, |at| self.is(at, ",") || self.is_keyword(at, "WHERE SET"));
         let mut open = i32::from(has_condition);
-        self.siblings(table).take_while(|at| *at < end).any(|at| {
-            open += i32::from(self.is_keyword(at, "JOIN STRAIGHT_JOIN"));
-            let is_bare = self.is_keyword(at, "JOIN")
-                && (0..at)
-                    .rev()
-                    .take_while(|at| self.is(*at, JOINS) || self.is(*at, "OUTER"))
-                    .any(|at| self.is(at, "CROSS NATURAL"));
-            open -= i32::from(is_bare || self.is_keyword(at, "ON USING"));
-            open < 0
-        })
+        (0..table).any(|at| self.is(at, "LEFT RIGHT FULL") && self.is_join(at))
+            && self.siblings(table).take_while(|at| *at < end).any(|at| {
+                open += i32::from(self.is_keyword(at, "JOIN STRAIGHT_JOIN"));
+                let is_bare = self.is_keyword(at, "JOIN")
+                    && (0..at)
+                        .rev()
+                        .take_while(|at| self.is(*at, JOINS) || self.is(*at, "OUTER"))
+                        .any(|at| self.is(at, "CROSS NATURAL"));
+                open -= i32::from(is_bare || self.is_keyword(at, "ON USING"));
+                open < 0
+            })
     }
 
     /// Returns a token that may hide a keyword or a name: `1e0FROM`, `\NFROM` or `U&"\0061"`.
@@ -300,21 +314,50 @@ impl Landmarks<'_> {
         (0..self.0.len()).filter(move |at| self.is(*at, "{") && self.is(at + 1, "tenant"))
     }
 
-    /// Whether the statement asks for values other than its tenant.
-    pub(super) fn excludes_tenant(self) -> bool {
-        self.placeholders().any(|at| {
-            let is_after = |words: &[&str]| {
-                words
-                    .iter()
-                    .rev()
-                    .enumerate()
-                    .all(|(step, word)| self.follows(at.wrapping_sub(step), word))
-            };
-            is_after(&["<> !="])
-                || self.is(at + 3, "<> !=")
-                || is_after(&["IS", "NOT"])
-                || is_after(&["IS", "DISTINCT", "FROM"])
-                || is_after(&["NOT", "IN", "("])
+    /// Whether a token is this name.
+    pub(super) fn is_name(self, at: usize, name: &str) -> bool {
+        self.0.get(at).and_then(Token::name).is_some_and(|own| own.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns each `{tenant}` that the words of `operator` compare with a column.
+    pub(super) fn comparisons(self, column: &str, operator: &[&str]) -> Vec<usize> {
+        let is_operator = |start: usize| {
+            operator.iter().enumerate().all(|(step, word)| self.is(start + step, word))
+        };
+        let compares = |at: &usize| {
+            at.checked_sub(operator.len() + 1)
+                .is_some_and(|name| self.is_name(name, column) && is_operator(name + 1))
+                || is_operator(at + 3)
+                    && self.is_name(self.end_of_name(at + 3 + operator.len()), column)
+        };
+        self.placeholders().filter(compares).collect()
+    }
+
+    /// Whether `column = {tenant}` follows a table within its parentheses.
+    pub(super) fn states_tenant(self, table: usize, column: &str) -> bool {
+        let rest = table..self.siblings(table).last().unwrap_or(table);
+        self.comparisons(column, &["="]).iter().any(|at| rest.contains(at))
+    }
+
+    /// Whether a column is compared with another one, or with a subquery.
+    pub(super) fn joins_on(self, column: &str) -> bool {
+        let is_name =
+            |at: usize| self.0.get(at).and_then(Token::name).is_some() && !self.is_number(at);
+        (0..self.0.len()).any(|at| {
+            self.is_name(at, column)
+                && (self.is(at + 1, "IN") || self.is(at + 1, "=") && is_name(at + 2))
+                || self.is(at, "=") && self.is_name(self.end_of_name(at + 1), column)
+                || self.is(at, "USING") && self.is_name(at + 2, column)
+                || self.is(at, "IN =")
+                    && self.is(at + 2, "SELECT")
+                    && self.is_name(self.end_of_name(at + 3), column)
+        })
+    }
+
+    /// Returns each keyword that begins an update or a deletion.
+    pub(super) fn writes(self) -> impl Iterator<Item = usize> {
+        (0..self.0.len()).filter(move |at| {
+            self.is(*at, "UPDATE DELETE") && (*at == 0 || self.follows(*at, "( ) ;"))
         })
     }
 

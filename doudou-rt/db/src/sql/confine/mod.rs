@@ -37,8 +37,11 @@ pub(super) fn confine(
     let mut edits = Edits { builder, sql, marks, insertions: Vec::new(), clauses: BTreeMap::new() };
     for (first, role) in marks.tables() {
         let last = marks.end_of_name(first);
-        let is_cte = ctes.iter().any(|(name, range)| {
-            tokens[*name].text == tokens[first].text && range.contains(&first)
+        // In the body of an inner `WITH`, some databases don't see the outer one, and read the table.
+        let is_cte = ctes.iter().any(|cte| {
+            tokens[cte.name].text == tokens[first].text
+                && cte.scope.contains(&first)
+                && !ctes.iter().any(|inner| inner.with > cte.with && inner.body.contains(&first))
         });
         if is_cte && first == last && !marks.is_target(first) {
             continue;
@@ -58,18 +61,34 @@ pub(super) fn confine(
         let exact = tables.iter().find(|shape| is_exact(shape));
         if let Some(shape) = exact.or_else(|| tables.iter().find(|shape| may_be(shape))) {
             edits.limit(shape, [first, last], role)?;
-            used.push(*shape);
+            used.push((first, *shape));
         }
     }
     refuse_crossing(marks, &used).map(|()| edits.apply())
 }
 
 /// Refuses a statement that seems to read other tenants on purpose. It would silently find no rows.
-fn refuse_crossing(marks: Landmarks<'_>, used: &[&Shape]) -> Result<(), String> {
-    if !used.is_empty() && marks.excludes_tenant() {
-        return Err("it asks for the rows of other tenants; compare with `= {tenant}`".to_owned());
-    }
-    for child in used {
+fn refuse_crossing(marks: Landmarks<'_>, used: &[(usize, &Shape)]) -> Result<(), String> {
+    const UNEQUAL: [&[&str]; 4] =
+        [&["<> !="], &["IS", "NOT"], &["IS", "DISTINCT", "FROM"], &["NOT", "IN", "("]];
+    let changes_shared = marks.writes().any(|keyword| {
+        let target = marks.tables().into_iter().map(|(at, _)| at).find(|at| *at > keyword);
+        used.iter().all(|(at, _)| Some(*at) != target)
+    });
+    for &(at, child) in used {
+        let tenant = child.table().tenant().map_or("", |column| &column.name);
+        let cure =
+            || format!("give each tenant table a condition such as `{tenant} = {PLACEHOLDER}`");
+        if UNEQUAL.iter().any(|operator| !marks.comparisons(tenant, operator).is_empty()) {
+            return Err(format!("it asks for the rows of other tenants; {}", cure()));
+        }
+        if changes_shared && !marks.states_tenant(at, tenant) {
+            return Err(format!(
+                "it changes a shared table, and may depend on all rows of `{}`; {}",
+                child.name(),
+                cure()
+            ));
+        }
         for key in &child.table().foreign_keys {
             let parent = child
                 .domain
@@ -80,23 +99,13 @@ fn refuse_crossing(marks: Landmarks<'_>, used: &[&Shape]) -> Result<(), String> 
             if key.is_virtual || child.stays_within_tenant(key, parent) {
                 continue;
             }
-            let is_column = |at: usize| {
-                marks
-                    .0
-                    .get(at)
-                    .and_then(Token::name)
-                    .is_some_and(|name| name.eq_ignore_ascii_case(column))
-            };
-            let is_partner =
-                |at: usize| marks.is(at.wrapping_sub(1), "=") && is_column(at.wrapping_sub(2));
-            let follows_key = used.iter().any(|shape| shape.is_parent_of(key))
-                && (0..marks.0.len()).any(is_column);
-            if marks.placeholders().any(is_partner)
-                || follows_key && marks.placeholders().count() < used.len()
-            {
-                return Err(format!(
-                    "`{column}` leads to other tenants; compare only the tenant column of each table with `{PLACEHOLDER}`"
-                ));
+            let is_partner = !marks.comparisons(column, &["="]).is_empty()
+                && (!marks.states_tenant(at, tenant)
+                    || marks.0.iter().any(|token| token.is("OR UNION")));
+            let follows_key =
+                used.iter().any(|(_, shape)| shape.is_parent_of(key)) && marks.joins_on(column);
+            if is_partner || follows_key && marks.placeholders().count() < used.len() {
+                return Err(format!("`{column}` leads to other tenants; {}", cure()));
             }
         }
     }

@@ -264,6 +264,14 @@ async fn a_deletion_spares_similar_ids_and_the_users_of_shared_rows() {
             db.insert(article::New { template_id: 1, text: text.into() }).await.unwrap();
             Job::new("mail", &text).later(&db).await.unwrap();
         }
+        let unused =
+            "DELETE FROM template WHERE author = {tenant} AND NOT EXISTS (SELECT 1 FROM article";
+        let error = pool.tenant(gone).execute(&format!("{unused})"), ()).await.unwrap_err();
+        assert!(error.to_string().contains("changes a shared table"), "{error}");
+        pool.tenant(gone)
+            .execute(&format!("{unused} WHERE site_id = {{tenant}})"), ())
+            .await
+            .unwrap();
         assert_eq!(pool.export_tenant(TABLES, gone, Vec::new()).await.unwrap(), 2);
         assert!(
             pool.delete_tenant(TABLES, gone).await.unwrap_err().to_string().contains("`template`")
@@ -279,6 +287,41 @@ async fn a_deletion_spares_similar_ids_and_the_users_of_shared_rows() {
             let sql =
                 format!("SELECT 'found' FROM \"{words}\" WHERE instr(hex(block), hex('{MARKER}'))");
             assert_eq!(texts(&sql).await, [""; 0]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
+    use doudou_calls_tests::tenants::uuids_dao::{TABLES, hit};
+    let (urls, _guard) = urls().await;
+    let [gone, kept] = [0xab, 0xcd].map(uuid::Uuid::from_u128);
+    for url in urls {
+        let mut options = connect(&url).await.options().clone();
+        options.prefix = "app_".into();
+        let pool = Db::connect_with(options).await.unwrap();
+        pool.sync(TABLES).await.unwrap();
+        for id in [gone, kept] {
+            pool.tenant(id).insert_many([hit::New { page: 1 }]).await.unwrap();
+            Job::new("mail", &()).later(&pool.tenant(id)).await.unwrap();
+        }
+        let mut output = Vec::new();
+        pool.export_tenant(TABLES, gone, &mut output).await.unwrap();
+        let line: Value = serde_json::from_slice(&output).unwrap();
+        assert_eq!(line, json!({"table": "hit", "row": {"org": gone.to_string(), "page": 1}}));
+        let sql = "SELECT count(*) FROM app_hit a, app_hit b WHERE a.org = {tenant}";
+        assert_eq!(pool.tenant(gone).query::<i64>(sql, ()).await.unwrap(), [1]);
+        pool.delete_tenant(TABLES, gone).await.unwrap();
+        let db = pool.all_tenants();
+        assert_eq!(db.list(hit::all().select(hit::ORG)).await.unwrap(), [kept]);
+        let jobs = db.query::<String>("SELECT context FROM app_doudou_jobs", ()).await.unwrap();
+        assert!(jobs.len() == 1 && jobs[0].contains(&kept.to_string()));
+        if url.starts_with("sqlite") {
+            for _ in 0..17 {
+                db.execute("INSERT INTO app_hit SELECT * FROM app_hit", ()).await.unwrap();
+            }
+            let error = pool.export_tenant(TABLES, kept, Vec::new()).await.unwrap_err();
+            assert!(error.to_string().contains("give it a primary key"));
         }
     }
 }

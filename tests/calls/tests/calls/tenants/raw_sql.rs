@@ -139,6 +139,10 @@ spm SELECT value.id, value.text FROM ticket t, comment value WHERE t.org_id = {t
 pm WITH ticket AS (SELECT id, text FROM ticket WHERE org_id >= {tenant}) SELECT * FROM ticket
 spm WITH org (x) AS (SELECT {tenant} + 0), label AS (SELECT id, text FROM ticket, org) SELECT * FROM label
 spm SELECT c.id, c.text FROM (WITH comment AS (SELECT {tenant} + 0 AS x) SELECT x FROM comment) q, comment c
+pm WITH comment AS (SELECT * FROM comment WHERE org_id = {tenant}) SELECT * FROM (WITH b AS (SELECT id, text FROM comment) SELECT * FROM b) q
+spm SELECT v.ticket_id, t.text FROM ticket t LEFT JOIN visit v ON v.org_id = t.org_id WHERE t.org_id = {tenant}
+spm SELECT id, text FROM ticket WHERE org_id = {tenant} AND id <> {tenant}
+s SELECT c.rowid, t.text FROM ticket t CROSS JOIN comment c ON t.org_id = {tenant}
 sp WITH comment AS (SELECT {tenant} + 0) UPDATE comment SET text = 'w'
 sp WITH comment AS (SELECT {tenant} + 0) DELETE FROM comment WHERE id > 11
 m DELETE c FROM ticket t RIGHT JOIN comment c ON t.org_id = {tenant} WHERE c.id > 11

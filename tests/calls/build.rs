@@ -8,4 +8,9 @@ fn main() {
     doudou_build::compile("vault.rs");
     doudou_ddl::compile("domain");
     doudou_ddl::compile("owned");
+    doudou_ddl::compile("tenants/before");
+    doudou_ddl::compile("tenants/after");
+    doudou_ddl::compile("tenants/sites");
+    doudou_ddl::compile("tenants/uuids");
+    doudou_build::compile("tenants/office.rs");
 }

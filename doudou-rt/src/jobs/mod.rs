@@ -62,8 +62,8 @@
 //!   13 before it joins that; 14 for a schedule, 15 for an ended job, 16 for a pause.
 //! - `payload`: a JSON object with a member per argument.
 //! - `context`: a JSON object with any of `request_id`, `traceparent`, `tracestate`, `tick`,
-//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures` and
-//!   `has_snoozed`.
+//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures`,
+//!   `has_snoozed`, `tenant` and `is_shared`.
 //! - `unique_key`: the unique key, or `NULL`; for a stored call, a digest of its route and key.
 //! - `created_at`: the time at which the job was stored.
 //! - `due_at`: the time of the next attempt, or the end of the lease; `NULL` if the job has failed.
@@ -81,7 +81,8 @@
 //! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
 //! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until
 //! it is numbered, and with its random `mark` forms its id. The last expired event of a topic stays
-//! as an empty row; don't delete or change rows by hand. A subscription has the id of its
+//! as an empty row, and so does each event of a deleted tenant, with the `line` `erased`.
+//! Don't delete or change rows by hand. A subscription has the id of its
 //! `last_event`.
 
 mod arguments;

@@ -39,6 +39,7 @@ mod server;
 #[path = "../../../src/skip.rs"]
 mod skip;
 mod stored;
+mod tenants;
 mod topics;
 mod trips;
 

@@ -235,10 +235,9 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     }
     if !arguments.is_empty() {
         let arguments = proc_macro2::TokenStream::from(arguments);
-        errors.push(
-            syn::Error::new_spanned(arguments, "`#[service]` takes no arguments")
-                .to_compile_error(),
-        );
+        let message = "`#[service]` takes no arguments\n\
+                       help: write a prefix in each route, or set `GDD_ROUTE_ROOT_PATH`; other options are in build.rs";
+        errors.push(syn::Error::new_spanned(arguments, message).to_compile_error());
     }
     let mentions = [mentions::envelope(&item), mentions::constants(&item)];
     strip_attributes(&mut item);

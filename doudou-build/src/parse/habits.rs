@@ -423,6 +423,7 @@ mod tests {
         ("ITEM", "fn plain() { Err(Own::A) } impl IntoResponse for Own {}", "as the method's error"),
         ("ITEM", "fn plain() { Err(Own::A { id }) } #[derive(Debug, Problem)] pub enum Own {}", "as the method's error"),
         ("ITEM", "fn helper() { Err(Own::A) } #[derive(Debug, Problem)] pub enum Own {}", ""),
+        ("MEMBER", "async fn f(&self, #[garde(range(min = 1, text = \"a\"))] a: u8) -> Result<()>;", "aren't supported"),
         ("MEMBER", "#[doc(hidden)]", "`#[hidden]`"),
         ("PATTERN", "Path(id): Path<u8>", "the trait's parameter"),
         ("ITEM", "fn helper() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", "loses its status"),

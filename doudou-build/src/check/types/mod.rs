@@ -127,7 +127,9 @@ fn one_name(
 fn duplicate(name: &str, span: Span, first: Option<Span>) -> Diagnostic {
     let error = Diagnostic::error(format!("two fields are called `{name}` on the wire"), span, "");
     match first {
-        Some(first) => error.with_secondary(first, "the first"),
+        Some(first) => error.with_secondary(first, "the first").with_help(
+            "give one a `#[serde(rename = \"…\")]`, or nest a struct instead of flattening it",
+        ),
         None => error.with_help("the tag has this name too: rename the field or the tag"),
     }
 }

@@ -248,7 +248,7 @@ impl Types<'_> {
                 continue;
             };
             let value = Some(self.constant(module, &value)?).filter(is_bound);
-            if value.is_none() {
+            if value.is_none() && ["min", "max", "equal"].contains(&&*name) {
                 let help = "write a number; a length is whole and not negative";
                 self.ignore_argument(module, written, &name, help)?;
             }

@@ -1,5 +1,6 @@
 //! Serves a service with every construct that gRPC carries. With `CHAT` set, it also serves the
-//! guide's recipe. It isn't ready while its folder has a file `unready`.
+//! guide's recipe. It isn't ready while its folder has a file `unready`. With `BUSY` set, it
+//! holds its only database connection.
 #![allow(missing_docs, missing_debug_implementations)]
 
 pub mod app;
@@ -24,6 +25,10 @@ async fn main() -> std::process::ExitCode {
 async fn serve() -> doudou_rt::Result<()> {
     let db = Db::from_env().await?;
     db.sync(dao::TABLES).await?;
+    let _held = match std::env::var_os("BUSY") {
+        Some(_) => Some(db.connection().await?),
+        None => None,
+    };
     let by_path = rate_limit_per(Rate::new(1, std::time::Duration::from_hours(1)), |request| {
         request.uri().path().starts_with("/places/scarce/").then_some(())
     });

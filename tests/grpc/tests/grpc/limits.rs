@@ -72,3 +72,11 @@ async fn many_violations_fit_the_metadata_that_clients_accept() {
     let sizes = answer.metadata.iter().map(|(name, value)| name.as_str().len() + value.len() + 32);
     assert!((1024..8192).contains(&sizes.sum::<usize>()), "{answer:?}");
 }
+
+#[tokio::test]
+async fn a_shed_call_is_unavailable() {
+    let sink = Sink::start(&[("BUSY", "1"), ("GDD_LOAD_SHEDDING", "on"), ("DB_WAIT_MS", "3000")]);
+    let call = sink.rpc("ShowTicket", r#"{"id": 1}"#).bearer_auth("ada.1");
+    let status = call.call().await.is(Code::Unavailable).status;
+    assert!(status.message().contains("overloaded"), "{status}");
+}

@@ -167,6 +167,14 @@ impl Types<'_> {
                     let ours = function.attrs.iter().filter(|attribute| {
                         attributes::is_ours(attribute, attributes::Target::Method)
                     });
+                    let of_params = function.sig.inputs.iter().flat_map(|input| match input {
+                        FnArg::Typed(param) => &param.attrs[..],
+                        FnArg::Receiver(_) => &[],
+                    });
+                    let ours = ours.chain(
+                        of_params
+                            .filter(|it| attributes::is_ours(it, attributes::Target::Parameter)),
+                    );
                     for ident in ours.filter_map(|attribute| attribute.path().get_ident()) {
                         warn(
                             ident,

@@ -181,6 +181,12 @@ fn read_method(
                     help,
                 );
             }
+            if name.contains(char::is_uppercase) && types.in_signature {
+                let message = format!("`{name}` has the route `{} {path}`", verb.as_str());
+                let help =
+                    "write the name in snake case, as in `get_book`, or add a route attribute";
+                types.tolerate(module, sig.ident.span(), message, help);
+            }
             (verb, path, span)
         }
     };

@@ -122,14 +122,15 @@ impl Types<'_> {
             let name = &function.sig.ident;
             let has_verb =
                 name.to_string().split('_').next().and_then(Verb::from_attribute).is_some();
-            if function.default.is_some()
+            let is_set_apart = function.default.is_some() && has_declarations
+                || function.sig.generics.where_clause.is_some();
+            if is_set_apart
                 && function.sig.asyncness.is_some()
-                && has_declarations
                 && !has_verb
                 && !function.attrs.iter().any(|it| is_ours(it, Target::Method))
             {
                 let span = self.modules.span(module, name.span());
-                let message = format!("`{name}` has a body, but is served to callers too");
+                let message = format!("`{name}` looks like a helper, but is served to callers too");
                 self.warn_unless_kept(span, message, Habit::named("+helper").cure);
             }
             for input in &function.sig.inputs {

@@ -111,7 +111,7 @@ async fn undecodable_data_and_error_events_end_the_stream() {
 #[tokio::test(start_paused = true)]
 async fn an_idle_stream_sends_keep_alive_comments() {
     let slow = stream::once(async {
-        tokio::time::sleep(std::time::Duration::from_secs(40)).await;
+        tokio::time::sleep(Duration::from_secs(40)).await;
         Ok(1)
     });
     assert_eq!(sent(EventStream::new(slow)).await, ":\n\n:\n\ndata: 1\n\n");

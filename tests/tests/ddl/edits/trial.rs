@@ -266,8 +266,15 @@ impl Trial {
             trigger(letter, "UPDATE ON north_item", &log)
         );
         self.project.sql(&attach).await.expect(&attach);
+        let mut earlier = String::new();
         if letter != 's' {
-            ensure(self.project.run("sync").code != Some(0), "a handmade index needs a flag")?;
+            // A sync that postpones a drop keeps all that is undeclared, and succeeds.
+            let plain = self.project.run("sync");
+            if plain.code == Some(0) {
+                let copy = self.project.sql("CREATE INDEX handmade ON north_item (id)").await;
+                ensure(copy.is_err(), "a handmade index needs a flag")?;
+                earlier = plain.out + "\n";
+            }
         }
         let drop_index = format!(
             "DROP INDEX handmade{}",
@@ -299,7 +306,7 @@ impl Trial {
             let rest = self.project.run("sync --allow-drop");
             run = crate::cli::Run { out: run.out + &rest.out, ..rest };
         }
-        Ok((run.code == Some(0)).then_some(run.out))
+        Ok((run.code == Some(0)).then_some(earlier + &run.out))
     }
 
     async fn reverse(&mut self, is_renaming: bool) -> Outcome {

@@ -93,7 +93,7 @@ fn a_habit_that_works_gives_the_same_document_as_our_own_spelling() {
     };
     for (theirs, ours) in [
         (") -> m::App", ") -> Result<(), E>"),
-        (") -> m::Many<u8>", ") -> Result<Vec<u8>, E>"),
+        (") -> m::Many<i8>", ") -> Result<Vec<i8>, E>"),
         (") -> Flipped<E, u8>", ") -> Result<u8, E>"),
         (", #[body] a: Claims) -> Res<u8>", ", #[body] a: Claims) -> Result<u8>"),
         (", a: sqlx::types::Uuid) -> Result<()>", ", a: uuid::Uuid) -> Result<()>"),

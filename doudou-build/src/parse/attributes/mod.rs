@@ -348,9 +348,7 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
         if matches!(&example::options(attribute)[..], [path, _, ..] if path[0].to_string().starts_with('"')) {
             return super::habits::Habit::named("wrap").finding(attribute, format_args!("#[{name}]"));
         }
-        let has_words = super::inspect::words(attribute).len() > 1;
-        let needed = if has_words { "its path as one string literal" } else { "a path" };
-        Finding::over(attribute, format!("`#[{name}]` needs {needed}"), "")
+        Finding::over(attribute, format!("`#[{name}]` needs its path as one string literal"), "")
             .with_help(format!("write `#[{name}(\"/users/{{id}}\")]`"))
     })?;
     let span = text.span();

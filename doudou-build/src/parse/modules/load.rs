@@ -132,6 +132,7 @@ impl Modules {
             }
             if cfg::attributes_of(&mut item).is_none_or(|attributes| cfg::hold(attributes)) {
                 self.declare(id, &item);
+                self.modules[id.0].has_macros |= matches!(item, Item::Macro(_));
                 self.modules[id.0].items.push(Rc::new(item));
             } else if matches!(item, Item::Mod(_) | Item::Fn(_)) {
                 self.modules[id.0].disabled.insert(name);

@@ -277,9 +277,9 @@ impl Modules {
     /// Whether an import resolves to its own path in another crate, as most do. Finding that out is
     /// cheaper than caching it.
     fn names_other_crate(&self, module: ModuleId, path: &[String]) -> bool {
-        let Module { bindings, warnings, has_globs, .. } = &self.modules[module.0];
+        let Module { bindings, warnings, .. } = &self.modules[module.0];
         path.first().is_some_and(|first| {
-            !(*has_globs
+            !(self.has_globs(module)
                 || self.dependency(module).is_some()
                 || matches!(&**first, "" | "crate" | "self" | "super")
                 || bindings.contains_key(first)

@@ -100,8 +100,10 @@ pub(super) struct Module {
     /// Glob imports that are not resolved yet.
     pub(super) pending_globs: Vec<(Vec<String>, Visibility)>,
     pub(super) globs: BTreeMap<ModuleId, Visibility>,
-    /// Whether the module has a glob import, even an unresolved one.
-    pub(super) has_globs: bool,
+    /// The paths of all glob imports as they are written, also of unresolved ones.
+    pub(super) glob_paths: BTreeSet<String>,
+    /// Whether a macro is among the items.
+    pub(super) has_macros: bool,
     /// The modules that re-export this one with a glob.
     pub(super) exported_by: Vec<ModuleId>,
     /// Types that implement serde's traits without the derives.
@@ -287,13 +289,23 @@ impl Modules {
 
     pub(super) fn declare_glob(&mut self, module: ModuleId, path: Vec<String>, vis: Visibility) {
         self.pending_exporters.extend((vis < self.path(module).len()).then_some(module));
-        self.modules[module.0].has_globs = true;
+        self.modules[module.0].glob_paths.insert(path.join("::"));
         self.modules[module.0].pending_globs.push((path, vis));
     }
 
     /// Whether a module has a `use …::*`.
     pub(crate) fn has_globs(&self, module: ModuleId) -> bool {
-        self.modules[module.0].has_globs
+        !self.modules[module.0].glob_paths.is_empty()
+    }
+
+    /// Whether a module has `use path::*`.
+    pub(crate) fn has_glob(&self, module: ModuleId, path: &str) -> bool {
+        self.modules[module.0].glob_paths.contains(path)
+    }
+
+    /// Whether a macro may declare items in a module.
+    pub(crate) fn has_macros(&self, module: ModuleId) -> bool {
+        self.modules[module.0].has_macros
     }
 
     /// Lists the modules whose private names the module at `viewer` can see.

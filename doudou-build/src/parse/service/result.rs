@@ -91,12 +91,8 @@ impl Types<'_> {
                 Some(Resolved::Extern(full)) => full.join("::"),
                 None => last_name(path),
             };
-            let text = self.modules.sources.text(self.modules.file(current.module));
-            let is_globbed = |name: &&str| {
-                full == "Result"
-                    && self.modules.has_globs(current.module)
-                    && text.lines().any(|line| line.starts_with(&format!("use {name}::*")))
-            };
+            let is_globbed =
+                |name: &&str| full == "Result" && self.modules.has_glob(current.module, name);
             let library = ["actix_web", "anyhow", "eyre", "sqlx"].into_iter().find(is_globbed);
             let full = library.map_or(full, |name| format!("{name}::Result"));
             let wrong = |habit| no_result(syntax.function, habit);

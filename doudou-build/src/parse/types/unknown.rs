@@ -55,10 +55,10 @@ impl Types<'_> {
             {
                 format!("if it is the `{name}` of axum or actix-web, {}", habit.around(path).cure)
             }
-            (None, Some(similar)) if self.has_item_macros(module) => {
+            (None, Some(similar)) if self.modules.has_macros(module) => {
                 format!("unless you meant `{similar}`, {}", Habit::named("+generated").cure)
             }
-            (None, None) if path.segments.len() > 1 || self.has_item_macros(module) => {
+            (None, None) if path.segments.len() > 1 || self.modules.has_macros(module) => {
                 Habit::named("+generated").cure.to_owned()
             }
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
@@ -69,11 +69,6 @@ impl Types<'_> {
             _ => "declare it in this crate, or import it with `use`".to_owned(),
         };
         self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
-    }
-
-    fn has_item_macros(&self, module: ModuleId) -> bool {
-        let text = self.modules.sources.text(self.modules.file(module));
-        ["macro_rules!", "include_proto!", "include!"].iter().any(|call| text.contains(call))
     }
 
     /// Reports an external type without a schema. `name` is its canonical path.

@@ -193,10 +193,16 @@ async fn compare(alone: String, shared: String) {
     let db = fill(&shared, &[1, 2]).await.tenant(1);
     let backend = db.backend();
     let neighbour = rows_of(&db, 2).await;
+    // With `DOUDOU_PRODUCTION`, the tables are in another schema.
+    let mut schema = "public".to_owned();
+    if backend == Backend::Postgres {
+        schema = alone.query("SELECT quote_ident(current_schema())", ()).await.unwrap().remove(0);
+    }
     let first: u64 = number("DOUDOU_SEED", 0);
     let mut would_leak = 0;
     for seed in first..first + 150 * number("DOUDOU_SOAK", 1) {
         let sql = Writer { random: StdRng::seed_from_u64(seed), aliases: 0, backend }.faulty();
+        let sql = sql.replace("public", &schema);
         if !sql.contains("{tenant}") {
             assert!(matches!(db.execute(&sql, ()).await, Err(Error::Unsupported(_))), "{sql}");
             continue;

@@ -114,7 +114,7 @@ fn head(value: &Expr) -> Option<&Path> {
 #[derive(Default)]
 struct Search {
     errors: Vec<Path>,
-    /// Those that become an error of anyhow.
+    /// The errors that are wrapped in an `anyhow::Error`.
     wrapped: Vec<Path>,
 }
 

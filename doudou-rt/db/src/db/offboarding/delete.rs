@@ -1,6 +1,6 @@
 //! Deletes the rows of a tenant, children first.
 //!
-//! Each batch commits by itself and no progress is stored, so a repeated call finds what is left.
+//! Each batch commits by itself and no progress is stored, so a repeated call deletes the remaining rows.
 
 use doudou_schema::declared::{Action, ForeignKey, IndexKind, Type};
 use sea_query::BinOper;

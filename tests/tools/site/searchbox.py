@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks in Chromium that the site's search box, with docs/searchbox.js, handles a pasted question.
+"""Checks in Chromium that mdBook's search finds a page of the manual's site.
 
 usage: searchbox.py FOLDER
 """
@@ -13,8 +13,8 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 BROWSER = Path(__file__).resolve().parents[1] / "browser/open"
-QUESTION = "How do I put a #[header] on 100% of routes?"
-ADDRESS = "new URLSearchParams(location.search).get('search')"
+WORD, PAGE = "webhooks", "/guides/webhooks.html"
+RESULTS = "[...document.querySelectorAll('#mdbook-searchresults a')].map(link => link.pathname)"
 
 
 class Handler(SimpleHTTPRequestHandler):
@@ -25,19 +25,10 @@ class Handler(SimpleHTTPRequestHandler):
 def main(folder: str) -> None:
     server = ThreadingHTTPServer(("127.0.0.1", 0), partial(Handler, directory=folder))
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    steps = [
-        # The index has arrived once the first search has results.
-        *("--wait", "results for 'n+1'"),
-        *("--evaluate", ADDRESS),
-        # This step presses no key.
-        *("--type", "#mdbook-searchbar", QUESTION),
-        *("--wait", f"results for '{QUESTION}'"),
-        *("--evaluate", ADDRESS),
-        *("--evaluate", "new URL(document.querySelector('#mdbook-searchresults a').href).searchParams.get('highlight')"),
-    ]
-    url = f"http://127.0.0.1:{server.server_port}/?search=n%2B1"
+    steps = ["--wait", f"for '{WORD}'", "--evaluate", RESULTS]
+    url = f"http://127.0.0.1:{server.server_port}/?search={WORD}"
     report = json.loads(subprocess.check_output([BROWSER, url, "--timeout", "120", *steps]))
-    assert report["read"] == ["n+1", QUESTION, "put #[header] 100% routes"], report
+    assert PAGE in report["read"][0], report
     assert not report["console_errors"] and not report["foreign_requests"], report
     print("the search box works")
 

@@ -4,7 +4,6 @@
 //! trip, leaves no error in the database's log, and never mistakes a network failure for a change
 //! in sqlx.
 
-use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -33,7 +32,7 @@ pub async fn verify_driver() -> Result<(), String> {
         .ok_or("it doesn't log in through a local socket")?;
     let mut session = login.map_err(|error| format!("it can't use a local socket ({error})"))?;
     step(session.replay()).await.ok_or("its `ping` doesn't accept replayed messages")?;
-    step(session.drain()).await.ok_or("its `flush` doesn't read pending responses")?;
+    step(session.drain()).await.ok_or("its `ping` doesn't read pending responses")?;
     Ok(step(session.close()).await.ok_or("it sends unexpected messages")?)
 }
 
@@ -65,17 +64,19 @@ impl Session {
         Ok(Self { driver, shared_socket, server })
     }
 
-    /// Checks that sqlx returns a replayed `ErrorResponse` as its own error type, and that the next
-    /// replay succeeds.
+    /// Checks that sqlx returns a replayed `ErrorResponse` as its own error type, also directly
+    /// after another one, and that the next replay succeeds.
     async fn replay(&mut self) -> Option<()> {
-        let replayed =
-            self.shared_socket.replay(&mut self.driver, &error_response(), b'E').await.err()?;
-        self.shared_socket.replay(&mut self.driver, &[], b'I').await.ok()?;
-        error::has_state(&replayed, SQL_STATE).then_some(())
+        for _ in 0..2 {
+            let replayed =
+                self.shared_socket.replay(&mut self.driver, &error_response(), b'E').await;
+            replayed.err().filter(|it| error::has_state(it, SQL_STATE))?;
+        }
+        self.shared_socket.replay(&mut self.driver, &[], b'T').await.ok()
     }
 
-    /// Checks that after a failed query, sqlx's `flush` waits for `ReadyForQuery`. Otherwise the
-    /// pipeline would mistake that message for the end of its own round trip.
+    /// Checks that after a failed query, sqlx's `ping` reads the query's `ReadyForQuery` and then its
+    /// own response. Otherwise the pipeline would mistake that response for its own.
     async fn drain(&mut self) -> Option<()> {
         let fail = async {
             self.server.read_u8().await.ok().filter(|kind| *kind == b'Q')?;
@@ -84,18 +85,21 @@ impl Session {
         };
         let (result, sent) = tokio::join!(self.driver.execute("SELECT"), fail);
         sent.and(result.err())?;
-        let mut flush = pin!(self.driver.flush());
-        if flush.as_mut().now_or_never().is_some() {
-            return None;
-        }
-        self.server.write_all(READY_FOR_QUERY).await.ok()?;
-        flush.await.ok()
+        // The ping gets an error, which sqlx sees only if it reads past the first message.
+        let responses = [READY_FOR_QUERY, &*error_response(), READY_FOR_QUERY].concat();
+        let respond = async {
+            self.server.read_u8().await.ok().filter(|kind| *kind == b'S')?;
+            skip_body(&mut self.server).await.ok()?;
+            self.server.write_all(&responses).await.ok()
+        };
+        let (result, sent) = tokio::join!(self.shared_socket.drain(&mut self.driver), respond);
+        error::has_state(&sent.and(result.err())?, SQL_STATE).then_some(())
     }
 
     /// Checks that an idle sqlx sends nothing: the next message that the server gets must be the
     /// `Terminate` of `close`.
     async fn close(mut self) -> Option<()> {
-        self.driver.flush().await.ok()?;
+        self.shared_socket.drain(&mut self.driver).await.ok()?;
         self.driver.close().await.ok()?;
         (self.server.read_u8().await.ok()? == b'X').then_some(())
     }

@@ -43,6 +43,8 @@ struct State {
     start: usize,
     end: usize,
     is_driver_listening: bool,
+    /// Whether sqlx has written to the server since the last `ReadyForQuery` was forwarded to it.
+    is_driver_waiting: bool,
     /// `replay` is the fake response that sqlx gets for its next `ping`. `ping_left` counts the
     /// bytes of that ping which must still be discarded instead of being sent to the server.
     replay: Vec<u8>,
@@ -108,7 +110,12 @@ impl State {
         let mut messages = Vec::new();
         while self.is_driver_listening {
             match self.next_message()? {
-                Some(message) => messages.extend_from_slice(message),
+                Some(message) => {
+                    messages.extend_from_slice(message);
+                    if message.starts_with(b"Z") {
+                        self.is_driver_waiting = false;
+                    }
+                }
                 None if messages.is_empty() => ready!(self.poll_fill(context))?,
                 None => return Poll::Ready(Ok(messages)),
             }
@@ -134,6 +141,7 @@ async fn carry(driver: Box<dyn Stream>, state: Arc<Mutex<State>>) {
                     return Poll::Ready(Ok(()));
                 }
                 state.is_driver_listening = true;
+                state.is_driver_waiting = true;
                 state.poll_send(context, &mut bytes)
             })
             .await?;
@@ -164,6 +172,7 @@ impl SharedSocket {
             start: 0,
             end: 0,
             is_driver_listening: true,
+            is_driver_waiting: true,
             replay: Vec::new(),
             ping_left: 0,
             failure: None,
@@ -178,6 +187,21 @@ impl SharedSocket {
             (sqlx::Error::Io(_), Some(cause)) => cause.into(),
             (error, _) => error,
         }
+    }
+
+    /// Waits until the whole response to sqlx's last request has left the server's socket.
+    ///
+    /// sqlx returns an error before it has the `ReadyForQuery` that follows. If that message is
+    /// still outstanding, a `ping` waits for it. Otherwise nothing is sent.
+    ///
+    /// sqlx's last call must have returned, and it must have nothing queued, such as the rollback
+    /// of a dropped transaction. After application code has used sqlx, run a query through it first.
+    ///
+    /// # Errors
+    /// Fails if the connection is lost, or if sqlx reads another error.
+    pub async fn drain(&mut self, driver: &mut PgConnection) -> sqlx::Result<()> {
+        let is_waiting = lock(&self.state).is_driver_waiting;
+        if is_waiting { driver.ping().await } else { Ok(()) }
     }
 
     /// Sends complete protocol messages directly to the server. The responses then go to `receive`
@@ -230,7 +254,8 @@ impl SharedSocket {
 
     /// Feeds server messages and a transaction status to sqlx, as the fake response to a `ping`.
     ///
-    /// Nothing is sent to the server. sqlx must be idle, and logs the notices among the messages.
+    /// This begins with [`Self::drain`], and sends nothing else to the server. sqlx logs the notices
+    /// among the messages.
     ///
     /// # Errors
     /// If the messages include an `ErrorResponse`, fails with it as a `sqlx::Error`. Only sqlx can
@@ -241,16 +266,15 @@ impl SharedSocket {
         messages: &[u8],
         status: u8,
     ) -> sqlx::Result<()> {
-        driver.flush().await?;
+        self.drain(driver).await?;
         {
             let mut state = lock(&self.state);
             state.replay = [messages, b"Z\0\0\0\x05", &[status]].concat();
             state.ping_left = HEADER;
         }
-        let result = driver.ping().await;
-        // sqlx stops reading at an `ErrorResponse`. `flush` makes it consume the `ReadyForQuery`
-        // too.
-        driver.flush().await.and(result)
+        // After an `ErrorResponse`, the `ReadyForQuery` stays on the local socket. sqlx reads it at
+        // the start of its next call.
+        driver.ping().await
     }
 }
 

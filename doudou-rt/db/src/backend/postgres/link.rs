@@ -447,9 +447,11 @@ impl Link for PostgresLink {
             if !self.pending.is_empty() {
                 self.send(None).await?;
             }
-            self.is_lent = true;
+            // If the connection is still lent, sqlx knows the status. It may also have queued
+            // messages, which a replay would discard.
+            let was_lent = mem::replace(&mut self.is_lent, true);
             #[cfg(feature = "pipeline")]
-            if let Some(shared_socket) = &mut self.shared_socket {
+            if !was_lent && let Some(shared_socket) = &mut self.shared_socket {
                 let told = shared_socket.replay(&mut self.inner, &[], self.status).await;
                 told.map_err(|error| self.fatal(error, None))?;
             }

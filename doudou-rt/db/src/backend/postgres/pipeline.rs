@@ -11,8 +11,6 @@
 
 use std::{io, mem};
 
-use sqlx::Connection as _;
-
 use super::exchange::{Command, Results, Trip, Work};
 use super::fields::malformed;
 use super::link::PostgresLink;
@@ -25,9 +23,7 @@ const PIPELINED: &str = "only a connection with a pipeline gets here";
 
 impl PostgresLink {
     pub(super) async fn pipeline(&mut self, work: Work<'_>) -> sqlx::Result<()> {
-        // sqlx stops reading at an error. Let it consume its remaining responses before the
-        // pipeline takes over the socket.
-        self.inner.flush().await?;
+        self.shared_socket.as_mut().expect(PIPELINED).drain(&mut self.inner).await?;
         let messages = self.write(work);
         self.shared_socket.as_mut().expect(PIPELINED).send(&messages.0).await?;
         Ok(self.receive(|_| false).await?)

@@ -15,8 +15,14 @@ const ALTERATIONS: [(&str, &str, &str, &str); 4] = [
         "stream.write(Startup {",
         r#"params.retain(|it| it.0 != "application_name");"#,
     ),
-    ("ping", "mod.rs", "// The simplest call-and-response", "return Ok(());"),
-    ("flush", "mod.rs", "/* flush */", "return Ok(());"),
+    ("replayed", "mod.rs", "// The simplest call-and-response", "return Ok(());"),
+    // The self-test is in a transaction only after its replays.
+    (
+        "pending responses",
+        "mod.rs",
+        "// The simplest call-and-response",
+        "if self.in_transaction() { self.inner.pending_ready_for_query_count = 0; }",
+    ),
     ("unexpected", "mod.rs", "self.inner.stream.send(Terminate)", "self.write_sync();"),
 ];
 
@@ -54,11 +60,6 @@ fn copy_driver(copy: &Path) {
         assert!(code.contains(old), "sqlx no longer has `{old}`");
         fs::write(file, code.replacen(old, new, 1)).unwrap();
     };
-    replace(
-        "mod.rs",
-        "self.wait_until_ready()\n",
-        "async { /* flush */ self.wait_until_ready().await }\n",
-    );
     for (name, file, line, code) in ALTERATIONS {
         replace(
             file,

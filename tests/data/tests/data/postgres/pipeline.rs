@@ -170,6 +170,30 @@ async fn sqlx_and_the_data_layer_take_turns_on_an_encrypted_socket() {
 }
 
 #[tokio::test]
+async fn an_error_leaves_no_response_to_the_other_user_of_the_socket() {
+    let database = servers()[0].database("drained").await;
+    database.run("CREATE TABLE t (v int UNIQUE); INSERT INTO t VALUES (1)").await.unwrap();
+    let (urls, _poolers) = entrances(&database, "");
+    for url in urls {
+        let db = start(&url, SINGLE).await.unwrap();
+        let work = db.transaction(async |db| -> Result<()> {
+            for number in 0..20 {
+                let mut lent = db.sqlx::<sqlx::PgConnection>().await?;
+                let rows = sqlx::raw_sql("VALUES (1), (2)").fetch_all(lent.connection()).await;
+                assert_eq!(rows.unwrap().len(), 2);
+                drop(lent);
+                for _ in 0..2 {
+                    fails!(db.execute("INSERT INTO t VALUES (1)", ()), Error::Duplicate(_));
+                }
+                assert_eq!(db.query::<i32>("SELECT 0 + ?", (number,)).await?, [number]);
+            }
+            Ok(())
+        });
+        work.await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn a_pool_checks_certificates_as_its_url_says() {
     let file =
         |name| format!("{}/../../doudou-rt/tests/tls/{name}.pem", env!("CARGO_MANIFEST_DIR"));

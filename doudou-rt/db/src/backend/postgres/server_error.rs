@@ -40,6 +40,7 @@ impl DatabaseError for Reworded {
         self.0.code()
     }
 
+    // sqlx hides the next three methods, but the trait requires them, and downcasts use them.
     fn as_error(&self) -> &(dyn Error + Send + Sync + 'static) {
         self.0.as_error()
     }
@@ -50,10 +51,6 @@ impl DatabaseError for Reworded {
 
     fn into_error(self: Box<Self>) -> Box<dyn Error + Send + Sync + 'static> {
         self.0.into_error()
-    }
-
-    fn is_transient_in_connect_phase(&self) -> bool {
-        self.0.is_transient_in_connect_phase()
     }
 
     fn constraint(&self) -> Option<&str> {

@@ -15,8 +15,7 @@ pub use violation::Violations;
 use super::pointer::{self, InBody};
 use super::{Place, Rejection};
 use crate::{Problem, ProblemType};
-use garde::error::Kind;
-use garde::{Path, Report, Validate};
+use garde::{Report, Validate};
 use serde::Serialize;
 use std::fmt;
 
@@ -256,7 +255,8 @@ impl Findings {
     fn report(&mut self, report: &Report, names: &'static Names, at: &dyn Fn(&[&str]) -> Location) {
         for (path, error) in report.iter() {
             self.push(|| {
-                let (segments, rules) = on_the_wire(path, names);
+                let path = components(path);
+                let (segments, rules) = on_the_wire(&path, names);
                 let detail = error.message().to_owned();
                 Violation::new(at(&segments), rule(&detail, rules), detail)
             });
@@ -340,18 +340,25 @@ fn pointer_to(segments: &[&str]) -> String {
     pointer
 }
 
+/// Returns the field names, keys and indexes of a garde path, which serializes as pairs of a kind
+/// and a text. Its `Display` is ambiguous, because a key may contain `.` or `[`.
+///
+/// Any other format gives an empty path, so that the violation points at the whole value.
+fn components(path: &impl Serialize) -> Vec<String> {
+    let pairs: Vec<(String, String)> =
+        serde_json::to_vec(path).and_then(|json| serde_json::from_slice(&json)).unwrap_or_default();
+    // The value of an `Option` has the kind `none`, and adds no segment.
+    pairs.into_iter().filter(|(kind, _)| kind != "none").map(|(_, text)| text).collect()
+}
+
 /// Translates a garde path to wire names and returns the rules of its last field.
 fn on_the_wire<'p>(
-    path: &'p Path,
+    path: &'p [String],
     mut names: &'static Names,
 ) -> (Vec<&'p str>, &'static [&'static str]) {
     let mut segments = Vec::new();
     let mut rules: &[_] = &[];
-    for (kind, component) in path.__iter().rev() {
-        // The value of an `Option` adds no segment.
-        if kind == Kind::None {
-            continue;
-        }
+    for component in path {
         let Some(name) = names.find(component) else {
             segments.push(component.as_str());
             continue;

@@ -136,6 +136,17 @@ fn violation_pointers_use_serialised_field_names() {
 }
 
 #[test]
+fn a_path_keeps_every_key_and_omits_options() {
+    let path = garde::Path::new("a.b[0]").join(garde::error::NoKey::default());
+    assert_eq!(components(&path.join("").join("none").join(7_usize)), ["a.b[0]", "", "none", "7"]);
+}
+
+#[test]
+fn a_path_in_an_unknown_format_is_empty() {
+    assert!(components(&json!({ "path": "a.b" })).is_empty());
+}
+
+#[test]
 fn all_violations_are_reported_together() {
     let mut findings = Findings::new();
     let refused = garde::rules::range::apply(&0, (Some(1), None));

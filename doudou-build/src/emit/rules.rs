@@ -158,6 +158,8 @@ pub(super) fn push_call(
     if !has_literal_pattern(rule) {
         return push(&call(rule, value, ty.without_option()), code);
     }
+    // garde hides this module, but it is the only path to `Regex`: the service may not depend on
+    // `regex`, and a dependency of the runtime would be compiled for services without patterns too.
     let (regex, pattern) = (format!("{RULES}::pattern::regex"), &rule.arguments);
     let init = format!("{regex}::init_pattern! {{ {pattern} }}");
     lines!(code, "{{\nstatic PATTERN: {regex}::StaticPattern = {init};");

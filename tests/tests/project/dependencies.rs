@@ -43,9 +43,24 @@ fn a_service_links_its_drivers_and_no_generator() {
 }
 
 #[test]
-fn dependencies_whose_internals_are_used_have_exact_versions() {
-    let manifest = crate::read("Cargo.toml");
-    for name in ["garde", "sqlx"] {
-        assert!(manifest.contains(&format!("\n{name} = {{ version = \"=")), "{name}");
+fn no_published_crate_pins_a_third_party_crate() {
+    let output = Command::new(option_env!("CARGO").unwrap_or("cargo"))
+        .args(["metadata", "--no-deps", "--offline", "--format-version=1"])
+        .current_dir(root())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let packages = metadata["packages"].as_array().unwrap();
+    for package in packages.iter().filter(|package| package["publish"].is_null()) {
+        let dependencies = package["dependencies"].as_array().unwrap();
+        for dependency in dependencies.iter().filter(|dependency| dependency["path"].is_null()) {
+            assert!(
+                dependency["req"].as_str().unwrap().starts_with('^'),
+                "{} needs a caret requirement for {}, so that users can take its security patches",
+                package["name"],
+                dependency["name"],
+            );
+        }
     }
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::borrow::Cow;
 
 /// Maximum size of a message or a JSON pointer, in bytes.
-const MAX_TEXT: usize = 1024;
+pub(super) const MAX_TEXT: usize = 1024;
 
 /// Maximum size of the member `errors` as JSON, in bytes.
 const MAX_FINDINGS: usize = 16 * 1024;

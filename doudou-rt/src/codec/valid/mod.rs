@@ -4,10 +4,12 @@
 //! fields, which generated tables translate to wire names.
 
 mod checkable;
+mod path;
 mod survey;
 mod violation;
 
 pub use checkable::{Checkable, Unchecked};
+use path::components;
 pub use survey::Survey;
 use violation::Bound;
 pub use violation::Violations;
@@ -338,17 +340,6 @@ fn pointer_to(segments: &[&str]) -> String {
     let mut pointer = String::new();
     segments.iter().for_each(|segment| pointer::push(&mut pointer, segment));
     pointer
-}
-
-/// Returns the field names, keys and indexes of a garde path, which serializes as pairs of a kind
-/// and a text. Its `Display` is ambiguous, because a key may contain `.` or `[`.
-///
-/// Any other format gives an empty path, so that the violation points at the whole value.
-fn components(path: &impl Serialize) -> Vec<String> {
-    let pairs: Vec<(String, String)> =
-        serde_json::to_vec(path).and_then(|json| serde_json::from_slice(&json)).unwrap_or_default();
-    // The value of an `Option` has the kind `none`, and adds no segment.
-    pairs.into_iter().filter(|(kind, _)| kind != "none").map(|(_, text)| text).collect()
 }
 
 /// Translates a garde path to wire names and returns the rules of its last field.

@@ -1,7 +1,6 @@
 //! Bodies that aren't JSON, over real sockets: uploads, downloads and events, with a service
 //! written by hand.
 #![cfg(feature = "client")]
-#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 use std::iter::once;
 use std::sync::Arc;
@@ -256,6 +255,9 @@ fn peak() -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_upload_takes_little_memory_on_either_side() {
     const SIZE: u64 = 64 << 20;
+    if doudou_test_support::ran_in_own_process() {
+        return;
+    }
     let server = Running::start().await;
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("large.bin");

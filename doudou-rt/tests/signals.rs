@@ -1,7 +1,5 @@
-//! Signals and the server. This is a separate test program because signals affect the whole
-//! process.
+//! Signals and the server.
 #![cfg(unix)]
-#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
 use std::io::{Read, Write};
 use std::iter::once;
@@ -77,6 +75,9 @@ fn ask_and_terminate(millis: u64, signals: usize) -> (String, Duration, Result<(
 
 #[test]
 fn the_first_signal_lets_requests_end_and_the_second_does_not() {
+    if doudou_test_support::ran_in_own_process() {
+        return;
+    }
     let (answer, _, end) = ask_and_terminate(1_000, 1);
     assert!(end.is_ok(), "{end:?}");
     assert!(answer.starts_with("HTTP/1.1 200 OK\r\n"), "{answer}");
@@ -114,6 +115,9 @@ impl Service for Held {
 
 #[tokio::test]
 async fn a_direct_write_to_a_closed_connection_raises_no_sigpipe() {
+    if doudou_test_support::ran_in_own_process() {
+        return;
+    }
     let mut sigpipe = signal(SignalKind::pipe()).unwrap();
     let (sender, mut requests) = mpsc::unbounded_channel();
     let host = "127.0.0.1".to_owned();

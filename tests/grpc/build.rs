@@ -3,7 +3,7 @@
 fn main() {
     doudou_build::configure().client(false).proto("proto/sink/v1/sink.proto").compile("svc.rs");
     doudou_build::configure()
-        .root("tests/grpc/streams")
+        .root("tests/streams")
         .module("crate::streams::svc")
         .name("feed")
         .client(false)
@@ -11,7 +11,7 @@ fn main() {
         .compile("svc.rs");
     doudou_ddl::compile("domain");
     doudou_build::configure()
-        .root("tests/grpc/mirror")
+        .root("tests/mirror")
         .module("crate::mirror::svc")
         .name("mirror")
         .client(false)

@@ -8,6 +8,7 @@ KUBERNETES=1.34
 MDBOOK=0.5.2
 MYSQL=8.4
 TRAEFIK=3.7
+UV=0.9
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/doudou
 tools=$target/tools
@@ -19,6 +20,7 @@ mdbook=$cache/mdbook-$MDBOOK
 mysql=$cache/mysql-$MYSQL
 pgbouncer=$cache/pgbouncer
 traefik=$cache/traefik-$TRAEFIK
+uv=$cache/uv-$UV
 export DOUDOU_MYSQLD=${DOUDOU_MYSQLD:-$mysql/bin/mysqld}
 
 install_servers() {
@@ -106,6 +108,17 @@ conda_install() {
     micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$@"
 }
 
+# pip_install PYTHON OPTION...: uv is several times faster than pip, but doesn't read a mirror from
+# pip's configuration.
+pip_install() {
+    if [[ ! -x $uv/bin/uv ]]; then
+        python3 -m venv "$uv"
+        "$uv/bin/pip" install --quiet --disable-pip-version-check "uv==$UV.*"
+    fi
+    "$uv/bin/uv" pip install --native-tls --cache-dir "$uv/cache" --python "$@" ||
+        "$uv/bin/pip" --python "$1" install --disable-pip-version-check "${@:2}"
+}
+
 # install_tools FOLDER: installs the Python and npm packages that a folder of tests/tools
 # pins. Reinstalls them when a pin file changes.
 install_tools() {
@@ -118,8 +131,8 @@ install_tools() {
     fi
     rm -rf "$home"
     mkdir -p "$home"
-    python3 -m venv "$home/venv"
-    "$home/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile --no-deps --requirement "$source/requirements.txt"
+    python3 -m venv --without-pip "$home/venv"
+    pip_install "$home/venv/bin/python" --quiet --no-compile --no-deps --requirement "$source/requirements.txt"
     if [[ -f $source/package.json ]]; then
         # Node.js itself is among Python's packages.
         cp "$source"/{package.json,package-lock.json,.npmrc} "$home"

@@ -1,22 +1,17 @@
 # shellcheck shell=bash
 # The parts of the suite. The function `part_NAME` runs the part NAME.
 
-PARTS=(fmt core clippy test migrations orm orm-sqlx released clients grpc schemathesis tokens command projects import
-    typescript deploy doc documents site simulator deny workflows)
-# In a run of the whole suite, these use the processor time that the others leave idle.
-IDLE=(simulator deny)
-# And these, which mostly compile projects, begin together with `test`, which often waits.
-BESIDE=(command projects import typescript deploy doc documents site)
+# A run of the whole suite begins with these, which compile the workspace.
+FIRST=(fmt core clippy)
+# These compile projects in one target folder, so they run one after another, beside the rest.
+COMPILING=(command packages typescript deploy defaults)
+# The rest is a queue. The longest parts come first, so that no core is idle at the end.
+# `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
+QUEUED=(doc orm releases distributed simulator migrations processes contract runtime orm-sqlx growth import apps
+    schemathesis clients tokens grpc documents site repository deny workflows)
+PARTS=("${FIRST[@]}" "${COMPILING[@]}" "${QUEUED[@]}")
 
-# Clippy is a whole compiler, so one build serves the lints and the tests.
-CLIPPY=(--config 'build.rustc-workspace-wrapper="clippy-driver"' --locked)
-# All parts after `core` select the same features, so that they share one build.
-FULL=(--workspace --features doudou-tests/full "${CLIPPY[@]}")
-# These packages have no tests beyond those of `core`.
-WORKSPACE=("${FULL[@]}" --exclude=doudou-{build,context,core-tests,db,jobs,macros,schema,text})
 SIMULATOR=(--profile simulation --package doudou-cluster --locked --lib)
-# Tests then take the workspace's programs as they are. Built alone, they would have other features.
-export DOUDOU_WORKSPACE_BUILT=1
 
 # Prints the programs that a part needs from system packages.
 programs_of() {
@@ -24,18 +19,21 @@ programs_of() {
     local servers="$build $basic faketime mariadb-install-db pg_createcluster pgbouncer"
     case $1 in
     fmt | workflows) ;;
-    core | deny | simulator) echo cc ;;
-    clippy | doc | released) echo "$build" ;;
+    core | defaults | deny | simulator) echo cc ;;
+    clippy | contract | doc) echo "$build" ;;
     documents) echo python3 ;;
     site) echo chromium python3 ;;
-    clients | grpc | import | projects | schemathesis) echo "$build curl python3" ;;
+    growth) echo "$build valgrind" ;;
+    clients | import | packages | repository | schemathesis) echo "$build $basic" ;;
+    grpc) echo "$build $basic nginx" ;;
+    runtime) echo "$build $basic etcd" ;;
     migrations) echo "$servers pt-online-schema-change" ;;
-    orm) echo "$servers chromium" ;;
-    orm-sqlx) echo "$servers" ;;
+    orm | orm-sqlx | releases) echo "$servers" ;;
     command) echo "$servers nginx" ;;
-    tokens | typescript) echo "$servers chromium nginx" ;;
-    test) echo "$servers chromium etcd nginx valgrind wrk" ;;
+    apps | distributed | tokens | typescript) echo "$servers chromium nginx" ;;
+    processes) echo "$servers chromium etcd nginx wrk" ;;
     deploy) ((EUID != 0)) || echo "$build $basic buildah busybox etcd mariadb-install-db" ;;
+    soak-benches) echo "$build c++ mariadb_config pkg-config" ;;
     soak-clusters) echo "$servers galera pgpool rsync" ;;
     soak-failover) echo "$servers etcd galera patroni rsync" ;;
     soak-*) echo "$servers chromium etcd nats-server nginx pt-online-schema-change wrk" ;;
@@ -54,42 +52,12 @@ download_all() {
     ((EUID != 0)) || install_kubernetes
 }
 
-run_tests() {
-    # Some tests start the programs of other packages. `--test` selects the tests' features for them.
-    cargo build "${WORKSPACE[@]}" --quiet --bins --example caller --test routes
-    cargo test "${WORKSPACE[@]}" --no-fail-fast "$@"
-}
-
-# While a test compiles a project, every cargo command waits for the target folder's lock. So cargo
-# is asked only once, in advance, how to start the test programs that use databases.
-record_programs() {
-    [[ ! -e $scratch/recorded ]] || return 0
-    DOUDOU_RECORDS=$scratch run_tests --config "target.'cfg(all())'.runner = ['tests/suite/record']" --test={calls,data,ddl,jobs}
-    touch "$scratch/recorded"
-}
-
-# run_programs 'PROGRAM...' [ARGUMENT...]: runs programs of `record_programs`.
-run_programs() {
-    local program status=0
-    install_servers
-    record_programs
-    for program in $1; do
-        bash "$scratch/$program.sh" "${@:2}" || status=$?
-    done
-    return "$status"
-}
-
-# run_tests_except 'PROGRAM...' [OPTION...]: cargo can't exclude a test program, but a runner can.
-run_tests_except() {
-    local runner="case \${0##*/} in ${1// /-*|}-*) ;; *) exec \"\$0\" \"\$@\" ;; esac"
-    run_tests --config "target.'cfg(all())'.runner = ['sh', '-c', '$runner']" "${@:2}"
-}
-
 # lint ARGUMENT...: runs cargo, and fails if the compiler warns. `-D warnings` would also keep the
 # tests from being built.
 lint() {
-    cargo "$@" --color "$colour" 2>&1 | tee "$scratch/lints"
-    if grep -qE 'generated [0-9]+ warning' "$scratch/lints"; then
+    local log=$scratch/lints-$BASHPID
+    cargo "$@" --color "$colour" 2>&1 | tee "$log"
+    if grep -qE 'generated [0-9]+ warning' "$log"; then
         echo "error: warnings are not allowed" >&2
         return 1
     fi
@@ -108,55 +76,83 @@ part_core() { cargo test "${CLIPPY[@]}" --no-fail-fast; }
 part_clippy() {
     lint test "${CLIPPY[@]}" --no-run
     lint build "${WORKSPACE[@]}" --all-targets --keep-going
-    # Some code exists only without the optional features.
+}
+
+# Some code exists only without the optional features.
+part_defaults() {
     lint check --package doudou-rt "${CLIPPY[@]}"
+    RUSTDOCFLAGS="-D warnings" cargo doc --package doudou-rt --no-deps "${CLIPPY[@]}"
 }
 
 # A new test program runs here, unless another part names it.
-part_test() {
+part_runtime() {
+    run_tests_except 'command conduit contract distributed grpc guide guides limits migrations orm processes projects'
+}
+
+part_contract() { run_tests 'contract limits'; }
+
+# on_servers 'PROGRAM...' [ARGUMENT...]: runs programs that start database servers.
+on_servers() {
     install_servers
+    run_tests "$@"
+}
+
+part_processes() {
     # Check that the installed browser can open a page.
     tests/tools/browser/open "data:text/html,<title>ready</title>" | grep -F '"title": "ready"'
-    run_tests_except 'calls cargo command data ddl jobs released cli doudou_ddl parse'
+    on_servers processes
 }
 
-part_migrations() { run_programs ddl; }
+part_apps() { on_servers 'guides conduit guide'; }
 
-part_orm() { DOUDOU_PRODUCTION=1 run_programs 'data jobs calls'; }
+# The modules of the program `migrations` that use the ORM.
+RELEASES=(conversions:: releases::)
 
-# on_sqlx [OPTION...]: runs the ORM and jobs without the pipeline. The skipped tests don't connect to
+part_migrations() { on_servers migrations "${RELEASES[@]/#/--skip=}"; }
+
+part_releases() { DOUDOU_PRODUCTION=1 on_servers migrations "${RELEASES[@]}"; }
+
+part_orm() { DOUDOU_PRODUCTION=1 on_servers orm; }
+
+part_distributed() { DOUDOU_PRODUCTION=1 on_servers distributed; }
+
+# on_sqlx PROGRAM [ARGUMENT...]: runs tests without the pipeline. Those that it skips don't connect to
 # PostgreSQL.
 on_sqlx() {
-    DB_PIPELINE=false run_programs 'data jobs' --skip={mysql::,sqlite::,on_mariadb,on_mysql,on_sqlite,sqlite_m} "$@"
+    DB_PIPELINE=false DOUDOU_OMIT_MYSQL=1 on_servers "$@" --skip={mysql::,sqlite::,on_mariadb,on_mysql,on_sqlite,sqlite_m}
 }
 
-# The tests of migrations are slow, and `--soak sqlx` has them.
-part_orm-sqlx() { on_sqlx --skip={conversions::,releases::}; }
+part_orm-sqlx() { on_sqlx orm --skip tenants::service::; }
 
 part_command() {
+    local status=0
     install_command_tools
-    PATH=$traefik/bin:$PATH run_tests --test command
+    # These compile both shared builds. Other tests would keep polling their services meanwhile.
+    run_tests command database:: || status=$?
+    PATH=$traefik/bin:$PATH run_tests command --skip database:: && return "$status"
 }
 
-part_projects() {
+part_packages() {
     cargo fetch --locked
-    run_tests --test cargo
+    run_tests projects packages::
 }
 
-part_released() {
-    cargo test "${WORKSPACE[@]}" --test released
+part_growth() { run_tests projects growth::; }
+
+part_repository() {
+    cargo fetch --locked
+    run_tests projects --skip={growth::,packages::}
 }
 
 part_clients() {
     install_tools clients
-    # `--test` selects the dependency features of the part `clippy`, whose program is then reused.
-    cargo build "${WORKSPACE[@]}" --bin kitchen-sink --test routes
+    build_binaries
     "$tools/clients/venv/bin/python" tests/tools/clients/check.py "$target/debug/kitchen-sink"
 }
 
 part_grpc() {
     install_grpc_tools
-    cargo build "${WORKSPACE[@]}" --bin rpc-sink --test grpc
+    run_tests grpc
     PATH=$grpcurl/bin:$tools/mcp/venv/bin:$PATH \
         "$tools/grpc/venv/bin/python" -B tests/tools/grpc/check.py "$target/debug/rpc-sink"
 }
@@ -165,11 +161,10 @@ part_schemathesis() {
     local program programs=()
     shopt -s nullglob
     install_tools schemathesis
-    # `--tests` selects the dependency features of the part `clippy`, whose programs are then reused.
-    cargo build "${WORKSPACE[@]}" --bins --tests
+    build_binaries
     programs+=("$target/debug/example-svc")
     # The programs of one file are services of golden cases; those in folders are for other tests.
-    for program in tests/src/bin/*.rs; do
+    for program in tests/http/src/bin/*.rs; do
         program=$(basename "$program" .rs)
         programs+=("$target/debug/$program")
     done
@@ -179,21 +174,20 @@ part_schemathesis() {
 part_tokens() {
     install_tools provider
     install_tools mcp
-    cargo test "${WORKSPACE[@]}" --test tokens -- --ignored --skip kubernetes::
+    on_servers guides --ignored --skip kubernetes::
 }
 
 part_import() {
     install_tools import
-    cargo build "${WORKSPACE[@]}" --test command --test routes --message-format json-render-diagnostics |
-        "$tools/import/venv/bin/python" -B tests/tools/import/check.py
+    build_binaries
+    "$tools/import/venv/bin/python" -B tests/tools/import/check.py <"$scratch/artifacts"
 }
 
 part_typescript() {
     install_tools validate
     # One test builds a package of its own, without the network.
     cargo fetch --locked
-    cargo build "${WORKSPACE[@]}" --bin example-svc --example caller --test browser
-    cargo test "${WORKSPACE[@]}" --no-fail-fast --test browser --test command --test language -- --ignored senders:: typescript:: web:: gateway:: desk::
+    run_tests 'command contract processes' --ignored senders:: typescript:: web:: gateway:: desk::
 }
 
 part_deploy() {
@@ -206,8 +200,7 @@ part_deploy() {
         reason="Kubernetes or Compose can't be installed"
     else
         cargo fetch --locked
-        # `--test` selects the dependency features of the part `clippy`, whose program is then reused.
-        cargo build "${WORKSPACE[@]}" --bin doudou --test command
+        build_binaries
         PATH=$kubernetes/bin:$PATH:/usr/sbin TMPDIR=$scratch \
             "${private[@]}" python3 -B tests/tools/deploy/check.py "$target"
         return
@@ -216,17 +209,15 @@ part_deploy() {
 }
 
 part_doc() {
-    RUSTDOC=$PWD/tests/tools/rustdoc DOUDOU_DOCS=$target/doc-all \
-        cargo test "${FULL[@]}" --doc --no-fail-fast
-    RUSTDOCFLAGS="-D warnings" cargo doc --package doudou-rt --no-deps "${CLIPPY[@]}"
+    RUSTDOC=$PWD/tests/tools/rustdoc cargo test "${WORKSPACE[@]}" --doc --no-fail-fast
 }
 
 part_documents() {
     local documents
     shopt -s nullglob
-    documents=(tests/cases/*/openapi{,-3.1}.json)
+    documents=(tests/http/cases/*/openapi{,-3.1}.json)
     if ((${#documents[@]} == 0)); then
-        echo "error: no document matches tests/cases/*/openapi{,-3.1}.json: nothing was checked" >&2
+        echo "error: no document matches tests/http/cases/*/openapi{,-3.1}.json: nothing was checked" >&2
         return 1
     fi
     install_tools validate
@@ -238,8 +229,6 @@ part_site() {
     if command -v mdbook >/dev/null || conda_install "$mdbook" "mdbook=$MDBOOK"; then
         mdbook build --dest-dir "$target/book"
         python3 -B tests/tools/site/check.py "$target/book"
-        install_tools validate
-        "$tools/validate/venv/bin/node" tests/tools/site/search.mjs "$target/book"
         python3 -B tests/tools/site/searchbox.py "$target/book"
     else
         skip site 'it needs mdbook or micromamba'

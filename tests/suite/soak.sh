@@ -2,73 +2,89 @@
 # The long tests, and the full form of those that the suite samples. Split a part before it takes
 # half an hour on two cores.
 
-SOAK_PARTS=(server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
+SOAK_PARTS=(benches server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
-    citus clusters failover replicas pooler{,-sqlx} mysql postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    citus clusters failover replicas direct pooler{,-sqlx} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 
 # soak PART
 soak() {
-    local database batch
+    local database batch folder
     IFS=- read -r _ database batch <<<"$1"
     install_servers
     case $1 in
+    benches)
+        for folder in benches fuzz; do
+            cargo fmt --manifest-path "tests/$folder/Cargo.toml" --all --check
+            lint check --manifest-path "tests/$folder/Cargo.toml" --target-dir "$target" --all-targets "${WORKSPACE[@]}"
+        done
+        ;;
     server)
         DOUDOU_SOAK=$SOAK part_schemathesis
-        DOUDOU_SOAK=$SOAK run_tests --test faults -- --nocapture soak::
+        DOUDOU_SOAK=$SOAK run_tests processes --nocapture soak::
         ;;
     simulator) DOUDOU_SOAK=$SOAK simulate ;;
     features)
         for database in mysql postgres sqlite; do
             lint check --package doudou-db --no-default-features --features "$database" "${CLIPPY[@]}"
         done
-        env -u DOUDOU_WORKSPACE_BUILT cargo test "${WORKSPACE[@]}" --test example
+        (unset DOUDOU_WORKSPACE_BUILT && run_tests processes example::)
+        # That has replaced the workspace's programs.
+        rm "$scratch/artifacts"
         ;;
-    layouts) run_tests --test cargo -- --ignored ;;
-    sqlx) on_sqlx ;;
+    layouts) run_tests projects --ignored ;;
+    sqlx) with_orm on_sqlx ;;
     systems) tests/tools/systems ;;
     manual | packaging)
         install_grpc_tools
-        run_tests --test command -- --ignored "$1::"
+        run_tests command --ignored "$1::"
         ;;
-    protocols) DOUDOU_SOAK=10 run_tests --test compat --test grpc -- no_document encoding:: mirror::values ;;
+    protocols) DOUDOU_SOAK=10 run_tests 'contract grpc' no_document encoding:: mirror::values ;;
     gateway)
         install_command_tools
-        DOUDOU_ROUNDS=10 PATH=$traefik/bin:$PATH run_tests --test command -- nginx_and_traefik
+        DOUDOU_ROUNDS=10 PATH=$traefik/bin:$PATH run_tests command nginx_and_traefik
         ;;
     tokens)
         install_kubernetes
         install_tools validate
         install_tools provider
-        PATH=$kubernetes/bin:$PATH DOUDOU_SOAK=1 run_tests --test tokens -- --include-ignored logins:: kubernetes::
+        PATH=$kubernetes/bin:$PATH DOUDOU_SOAK=1 run_tests guides --include-ignored logins:: kubernetes::
         ;;
-    edits | killed | properties | repeated) DOUDOU_SOAK=500 run_tests --test ddl -- "$1::" ;;
-    conversions-*) DOUDOU_SOAK=1 run_tests --test data -- "conversions::on_$database" ;;
-    large-table) DOUDOU_ROWS=5000000 run_tests --test ddl -- --nocapture a_killed_copy ;;
-    differential) DOUDOU_ROUNDS=1 run_tests --test data -- differential:: ;;
-    tenants) DOUDOU_SOAK=200 run_tests --test data --test calls -- tenants:: ;;
-    plans) DOUDOU_ROWS=1000000 DOUDOU_WITH_MYSQL=1 run_tests --test data -- per_parent searches_use ;;
+    edits | killed | properties | repeated) DOUDOU_SOAK=500 run_tests migrations "$1::" --skip releases:: ;;
+    conversions-*) DOUDOU_SOAK=1 run_tests migrations "conversions::on_$database" ;;
+    large-table) DOUDOU_ROWS=5000000 run_tests migrations --nocapture a_killed_copy ;;
+    differential) DOUDOU_ROUNDS=1 run_tests orm differential:: ;;
+    tenants) DOUDOU_SOAK=200 run_tests orm tenants:: ;;
+    plans) DOUDOU_ROWS=1000000 run_tests orm per_parent searches_use ;;
     topics)
-        DOUDOU_ROUNDS=10 run_tests --test calls -- proof::topics
-        PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/features/Cargo.toml --locked --test relay
+        DOUDOU_ROUNDS=10 run_tests distributed proof::topics
+        PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/topics/Cargo.toml --locked --test relay
         ;;
-    clusters) run_tests --test calls -- --include-ignored clusters:: ;;
-    failover) run_tests --test calls -- --ignored --nocapture --test-threads=1 failover_on_ ;;
-    replicas) DOUDOU_PAIRS=10000 run_tests --test calls -- --nocapture --test-threads=1 replicas:: ;;
-    citus) run_tests --test calls -- --ignored --test-threads=1 citus ;;
-    cancels) DOUDOU_SOAK=1 DOUDOU_WITH_MYSQL=1 run_tests --test data -- kept:: ;;
-    drivers) run_tests --test data -- --ignored altered_sqlx:: ;;
+    clusters) run_tests distributed --include-ignored clusters:: ;;
+    failover) run_tests distributed --ignored --nocapture --test-threads=1 failover_on_ ;;
+    replicas) DOUDOU_PAIRS=10000 run_tests distributed --nocapture --test-threads=1 replicas:: ;;
+    citus) run_tests distributed --ignored --test-threads=1 citus ;;
+    cancels) DOUDOU_SOAK=1 run_tests orm kept:: ;;
+    drivers) run_tests orm --ignored altered_sqlx:: ;;
     pooler-sqlx)
-        DB_PIPELINE=false run_tests --test calls
-        DOUDOU_PRODUCTION=1 on_sqlx
+        DB_PIPELINE=false run_tests distributed
+        DOUDOU_PRODUCTION=1 with_orm on_sqlx
         ;;
-    pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 run_tests --test data --test jobs ;;
-    mysql) DOUDOU_WITH_MYSQL=1 run_tests --test data --test jobs ;;
-    postgres-14) on_postgres 14 ;;
+    direct) with_orm run_tests ;;
+    pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 with_orm run_tests ;;
+    # The skipped tests use MERGE, which came with version 15.
+    postgres-14) on_postgres 14 --skip tenants::service:: ;;
     postgres-18) on_postgres 18 --include-ignored --skip altered_sqlx:: ;;
-    years-*) DOUDOU_SEED=$((batch * 250 - 249)) DOUDOU_SOAK=250 run_tests --test data -- "releases::years::on_$database" ;;
+    years-*) DOUDOU_SEED=$((batch * 250 - 249)) DOUDOU_SOAK=250 run_tests migrations "releases::years::on_$database" ;;
     esac
+}
+
+# with_orm RUNNER: runs the tests of the parts `orm` and `releases` with that function.
+with_orm() {
+    local status=0
+    "$1" orm || status=$?
+    "$1" migrations "${RELEASES[@]}" && return "$status"
 }
 
 # on_postgres VERSION [OPTION...]: runs PostgreSQL's tests on another version. The server runs as its
@@ -76,5 +92,5 @@ soak() {
 on_postgres() {
     local home=/var/tmp/doudou-$UID-postgres-$1
     [[ -O $home && -x $home/bin/postgres ]] || conda_install "$home" "postgresql=$1"
-    DOUDOU_POSTGRES=$home/bin run_tests --test data --test jobs --test ddl -- postgres tenants:: "${@:2}"
+    DOUDOU_POSTGRES=$home/bin run_tests 'orm migrations' postgres tenants:: "${@:2}"
 }

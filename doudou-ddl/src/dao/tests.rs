@@ -1,4 +1,4 @@
-//! Error reports of the generator. The package `tests/data` compiles and runs its output.
+//! Error reports of the generator. The package `tests/orm` compiles and runs its output.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-// The example needs generated code, so the package `tests/data` runs it.
+// The example needs generated code, so the package `tests/orm` runs it.
 #![cfg_attr(not(doctest), doc = include_str!("front.md"))]
 // The shared code has what any of the databases needs.
 #![cfg_attr(

@@ -206,7 +206,7 @@ mod tests {
     #[test]
     fn runtime_yaml_matches_the_build_script_output() {
         let as_yaml = |json: &str| yaml::from_json(json.as_bytes()).unwrap();
-        let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/cases");
+        let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/http/cases");
         let mut count = 0;
         for case in fs::read_dir(cases).unwrap() {
             let case = case.unwrap().path();

@@ -6,7 +6,7 @@ use doudou_rt::client::Client;
 use doudou_rt::http::Method;
 use doudou_rt::{Download, Error, Upload};
 
-use crate::node::{Act, Node, closed_port, round_robin};
+use crate::client::node::{Act, Node, closed_port, round_robin};
 
 /// Large enough to be streamed from a file.
 const SIZE: usize = 3_000_000;

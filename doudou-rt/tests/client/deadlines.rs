@@ -13,7 +13,7 @@ use doudou_rt::{
 use serde::{Deserialize, Serialize};
 use tokio::task::AbortHandle;
 
-use crate::node::{Node, round_robin, until};
+use crate::client::node::{Node, round_robin, until};
 
 /// The deadline of a call as seen by the service.
 #[derive(Debug, Serialize, Deserialize, PartialEq)]

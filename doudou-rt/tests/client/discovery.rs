@@ -9,7 +9,7 @@ use doudou_rt::client::{AddressError, Balance, Client, ClientError, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::{Endpoint, StaticList};
 
-use crate::node::{AMPLE_RETRIES, Act, Manual, Node, get, post, round_robin, until};
+use crate::client::node::{AMPLE_RETRIES, Act, Manual, Node, get, post, round_robin, until};
 
 #[tokio::test]
 async fn a_call_waits_until_the_provider_knows_something() {

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::node::{Act, Node, both_clients, get, round_robin};
+use crate::client::node::{Act, Node, both_clients, get, round_robin};
 
 #[tokio::test]
 async fn writes_follow_only_307_and_308() {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use doudou_rt::client::{Hedge, Retries};
 
-use crate::node::{AMPLE_RETRIES, Act, Node, get, post, round_robin, until};
+use crate::client::node::{AMPLE_RETRIES, Act, Node, get, post, round_robin, until};
 
 const HEDGE: Hedge = Hedge::After(Duration::from_millis(20));
 

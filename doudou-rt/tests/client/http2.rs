@@ -9,8 +9,8 @@ use h2::Reason;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
-use crate::deadlines::{Running, Tells};
-use crate::node::{get, post, round_robin};
+use crate::client::deadlines::{Running, Tells};
+use crate::client::node::{get, post, round_robin};
 
 /// Starts a node that resets the first `refused` streams, or closes the connection if `ends` is
 /// set.
@@ -56,7 +56,7 @@ async fn calls_share_a_connection_to_a_server() {
     let client = round_robin([server.endpoint()]).http2(true).build().unwrap();
     let calls = (0..20).map(|_| {
         let client = client.clone();
-        tokio::spawn(async move { crate::deadlines::tell(&client).await.unwrap() })
+        tokio::spawn(async move { crate::client::deadlines::tell(&client).await.unwrap() })
     });
     for call in calls.collect::<Vec<_>>() {
         assert_eq!(call.await.unwrap().version, "HTTP/2.0");

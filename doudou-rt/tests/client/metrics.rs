@@ -7,8 +7,8 @@ use doudou_rt::client::{Balance, Client, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::{Dns, Endpoint};
 
-use crate::deadlines::{Running, Tells};
-use crate::node::{Act, Manual, Node, PATIENCE, closed_port, get, post, until};
+use crate::client::deadlines::{Running, Tells};
+use crate::client::node::{Act, Manual, Node, PATIENCE, closed_port, get, post, until};
 
 async fn shown(server: &Running) -> Vec<String> {
     let url = format!("{}/go-doudou/prometheus", server.url());

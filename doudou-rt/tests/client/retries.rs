@@ -6,7 +6,7 @@ use doudou_rt::client::{ClientError, Retries};
 use doudou_rt::http::Method;
 use doudou_rt::{Error, Problem, ProblemType};
 
-use crate::node::{Act, Answered, ClosingNode, Node, closed_port, get, post, round_robin};
+use crate::client::node::{Act, Answered, ClosingNode, Node, closed_port, get, post, round_robin};
 
 #[tokio::test]
 async fn no_call_fails_because_of_a_dead_node() {

@@ -8,7 +8,7 @@ use doudou_rt::http::{HeaderMap, Method};
 use doudou_rt::registry::{Dns, Endpoint, StaticList};
 use doudou_rt::{Error, KeyPlace};
 
-use crate::node::{Act, Node, closed_port, round_robin};
+use crate::client::node::{Act, Node, closed_port, round_robin};
 
 const SECRET: &str = "s3cret";
 
@@ -72,6 +72,9 @@ async fn debug_output_hides_the_content_of_a_response() {
 
 #[tokio::test]
 async fn failed_calls_leak_nothing_into_errors_or_the_log() {
+    if doudou_test_support::ran_in_own_process() {
+        return;
+    }
     let log = tempfile::NamedTempFile::new().unwrap();
     // Global, because a scoped subscriber races with other threads for tracing's callsite cache.
     tracing_subscriber::fmt()

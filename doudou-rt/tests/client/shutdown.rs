@@ -11,8 +11,8 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::registry::EndpointState;
 use doudou_rt::{Body, Description, Error, Response, Route, Service};
 
-use crate::deadlines::Running;
-use crate::node::{Manual, until};
+use crate::client::deadlines::Running;
+use crate::client::node::{Manual, until};
 
 /// Counts the executions of each order.
 #[derive(Clone, Default)]

@@ -5,7 +5,7 @@ use doudou_rt::client::{Client, reqwest};
 use doudou_rt::http::Method;
 use doudou_rt::registry::Endpoint;
 
-use crate::node::{Act, Node, both_clients, closed_port, get, post, round_robin};
+use crate::client::node::{Act, Node, both_clients, closed_port, get, post, round_robin};
 
 fn client(node: &Node) -> Client {
     Client::new(&format!("http://{}", node.address)).unwrap()

@@ -7,7 +7,7 @@ use doudou_rt::client::{Client, ClientError, Request, reqwest};
 use doudou_rt::http::Method;
 use tokio::time::{Instant, pause, resume};
 
-use crate::node::{Act, Node, PATIENCE, both_clients, get, round_robin, until};
+use crate::client::node::{Act, Node, PATIENCE, both_clients, get, round_robin, until};
 
 const HOUR: Duration = Duration::from_secs(3600);
 

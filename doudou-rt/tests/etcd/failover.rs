@@ -4,8 +4,8 @@ use doudou_rt::registry::{Discover, Endpoint, Etcd};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-use crate::process::{Process, Proxy};
-use crate::{PATIENCE, etcd, register, until};
+use crate::etcd::process::{Process, Proxy};
+use crate::etcd::{PATIENCE, etcd, register, until};
 
 #[tokio::test]
 async fn requests_avoid_a_member_that_is_down() {

@@ -6,8 +6,8 @@ use doudou_rt::Config;
 use doudou_rt::registry::{Discover, Endpoints, Etcd, EtcdFormat};
 use serde_json::{Value, json};
 
-use crate::process::Process;
-use crate::{etcd, register, until};
+use crate::etcd::process::Process;
+use crate::etcd::{etcd, register, until};
 
 #[tokio::test]
 async fn records_of_go_doudou_are_read_and_written() {

@@ -73,8 +73,8 @@ impl Process {
             (format!("{scheme}://{}", self.address), format!("http://{}", self.peers));
         let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
         let tls = [
-            ("--cert-file", "tls/first.cert.pem"),
-            ("--key-file", "tls/first.key.pem"),
+            ("--cert-file", "../../tests/fixtures/tls/first.cert.pem"),
+            ("--key-file", "../../tests/fixtures/tls/first.key.pem"),
             ("--trusted-ca-file", "etcd/client.cert.pem"),
         ];
         let cluster: Vec<_> =

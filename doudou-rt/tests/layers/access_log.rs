@@ -9,8 +9,8 @@ use http_body_util::Empty;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tracing::Level;
 
+use crate::layers::service::{Running, Shown, config};
 use crate::log::Log;
-use crate::service::{Running, Shown, config};
 
 const ACCESS: &str = "doudou_rt::access";
 

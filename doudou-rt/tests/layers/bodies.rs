@@ -4,8 +4,8 @@ use doudou_rt::Config;
 use serde_json::Value;
 use tracing::Level;
 
+use crate::layers::service::{Running, config};
 use crate::log::Log;
-use crate::service::{Running, config};
 
 const BODIES: &str = "doudou_rt::bodies";
 

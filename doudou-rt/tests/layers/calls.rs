@@ -7,7 +7,7 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Context, Description, Error, Response, Route, Server, Service};
 use serde_json::Value;
 
-use crate::service::{Running, config};
+use crate::layers::service::{Running, config};
 
 /// A service that calls another and returns its response.
 #[derive(Clone)]

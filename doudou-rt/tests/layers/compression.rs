@@ -7,7 +7,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 
-use crate::service::{Client, Running, Shown, config};
+use crate::layers::service::{Client, Running, Shown, config};
 
 const LIMIT: u64 = 1 << 20;
 

@@ -3,7 +3,7 @@
 use doudou_rt::{Server, layer};
 use http_body_util::BodyExt;
 
-use crate::service::{Running, Shown, config};
+use crate::layers::service::{Running, Shown, config};
 
 #[tokio::test]
 async fn one_request_too_many_is_refused_until_another_has_ended() {

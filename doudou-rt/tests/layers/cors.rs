@@ -3,7 +3,7 @@
 use doudou_rt::http::header::ETAG;
 use doudou_rt::{Config, Server, layer};
 
-use crate::service::{Running, Shown, config};
+use crate::layers::service::{Running, Shown, config};
 
 #[tokio::test]
 async fn the_pages_of_an_origin_may_call_and_others_may_not() {

@@ -5,8 +5,8 @@ use doudou_rt::{Config, Server};
 use serde_json::Value;
 use tracing::Level;
 
+use crate::layers::service::{Running, Shown, config};
 use crate::log::Log;
-use crate::service::{Running, Shown, config};
 
 /// Returns settings that enable every optional layer.
 fn all() -> Config {

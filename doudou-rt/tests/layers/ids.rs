@@ -6,8 +6,8 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Route, Server, Service, layer};
 use tracing::Level;
 
+use crate::layers::service::{Running, config};
 use crate::log::Log;
-use crate::service::{Running, config};
 
 const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 

@@ -3,7 +3,7 @@
 use doudou_rt::Config;
 use serde_json::json;
 
-use crate::service::{Running, config};
+use crate::layers::service::{Running, config};
 
 fn behind(proxies: &[&str]) -> Config {
     let trusted_proxies = proxies.iter().map(|proxy| proxy.parse().unwrap()).collect();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use doudou_rt::layer::{self, Rate};
 use doudou_rt::{Config, Server};
 
-use crate::service::{Running, Shown, config};
+use crate::layers::service::{Running, Shown, config};
 
 /// Allows a burst of two requests, then one per hour, so the quota never refills during a test.
 fn two() -> Rate {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Route, ServeError, Server, Service, layer};
 
-use crate::service::{Running, Shown, config};
+use crate::layers::service::{Running, Shown, config};
 
 #[tokio::test]
 async fn a_handler_that_takes_longer_is_dropped_and_answered_with_504() {

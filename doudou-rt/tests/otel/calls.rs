@@ -9,9 +9,9 @@ use opentelemetry::trace::{Span, Tracer};
 use opentelemetry_sdk::trace::SdkTracer;
 use serde_json::Value;
 
-use crate::recorder::{Recorder, attribute};
-use crate::service::{Running, Shown, config};
-use crate::{PARENT, TRACE};
+use crate::layers::service::{Running, Shown, config};
+use crate::otel::recorder::{Recorder, attribute};
+use crate::otel::{PARENT, TRACE};
 
 /// Calls another service, and makes a span of its own.
 #[derive(Clone)]

@@ -6,8 +6,8 @@ use axum::routing::get;
 use doudou_rt::{Description, Error, Peer, Response, Service, codec, layer, testing};
 use http::{Method, Request};
 
-use crate::recorder::{Recorder, attribute};
-use crate::{PARENT, TRACE};
+use crate::otel::recorder::{Recorder, attribute};
+use crate::otel::{PARENT, TRACE};
 
 /// Responds with the `traceparent` of the request.
 #[derive(Clone)]

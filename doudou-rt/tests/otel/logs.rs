@@ -3,9 +3,9 @@
 use doudou_rt::{Config, Server, layer};
 use tracing::Level;
 
+use crate::layers::service::{Running, Shown, config};
 use crate::log::Log;
-use crate::recorder::Recorder;
-use crate::service::{Running, Shown, config};
+use crate::otel::recorder::Recorder;
 
 #[tokio::test]
 async fn the_logs_of_a_request_name_its_trace() {

@@ -8,10 +8,10 @@ use opentelemetry_sdk::trace::{Sampler, SpanData};
 use serde_json::Value;
 use tracing::Level;
 
+use crate::layers::service::{Running, Shown, config};
 use crate::log::Log;
-use crate::recorder::{Recorder, attribute};
-use crate::service::{Running, Shown, config};
-use crate::{PARENT, TRACE};
+use crate::otel::recorder::{Recorder, attribute};
+use crate::otel::{PARENT, TRACE};
 
 async fn start(recorder: &Recorder) -> Running {
     serve(recorder, config()).await

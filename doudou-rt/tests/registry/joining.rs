@@ -6,7 +6,7 @@ use doudou_rt::registry::{Discover, Endpoints, EventKind, MemberState, Registry}
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-use crate::node::{Node, PATIENCE, config};
+use crate::registry::node::{Node, PATIENCE, config};
 
 #[tokio::test]
 async fn nodes_find_each_other_through_one_of_them() {
@@ -97,7 +97,7 @@ async fn a_client_waits_until_the_first_seed_has_been_tried() {
     let registry = Registry::new();
     let mut endpoints = registry.watch("Ping");
     assert_eq!(*endpoints.borrow(), Endpoints::Unknown);
-    let server = doudou_rt::Server::new(crate::node::Ping).registry(registry);
+    let server = doudou_rt::Server::new(crate::registry::node::Ping).registry(registry);
     let bound = server.config(config("b", &[seed])).bind().await.unwrap();
     let serving = tokio::spawn(bound.serve(std::future::pending()));
     let is_known = |endpoints: &Endpoints| *endpoints != Endpoints::Unknown;
@@ -134,7 +134,7 @@ async fn a_node_on_all_interfaces_hears_both_families() {
 #[tokio::test]
 async fn a_server_with_a_runtime_for_each_core_is_one_node() {
     let a = Node::start(config("a", &[])).await;
-    let server = doudou_rt::Server::new(crate::node::Ping).per_core();
+    let server = doudou_rt::Server::new(crate::registry::node::Ping).per_core();
     let b = Node::run(server, config("b", &[a.gossip().await])).await;
     a.sees_alive(&["a", "b"]).await;
     b.sees_alive(&["a", "b"]).await;
@@ -164,7 +164,7 @@ async fn readiness_waits_for_the_first_join_and_not_for_ever() {
         ..config(name, &[seed])
     };
     let ready = |address| async move {
-        let answer = crate::node::get(address, "/go-doudou/health/ready").await.unwrap();
+        let answer = crate::registry::node::get(address, "/go-doudou/health/ready").await.unwrap();
         answer.starts_with("HTTP/1.1 200")
     };
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -5,7 +5,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-use crate::node::{Node, PATIENCE, config};
+use crate::registry::node::{Node, PATIENCE, config};
 
 /// Typical packets of Go's memberlist: ping, compound, push/pull, labelled, encrypted, checksummed.
 const MEMBERLIST: &[&[u8]] = &[

@@ -2,7 +2,7 @@ use doudou_rt::registry::Record;
 use doudou_rt::{Config, Server};
 use serde_json::{Value, json};
 
-use crate::node::{Node, Ping, config};
+use crate::registry::node::{Node, Ping, config};
 
 async fn record_of(node: &Node, name: &str) -> Record {
     let has_record = |it: &doudou_rt::registry::Members| {
@@ -101,7 +101,8 @@ async fn nodes_that_agree_show_the_same_view_to_prometheus() {
     loop {
         let mut views = Vec::new();
         for node in [&a, &b] {
-            let text = crate::node::get(node.address, "/go-doudou/prometheus").await.unwrap();
+            let text =
+                crate::registry::node::get(node.address, "/go-doudou/prometheus").await.unwrap();
             let value = |name: &str| {
                 let line = text.lines().find_map(|line| line.strip_prefix(name));
                 line.unwrap_or_else(|| panic!("{name}: {text}")).trim().parse::<f64>().unwrap()
@@ -116,7 +117,7 @@ async fn nodes_that_agree_show_the_same_view_to_prometheus() {
         if first.to_bits() == second.to_bits() && probes > 0.0 {
             return;
         }
-        assert!(patience.elapsed() < crate::node::PATIENCE, "{views:?}");
+        assert!(patience.elapsed() < crate::registry::node::PATIENCE, "{views:?}");
         tokio::time::sleep(std::time::Duration::from_millis(50)).await;
     }
 }

@@ -5,7 +5,7 @@ use doudou_rt::{Config, Server};
 use tokio::net::UdpSocket;
 use tokio::time::sleep;
 
-use crate::node::{Node, Ping, config};
+use crate::registry::node::{Node, Ping, config};
 
 /// Test keys from `openssl rand -base64 32`.
 const KEYS: [&str; 2] = [

@@ -11,8 +11,8 @@ use http_body_util::{BodyExt, Empty, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::service::{Echo, Running, config, is_problem};
-use crate::wire::Wire;
+use crate::server::service::{Echo, Running, config, is_problem};
+use crate::server::wire::Wire;
 
 #[tokio::test]
 async fn http1_answers_many_requests_on_one_connection() {
@@ -164,7 +164,10 @@ async fn head_has_the_headers_and_no_body() {
     tokio::io::AsyncReadExt::read_to_end(&mut wire.stream, &mut head).await.unwrap();
     let head = String::from_utf8(head).unwrap();
     assert!(head.starts_with("HTTP/1.1 200 "), "{head}");
-    assert!(head.contains(&format!("content-length: {}", crate::service::OPENAPI.len())), "{head}");
+    assert!(
+        head.contains(&format!("content-length: {}", crate::server::service::OPENAPI.len())),
+        "{head}"
+    );
     assert!(head.ends_with("\r\n\r\n"), "{head}");
 }
 

@@ -7,8 +7,8 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use tracing::Level;
 
 use crate::log::Log;
-use crate::service::{Running, config, is_problem};
-use crate::wire::{Answer, Wire};
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::{Answer, Wire};
 
 const ROUTES: &[Route] = &[
     Route::new("read", "POST", "/read"),

@@ -18,8 +18,8 @@ use tokio::time::timeout;
 use tower_layer::layer_fn;
 use tower_service::Service;
 
-use crate::service::{Echo, Running, config, is_problem};
-use crate::wire::{PATIENCE, Wire};
+use crate::server::service::{Echo, Running, config, is_problem};
+use crate::server::wire::{PATIENCE, Wire};
 
 /// Answers every request with its URI, its peer and its body.
 fn mirror() -> Router {

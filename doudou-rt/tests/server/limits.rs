@@ -5,12 +5,12 @@ use std::time::Duration;
 use doudou_rt::{Config, Server};
 use tokio::time::{sleep, timeout};
 
-use crate::http2::{
+use crate::server::http2::{
     CONTINUATION, DATA, END_HEADERS, END_STREAM, Frames, HEADERS, PING, RST_STREAM, WINDOW_UPDATE,
     head, header,
 };
-use crate::service::{Echo, Running, config, is_problem};
-use crate::wire::{LONG, PATIENCE, Wire};
+use crate::server::service::{Echo, Running, config, is_problem};
+use crate::server::wire::{LONG, PATIENCE, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
 /// The digits of status 431 in an HPACK literal with an indexed name.

@@ -2,8 +2,8 @@
 
 use doudou_rt::{Config, ServeError, Server};
 
-use crate::service::{Echo, Running, config};
-use crate::wire::Wire;
+use crate::server::service::{Echo, Running, config};
+use crate::server::wire::Wire;
 
 #[tokio::test]
 async fn the_address_overrides_host_and_port_and_no_other_setting() {

@@ -12,10 +12,10 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Config, Description, KeyPlace, Response, Route, Scheme, Server, Service};
 use serde_json::{Value, json};
 
-use crate::exposition::Exposition;
-use crate::listed::{Posts, Probes, Users};
-use crate::service::{Echo, OPENAPI, Running, config, is_problem};
-use crate::wire::{Answer, Wire};
+use crate::server::exposition::Exposition;
+use crate::server::listed::{Posts, Probes, Users};
+use crate::server::service::{Echo, OPENAPI, Running, config, is_problem};
+use crate::server::wire::{Answer, Wire};
 
 /// Paths under `/go-doudou/` that require the password.
 const CLOSED: [&str; 15] = [
@@ -440,7 +440,7 @@ async fn health_endpoints_are_public_and_hide_error_details() {
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(crate::wire::PATIENCE, recovered).await.unwrap();
+    tokio::time::timeout(crate::server::wire::PATIENCE, recovered).await.unwrap();
     server.abort();
 }
 
@@ -556,7 +556,7 @@ async fn the_metrics_tell_what_runs_and_what_it_uses() {
             }
         }
     };
-    tokio::time::timeout(crate::wire::PATIENCE, closed).await.unwrap();
+    tokio::time::timeout(crate::server::wire::PATIENCE, closed).await.unwrap();
 }
 
 #[tokio::test]

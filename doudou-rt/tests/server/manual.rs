@@ -5,8 +5,8 @@ use std::fs;
 use doudou_rt::Config;
 use doudou_rt::config::VARIABLES;
 
-use crate::service::Running;
-use crate::wire::Wire;
+use crate::server::service::Running;
+use crate::server::wire::Wire;
 
 const DOCS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 

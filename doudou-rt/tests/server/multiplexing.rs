@@ -9,12 +9,12 @@ use doudou_rt::{Body, Config, Description, Response, Server, Service};
 use tokio::time::{sleep, timeout};
 use tracing::Level;
 
-use crate::http2::{
+use crate::log::Log;
+use crate::server::http2::{
     DATA, END_HEADERS, Frames, GOAWAY, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, head,
 };
-use crate::log::Log;
-use crate::service::{Echo, Running, config};
-use crate::wire::{PATIENCE, Wire};
+use crate::server::service::{Echo, Running, config};
+use crate::server::wire::{PATIENCE, Wire};
 
 const TARGET: &str = "doudou_rt::server::connection";
 const FOREVER: &str = "/slow/600000";

@@ -3,8 +3,8 @@
 use doudou_rt::{Config, Server};
 use serde_json::Value;
 
-use crate::service::{Echo, Running, config};
-use crate::wire::{Answer, Wire};
+use crate::server::service::{Echo, Running, config};
+use crate::server::wire::{Answer, Wire};
 
 const APP: &str = "https://app.example.org";
 

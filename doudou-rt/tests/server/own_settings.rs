@@ -10,8 +10,8 @@ use doudou_rt::config::Secret;
 use doudou_rt::{BoxError, Config, Settings};
 use serde_json::{Value, json};
 
-use crate::service::Running;
-use crate::wire::Wire;
+use crate::server::service::Running;
+use crate::server::wire::Wire;
 
 #[derive(Debug, Settings)]
 struct Shop {

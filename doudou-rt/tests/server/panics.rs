@@ -4,8 +4,8 @@ use doudou_rt::codec::{Envelope, Rejection, RouteError};
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Response, Service};
 
-use crate::service::{Running, config, is_problem};
-use crate::wire::Wire;
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::Wire;
 
 /// Answers 404. The path selects the function that panics.
 #[derive(Clone)]

@@ -5,8 +5,8 @@ use std::iter::once;
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Description, Peer, Response, Route, Service};
 
-use crate::service::{Running, config};
-use crate::wire::Wire;
+use crate::server::service::{Running, config};
+use crate::server::wire::Wire;
 
 /// Answers with the address in the request's extensions.
 #[derive(Clone)]

@@ -11,8 +11,8 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service};
 use tokio::time::{sleep, timeout};
 
-use crate::service::{Echo, Running, config};
-use crate::wire::{PATIENCE, Wire};
+use crate::server::service::{Echo, Running, config};
+use crate::server::wire::{PATIENCE, Wire};
 
 async fn start(config: Config) -> Running {
     Running::run(Server::new(Echo).config(config).per_core()).await

@@ -1,10 +1,10 @@
-//! The recorded requests of one server. `tests/guides` follows a request through a cluster.
+//! The recorded requests of one server. `tests/apps/guides` follows a request through a cluster.
 
 use doudou_rt::{Config, Server};
 use serde_json::{Value, json};
 
-use crate::service::{Echo, Running, config, is_problem};
-use crate::wire::Wire;
+use crate::server::service::{Echo, Running, config, is_problem};
+use crate::server::wire::Wire;
 
 async fn start(config: Config) -> (Running, Wire) {
     let server = Server::new(Echo).config(Config { manage_enable: true, ..config });

@@ -7,9 +7,9 @@ use http_body_util::{BodyExt, Empty};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::TcpStream;
 
-use crate::listed::{Hub, Posts, Users};
-use crate::service::{Running, config, is_problem};
-use crate::wire::Wire;
+use crate::server::listed::{Hub, Posts, Users};
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::Wire;
 
 fn below(root: &str) -> Config {
     Config { route_root_path: root.parse().unwrap(), manage_enable: true, ..config() }

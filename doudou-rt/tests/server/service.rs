@@ -10,7 +10,7 @@ use doudou_rt::{Body, Config, Description, Problem, Response, Route, ServeError,
 use http_body_util::BodyExt;
 use tokio::task::JoinHandle;
 
-use crate::wire::Answer;
+use crate::server::wire::Answer;
 
 #[derive(Clone)]
 pub(crate) struct Echo;

@@ -5,8 +5,8 @@ use std::{env, fs};
 
 use doudou_rt::{Config, Download, Server, config};
 
-use crate::service::{Echo, Running};
-use crate::wire::Wire;
+use crate::server::service::{Echo, Running};
+use crate::server::wire::Wire;
 
 #[tokio::test]
 async fn downloads_are_saved_in_the_output_folder_of_the_server() {

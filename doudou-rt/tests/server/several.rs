@@ -4,9 +4,9 @@ use doudou_rt::http::{Method, Request};
 use doudou_rt::server::Incoming;
 use doudou_rt::{Config, ServeError, Server, Service};
 
-use crate::listed::{Hub, Me, Posts, Twins, Users};
-use crate::service::{Running, config, is_problem};
-use crate::wire::{Answer, Wire};
+use crate::server::listed::{Hub, Me, Posts, Twins, Users};
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::{Answer, Wire};
 
 async fn ask(wire: &mut Wire, method: &str, path: &str) -> Answer {
     wire.request(method, path, "").await;

@@ -6,8 +6,8 @@ use doudou_rt::{Config, ServeError, Server};
 use tokio::sync::Barrier;
 use tokio::time::timeout;
 
-use crate::service::{Echo, Running, config};
-use crate::wire::{PATIENCE, Wire};
+use crate::server::service::{Echo, Running, config};
+use crate::server::wire::{PATIENCE, Wire};
 
 /// Stops the server while eight connections send 1,000 requests. Every request gets a response, and
 /// no response follows one with `Connection: close`.

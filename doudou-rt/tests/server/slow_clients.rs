@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use doudou_rt::Config;
 
-use crate::service::{Running, config, is_problem};
-use crate::wire::{LONG, Wire};
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::{LONG, Wire};
 
 const SHORT: Duration = Duration::from_millis(200);
 
@@ -21,7 +21,7 @@ async fn a_head_that_drips_in_is_cut_off() {
             tokio::time::sleep(SHORT / 10).await;
         }
     };
-    tokio::time::timeout(crate::wire::PATIENCE, drip).await.unwrap();
+    tokio::time::timeout(crate::server::wire::PATIENCE, drip).await.unwrap();
     assert_eq!(Wire::connect(&server.address).await.get("/ping").await.status, 200);
 }
 
@@ -57,7 +57,11 @@ async fn an_idle_http2_connection_is_closed() {
     let uri = format!("http://{}{slow}", server.address);
     let request = http::Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
     assert_eq!(sender.send_request(request).await.unwrap().status(), 200);
-    tokio::time::timeout(crate::wire::PATIENCE, connection).await.unwrap().unwrap().unwrap();
+    tokio::time::timeout(crate::server::wire::PATIENCE, connection)
+        .await
+        .unwrap()
+        .unwrap()
+        .unwrap();
 }
 
 #[tokio::test]
@@ -98,7 +102,8 @@ async fn a_client_that_reads_slowly_gets_its_whole_response() {
     let mut buffer = vec![0; 64 << 10];
     loop {
         let read = tokio::io::AsyncReadExt::read(&mut wire.stream, &mut buffer);
-        let count = tokio::time::timeout(crate::wire::PATIENCE, read).await.unwrap().unwrap();
+        let count =
+            tokio::time::timeout(crate::server::wire::PATIENCE, read).await.unwrap().unwrap();
         if count == 0 {
             break;
         }

@@ -16,10 +16,10 @@ use hyper_util::rt::TokioIo;
 use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
-use crate::http2::SETTINGS;
-use crate::listed::{Posts, Users, find};
-use crate::service::{Running, config, is_problem};
-use crate::wire::{PATIENCE, Wire};
+use crate::server::http2::SETTINGS;
+use crate::server::listed::{Posts, Users, find};
+use crate::server::service::{Running, config, is_problem};
+use crate::server::wire::{PATIENCE, Wire};
 
 thread_local! {
     static LOOKUPS: Cell<usize> = const { Cell::new(0) };

@@ -18,14 +18,20 @@ impl Files {
     pub(crate) fn config(&self) -> Config {
         let file = |name: &str| self.0.path().join(name);
         let (tls_cert, tls_key) = (file("cert.pem"), file("key.pem"));
-        Config { tls_cert, tls_key, ..crate::service::config() }
+        Config { tls_cert, tls_key, ..crate::server::service::config() }
     }
 
     /// Overwrites the files with the test certificate and key called `name`.
     pub(crate) fn copy(&self, name: &str) {
         let (cert, key) = match name {
-            "first" => (include_str!("first.cert.pem"), include_str!("first.key.pem")),
-            "second" => (include_str!("second.cert.pem"), include_str!("second.key.pem")),
+            "first" => (
+                include_str!("../../../tests/fixtures/tls/first.cert.pem"),
+                include_str!("../../../tests/fixtures/tls/first.key.pem"),
+            ),
+            "second" => (
+                include_str!("../../../tests/fixtures/tls/second.cert.pem"),
+                include_str!("../../../tests/fixtures/tls/second.key.pem"),
+            ),
             _ => panic!("there is no certificate of {name}"),
         };
         self.write("cert.pem", cert);

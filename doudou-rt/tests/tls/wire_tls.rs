@@ -12,11 +12,13 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-use crate::wire::PATIENCE;
+use crate::server::wire::PATIENCE;
 
 /// Connects to a server at `localhost`, offering these protocols.
 pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<TlsStream<TcpStream>> {
-    let authority = CertificateDer::from_pem_slice(include_bytes!("authority.pem")).unwrap();
+    let authority =
+        CertificateDer::from_pem_slice(include_bytes!("../../../tests/fixtures/tls/authority.pem"))
+            .unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(authority).unwrap();
     let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -38,8 +40,8 @@ pub(crate) fn certificate(stream: &TlsStream<TcpStream>) -> Vec<u8> {
 /// Whether `certificate` is the test certificate called `name`.
 pub(crate) fn is_of(certificate: &[u8], name: &str) -> bool {
     let pem = match name {
-        "first" => include_str!("first.cert.pem"),
-        _ => include_str!("second.cert.pem"),
+        "first" => include_str!("../../../tests/fixtures/tls/first.cert.pem"),
+        _ => include_str!("../../../tests/fixtures/tls/second.cert.pem"),
     };
     CertificateDer::from_pem_slice(pem.as_bytes()).unwrap().as_ref() == certificate
 }

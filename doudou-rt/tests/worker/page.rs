@@ -9,7 +9,7 @@ use doudou_rt::jobs::{Job, Worker};
 use doudou_rt::{Error, Server, http, testing};
 use serde_json::{Value, json};
 
-use crate::{App, ChoresJobs, ChoresWorker, HOUR, Nothing, config, database};
+use crate::worker::{App, ChoresJobs, ChoresWorker, HOUR, Nothing, config, database};
 
 struct Pages(reqwest::Client, String);
 

@@ -2,18 +2,16 @@
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a benchmark prints, or panics")]
 
 mod load;
-#[path = "../../tests/ddl/postgres_server.rs"]
-mod postgres_server;
-#[path = "../../tests/ddl/server.rs"]
-mod server;
 mod services;
 
 use std::any::Any;
 use std::collections::HashSet;
 use std::time::Duration;
 
-use doudou_calls_tests::dao::{self, entry};
+use doudou_distributed_tests::dao::{self, entry};
 use doudou_rt::db::Db;
+use doudou_test_support::mysql_server;
+use doudou_test_support::postgres_server;
 use futures_util::future::join_all;
 
 use self::load::{Caller, Outcome, SURGE};
@@ -36,13 +34,14 @@ async fn database(part: &str) -> (String, Box<dyn Any>) {
             (database.url.clone(), Box::new(database), slow)
         }
         "mysql" => {
-            let server = server::private_mysql("-overload", &[]).expect(server::NO_MYSQL);
+            let server =
+                mysql_server::private_mysql("-overload", &[]).expect(mysql_server::NO_MYSQL);
             let database = Box::leak(Box::new(server)).database("overload").await;
             let slow = &["CREATE TRIGGER slow BEFORE INSERT ON entry FOR EACH ROW DO sleep(0.2)"];
             (database.url.clone(), Box::new(database), slow)
         }
         _ => {
-            let folder = tempfile::tempdir_in(server::files_folder()).unwrap();
+            let folder = tempfile::tempdir_in(mysql_server::files_folder()).unwrap();
             (format!("sqlite://{}/a.db?mode=rwc", folder.path().display()), Box::new(folder), &[])
         }
     };

@@ -7,8 +7,8 @@ use std::time::Duration;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::routing::{get, post};
-use doudou_calls_tests::busy::api::BusyServer;
-use doudou_calls_tests::busy::{App, HOLD, spin};
+use doudou_distributed_tests::busy::api::BusyServer;
+use doudou_distributed_tests::busy::{App, HOLD, spin};
 use doudou_rt::Server;
 use doudou_rt::db::Db;
 use tokio::time::sleep;
@@ -28,7 +28,7 @@ pub(crate) struct Process {
 impl Process {
     /// Starts a service that relays its calls to the nodes in `next`, and waits until it is ready.
     pub(crate) async fn start(name: &str, url: &str, next: &[Self]) -> Self {
-        let port = crate::server::free_port();
+        let port = doudou_test_support::mysql_server::free_port();
         let next =
             Vec::from_iter(next.iter().map(|node| format!("http://127.0.0.1:{}", node.port)));
         let defaults = [("GDD_LOAD_SHEDDING", "on"), ("TOKIO_WORKER_THREADS", "1")];
@@ -111,7 +111,8 @@ pub(crate) async fn serve(name: &str) {
     if name != "axum" {
         let db = Db::from_env().await.unwrap();
         let next = var("NEXT").ok().filter(|urls| !urls.is_empty());
-        let app = App::new(db.clone(), next.map(|urls| doudou_calls_tests::busy::client(&urls)));
+        let app =
+            App::new(db.clone(), next.map(|urls| doudou_distributed_tests::busy::client(&urls)));
         let server = Server::new(BusyServer::new(app)).ready_check("database", db.ready());
         return server.run().await.unwrap();
     }

@@ -62,7 +62,7 @@ def first_builds(home):
 
 def build_conduits(home):
     """Builds the tutorial's application with the dependencies that its pages add, and its peer."""
-    ours, source = home / "conduit", REPOSITORY / "tests/conduit"
+    ours, source = home / "conduit", REPOSITORY / "tests/apps/conduit"
     run(home, "doudou", "new", "conduit", "--doudou", REPOSITORY.as_uri())
     shutil.rmtree(ours / "src")
     shutil.copytree(source / "src", ours / "src")

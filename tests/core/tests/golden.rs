@@ -1,10 +1,6 @@
-//! Compares the document and the diagnostics of every case in `tests/cases` with its golden files.
+//! Compares the document and the diagnostics of every case in `tests/http/cases` with its golden files.
 //!
 //! `DOUDOU_BLESS=1` updates the golden files. Review the diff before committing.
-#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
-
-#[path = "../../cases/options.rs"]
-mod options;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -13,7 +9,7 @@ use doudou_build::{Error, Reporter};
 use tempfile::tempdir;
 
 fn cases() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("cases")
+    Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("http").join("cases")
 }
 
 fn names() -> Vec<String> {
@@ -42,8 +38,9 @@ fn copy_folder(from: &Path, to: &Path) {
 /// with their reporters.
 fn run(name: &str) -> ([Option<String>; 2], String) {
     let out = tempdir().unwrap();
-    let result =
-        options::builder(&cases(), name).out_dir(out.path()).try_compile(format!("{name}/svc.rs"));
+    let result = doudou_test_support::cases::builder(&cases(), name)
+        .out_dir(out.path())
+        .try_compile(format!("{name}/svc.rs"));
     let mut findings = String::new();
     let diagnostics = match result {
         Ok(output) => output.diagnostics,
@@ -88,7 +85,7 @@ const IN_BOTH_VERSIONS: [&str; 10] = [
 /// The document of a case in OpenAPI 3.1.
 fn newer(name: &str) -> Option<String> {
     let out = tempdir().unwrap();
-    let builder = options::builder(&cases(), name).out_dir(out.path());
+    let builder = doudou_test_support::cases::builder(&cases(), name).out_dir(out.path());
     let builder = builder.openapi_version(doudou_build::OpenApiVersion::V3_1);
     builder.try_compile(format!("{name}/svc.rs")).unwrap();
     std::fs::read_to_string(out.path().join(format!("{name}_svc.openapi.json"))).ok()
@@ -168,7 +165,8 @@ fn the_same_input_gives_the_same_bytes_wherever_it_stands() {
     for name in names().iter().filter(|name| !name.starts_with("bad_")) {
         let outputs = homes.each_ref().map(|home| {
             let out = tempdir().unwrap();
-            let builder = options::builder(&home.path().join("cases"), name).out_dir(out.path());
+            let builder = doudou_test_support::cases::builder(&home.path().join("cases"), name)
+                .out_dir(out.path());
             let output = builder.try_compile(format!("{name}/svc.rs")).unwrap();
             let texts = output.files.iter().map(|(path, _)| std::fs::read(path).unwrap());
             texts.collect::<Vec<_>>()
@@ -181,7 +179,10 @@ fn the_same_input_gives_the_same_bytes_wherever_it_stands() {
 fn a_second_run_rewrites_nothing() {
     let out = tempdir().unwrap();
     let run = || {
-        options::builder(&cases(), "types").out_dir(out.path()).try_compile("types/svc.rs").unwrap()
+        doudou_test_support::cases::builder(&cases(), "types")
+            .out_dir(out.path())
+            .try_compile("types/svc.rs")
+            .unwrap()
     };
     assert!(run().files.iter().all(|(_, changed)| *changed));
     assert!(run().files.iter().all(|(_, changed)| !*changed));
@@ -268,7 +269,7 @@ fn files_that_are_not_there_are_named() {
 #[test]
 fn an_attribute_for_a_type_that_is_not_generated_is_refused() {
     let out = tempdir().unwrap();
-    let builder = options::builder(&cases(), "minimal")
+    let builder = doudou_test_support::cases::builder(&cases(), "minimal")
         .out_dir(out.path())
         .type_attribute("PingerClint", "#[x]");
     let error = builder.try_compile("minimal/svc.rs").unwrap_err().to_string();
@@ -278,7 +279,8 @@ fn an_attribute_for_a_type_that_is_not_generated_is_refused() {
 #[test]
 fn a_mock_needs_no_document_for_callers() {
     let out = tempdir().unwrap();
-    let builder = options::builder(&cases(), "minimal").out_dir(out.path()).mock(true);
+    let builder =
+        doudou_test_support::cases::builder(&cases(), "minimal").out_dir(out.path()).mock(true);
     builder.clone().openapi(false).try_compile("minimal/svc.rs").unwrap();
     assert!(!out.path().join("minimal_svc.openapi.json").exists());
     assert!(out.path().join("minimal_svc.mock.json").exists());
@@ -286,7 +288,7 @@ fn a_mock_needs_no_document_for_callers() {
     let generated = || std::fs::read_to_string(out.path().join("minimal_svc.rs")).unwrap();
     builder.type_attribute("PingerMock", "#[x]").try_compile("minimal/svc.rs").unwrap();
     assert!(generated().contains("#[x]\n#[derive(Debug, Clone)]\npub struct PingerMock {"));
-    options::builder(&cases(), "minimal")
+    doudou_test_support::cases::builder(&cases(), "minimal")
         .out_dir(out.path())
         .try_compile("minimal/svc.rs")
         .unwrap();
@@ -296,7 +298,7 @@ fn a_mock_needs_no_document_for_callers() {
 #[test]
 fn yaml_without_the_document_is_refused() {
     let out = tempdir().unwrap();
-    let builder = options::builder(&cases(), "minimal").out_dir(out.path());
+    let builder = doudou_test_support::cases::builder(&cases(), "minimal").out_dir(out.path());
     let error = builder.clone().yaml(true).openapi(false).try_compile("minimal/svc.rs");
     let error = error.unwrap_err().to_string();
     assert!(error.contains("remove `.openapi(false)` or `.yaml(true)`"), "{error}");

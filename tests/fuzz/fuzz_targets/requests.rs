@@ -1,12 +1,7 @@
-//! Requests to generated servers: see `tests/tests/fuzz/requests.rs`.
+//! Requests to generated servers: see `tests/http/src/fuzzing/requests.rs`.
 #![no_main]
 
-#[path = "../../tests/fuzz/choices.rs"]
-mod choices;
-#[path = "../../tests/fuzz/requests.rs"]
-mod requests;
-#[path = "../../tests/fuzz/values.rs"]
-mod values;
+use doudou_http_tests::fuzzing::requests;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     requests::run(bytes);

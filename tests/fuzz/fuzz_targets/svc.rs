@@ -1,12 +1,7 @@
-//! Sources of services: see `tests/tests/fuzz/svc.rs`.
+//! Sources of services: see `tests/http/src/fuzzing/svc.rs`.
 #![no_main]
 
-#[path = "../../tests/fuzz/choices.rs"]
-mod choices;
-#[path = "../../tests/fuzz/svc.rs"]
-mod svc;
-
-pub(crate) const CASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../cases");
+use doudou_http_tests::fuzzing::svc;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     svc::run(bytes);

@@ -284,7 +284,7 @@ def implement(crate, path, trait):
     for member in map(crate.item, trait["items"]):
         function = member["inner"].get("function")
         if not function or "impl_trait" in json.dumps(function["sig"]["output"]):
-            # The released service in tests/tests/released implements these traits.
+            # The released service in tests/http/tests/contract/released implements these traits.
             return None
         if not function["has_body"]:
             parameters, where, _ = crate.generics(function["generics"])

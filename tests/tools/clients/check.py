@@ -19,7 +19,7 @@ sys.path.append(str(HERE.parent))
 import scenario
 from running import service
 
-DOCUMENT = HERE.parents[1] / "cases/kitchen_sink/openapi-3.1.json"
+DOCUMENT = HERE.parents[1] / "http/cases/kitchen_sink/openapi-3.1.json"
 TOOLS = Path(sys.prefix).parent
 PATH = os.pathsep.join([f"{sys.prefix}/bin", f"{TOOLS}/node_modules/.bin", os.environ["PATH"]])
 ROUNDS = 20

@@ -1,4 +1,4 @@
-"""Seeded random calls of the kitchen sink, with the results that tests/src/shop.rs must give."""
+"""Seeded random calls of the kitchen sink, with the results that tests/http/src/shop.rs must give."""
 
 import base64
 import random

@@ -94,6 +94,11 @@ def create_workspace():
                 os.chdir(command[3:])
             else:
                 shell(command, *shown)
+    # As `with_shared_features` of tests/support does.
+    if not os.environ.get("DOUDOU_EXACT_FEATURES"):
+        shared = f"doudou-project-features = {{ path = '{REPOSITORY}/tests/features/projects', features = ['client-tls'] }}"
+        for service in ["orders", "stock"]:
+            replace(f"{service}/Cargo.toml", "[dependencies]", f"[dependencies]\n{shared}")
     # The versions that are downloaded and compiled already.
     shutil.copy(REPOSITORY / "Cargo.lock", ".")
 

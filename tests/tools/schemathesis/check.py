@@ -43,7 +43,7 @@ def main(programs):
 
 
 def golden(program):
-    return HERE.parents[1] / "cases" / program.name.replace("-", "_") / "openapi-3.1.json"
+    return HERE.parents[1] / "http/cases" / program.name.replace("-", "_") / "openapi-3.1.json"
 
 
 def newer_truth(program):

@@ -86,6 +86,7 @@ fn a_database_becomes_a_service() {
         &["Found 7 tables", "`log`", "zero dates", "`_prisma_migrations`"],
     );
     folder.enter("crm");
+    folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),
         ".gitignore:4:.env.local\n"

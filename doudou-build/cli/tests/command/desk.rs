@@ -1,4 +1,4 @@
-//! The help desk of `tests/desk`, as the manual runs it.
+//! The help desk of `tests/apps/desk`, as the manual runs it.
 
 use crate::kubernetes::PUSH;
 use crate::support::{Folder, assert_has, free_ports, get, repository};
@@ -8,16 +8,15 @@ use crate::support::{Folder, assert_has, free_ports, get, repository};
 fn the_help_desk_passes_its_tests_and_starts_with_one_command() {
     let mut folder = Folder::empty();
     let root = repository().display();
-    folder.run(0, &format!("cd '{root}/tests/desk' && cargo fmt --check"));
+    folder.run(0, &format!("cd '{root}/tests/apps/desk' && cargo fmt --check"));
     folder.run(
         0,
-        &format!("tar -cC '{root}/tests' --exclude target --exclude '*.db*' desk | tar -x"),
+        &format!("tar -cC '{root}/tests/apps' --exclude target --exclude '*.db*' desk | tar -x"),
     );
     folder.enter("desk");
-    folder.write("Cargo.toml", &folder.read("Cargo.toml").replace("../..", &root.to_string()));
-    // With this feature, the random edits of doudou-ddl's tests share the build.
-    let uuid = "uuid = { version = '1', default-features = false, features = ['serde'] }";
-    folder.replace("notify/Cargo.toml", "[dependencies]", &format!("[dependencies]\n{uuid}"));
+    folder.write("Cargo.toml", &folder.read("Cargo.toml").replace("../../..", &root.to_string()));
+    folder.share_build("notify");
+    folder.share_build("tickets");
     folder.write(".cargo/config.toml", "build.rustc-workspace-wrapper = 'clippy-driver'");
     folder.run(0, "doudou generate -p tickets --check && doudou generate -p notify --check");
     let output = folder.run(0, "cargo test --test api");

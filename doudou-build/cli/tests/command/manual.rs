@@ -8,6 +8,9 @@ use crate::support::{
     Folder, Running, assert_has, free_ports, get, is_free, repository, wait_until,
 };
 
+/// The projects that are built with only their own features.
+const EXACT_FEATURES: [&str; 3] = ["conduit", "rpcshop", "toolshop"];
+
 /// A reader with a terminal for `doudou run` and another for all other commands.
 struct Reader {
     folder: Folder,
@@ -61,6 +64,10 @@ impl Reader {
                     };
                     let file = first_line.strip_prefix("# ").unwrap();
                     self.folder.replace(file, &without('+'), &without('-'));
+                    // The shared types of the guide need a feature of garde.
+                    if hunk.contains("+units = ") {
+                        self.folder.share_build(file.trim_end_matches("/Cargo.toml"));
+                    }
                 }
             }
             _ => {}
@@ -86,6 +93,10 @@ impl Reader {
             self.running = None;
             self.folder.expect(0, command, &parts);
             self.folder.enter("");
+            if command.contains("doudou-rt") && !EXACT_FEATURES.contains(&self.name) {
+                let package = command.split(' ').skip_while(|word| *word != "-p").nth(1);
+                self.folder.share_build(package.unwrap_or("."));
+            }
         } else if command == "kill %1" {
             assert_eq!(self.jobs[0].stop(Signal::TERM), Some(0));
         } else if command == "doudou run" {
@@ -169,7 +180,7 @@ fn the_tutorial_works() {
     }
 }
 
-/// The package `tests/conduit` checks the same pages without building a project after each.
+/// The package `tests/apps/conduit` checks the same pages without building a project after each.
 #[test]
 #[ignore = "builds a project with its own dependencies; `tests/run --soak` runs it"]
 fn the_second_part_of_the_tutorial_works() {
@@ -303,11 +314,9 @@ fn the_guide_on_identity_works() {
         [&reader.blocks("guides/several-services.md")[..1], &reader.blocks("guides/identity.md")]
             .concat();
     for block in blocks {
-        // With jobs, `link` also writes an outbox. With MySQL, the ORM is built as for `tests/run deploy`.
-        let block = block.replace(
-            "$ doudou link",
-            "$ cargo add -p orders doudou-rt -F jobs,db-mysql\n$ doudou link",
-        );
+        // With jobs, `link` also writes an outbox.
+        let block = block
+            .replace("$ doudou link", "$ cargo add -p orders doudou-rt -F jobs\n$ doudou link");
         let names =
             [("orders", "sales"), ("Orders", "Sales"), ("stock", "shelf"), ("Stock", "Shelf")];
         reader.follow_block(&names.iter().fold(block, |text, (old, new)| text.replace(old, new)));

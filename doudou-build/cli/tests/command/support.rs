@@ -9,16 +9,14 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
+use doudou_test_support::cargo::with_shared_features;
+pub(crate) use doudou_test_support::repository;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 /// Long enough for a cold build on an overloaded machine.
 const BUILD_DEADLINE: Duration = Duration::from_secs(1800);
 const DEADLINE: Duration = Duration::from_secs(120);
-
-pub(crate) fn repository() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
-}
 
 /// A user's folder. docker and kubectl are always recorders there.
 pub(crate) struct Folder {
@@ -67,6 +65,13 @@ impl Folder {
     pub(crate) fn enter(&mut self, name: &str) {
         self.current.push(name);
         fs::copy(repository().join("Cargo.lock"), self.current.join("Cargo.lock")).unwrap();
+    }
+
+    /// Lets the package in this subfolder share its build with the other projects that need more
+    /// features than a new one has.
+    pub(crate) fn share_build(&self, package: &str) {
+        let manifest = format!("{package}/Cargo.toml");
+        self.write(&manifest, &with_shared_features(&self.read(&manifest)));
     }
 
     pub(crate) fn has(&self, file: &str) -> bool {

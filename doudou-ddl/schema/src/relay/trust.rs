@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn a_self_signed_certificate_is_trusted_only_if_it_is_in_the_file_and_valid() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../doudou-rt/tests/tls");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/tls");
         let own = &certificates(&folder.join("authority.pem")).unwrap()[0];
         let accepts = |file: &str, checks_name, now| {
             let verifier = Verifier::new(Trust::File, &folder.join(file), checks_name).unwrap();

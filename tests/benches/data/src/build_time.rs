@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::cpu;
-use crate::table::{grouped, table};
+use doudou_test_support::cpu;
+use doudou_test_support::table::{grouped, table};
+
 use crate::work::Result;
 
 /// The result is the slope between these numbers of tables.

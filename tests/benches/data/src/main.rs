@@ -1,22 +1,14 @@
 //! Compares the ORM with sqlx, `SeaORM` and Diesel; see `docs/reference/performance.md`.
 
 mod build_time;
-#[allow(dead_code)]
-#[path = "../../rig/src/cpu.rs"]
-mod cpu;
 pub mod domain;
 mod libraries;
 mod measure;
-#[path = "../../../tests/ddl/postgres_server.rs"]
-mod postgres_server;
-#[path = "../../../tests/ddl/server.rs"]
-mod server;
-#[allow(dead_code)]
-#[path = "../../rig/src/table.rs"]
-mod table;
 mod work;
 
 use doudou_db::{Db, Options, SyncMode};
+use doudou_test_support::mysql_server;
+use doudou_test_support::postgres_server;
 use work::{ROWS, Result};
 
 doudou_db::include_tables!(mod dao, "domain");
@@ -44,7 +36,7 @@ async fn run(parts: &[&str]) -> Result<()> {
         let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
         let url = format!("sqlite://{}/bench.db?mode=rwc", folder.path().display());
         compare("SQLite", &url, parts).await?;
-        let server = &server::servers()[0];
+        let server = mysql_server::mariadb();
         let schema = server.database("bench").await;
         compare(&server.name, &schema.url, parts).await?;
         let server = &postgres_server::servers()[0];

@@ -5,12 +5,12 @@ use std::process::Command;
 use std::time::Instant;
 
 use doudou_db::Db;
+use doudou_test_support::table::{grouped, median, table};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
 use crate::dao::person;
 use crate::domain::Person;
 use crate::libraries;
-use crate::table::{grouped, median, table};
 use crate::work::{Named, ROWS, Result, SCENARIOS};
 
 /// Counts on all threads, since sqlx's SQLite driver and Diesel work on their own.

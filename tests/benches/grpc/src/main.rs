@@ -5,9 +5,6 @@
 mod peer;
 #[path = "../../rig/src/svc.rs"]
 mod svc;
-#[expect(dead_code, reason = "other benchmarks use the rest")]
-#[path = "../../rig/src/table.rs"]
-mod table;
 #[path = "../../rig/src/users.rs"]
 mod users;
 
@@ -22,6 +19,7 @@ use std::time::Duration;
 use std::{env, fs, io};
 
 use doudou_rt::{BoxError, Config, Server};
+use doudou_test_support::table;
 use proto::users_service_client::UsersServiceClient;
 use proto::users_service_server::UsersServiceServer;
 use tokio::runtime::Builder;

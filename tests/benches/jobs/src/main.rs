@@ -2,13 +2,8 @@
 
 mod engines;
 mod measure;
-#[path = "../../../tests/ddl/postgres_server.rs"]
-mod postgres_server;
-#[path = "../../../tests/ddl/server.rs"]
-mod server;
-#[allow(dead_code)]
-#[path = "../../rig/src/table.rs"]
-mod table;
+
+use doudou_test_support::postgres_server;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use doudou_test_support::postgres_server::{Database, TestServer};
+use doudou_test_support::table::{grouped, median, table};
 use sqlx::Row as _;
 use tokio::time::{sleep, timeout};
 
 use crate::Result;
 use crate::engines::{ALL, Empty, Engine, KIND, Name, Working};
-use crate::postgres_server::{Database, TestServer};
-use crate::table::{grouped, median, table};
 
 const ROUNDS: usize = 5;
 

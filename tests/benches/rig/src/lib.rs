@@ -13,11 +13,9 @@
 pub mod by_hand;
 pub mod callgrind;
 pub mod calls;
-pub mod cpu;
 pub mod endpoints;
 pub mod fillers;
 pub mod generated;
-pub mod growth;
 pub mod load;
 pub mod package;
 pub mod peers;
@@ -25,9 +23,10 @@ pub mod process;
 pub mod routes;
 pub mod svc;
 pub mod synthetic;
-pub mod table;
 pub mod tables;
 pub mod users;
+
+pub use doudou_test_support::{cpu, growth, table};
 
 doudou_rt::include_service!(
     /// The server, the client and the document of [`Users`](crate::svc::Users).

@@ -1,28 +1,20 @@
 //! Compares a whole service with axum and a database driver; see `tests/benches/README.md`.
 
-#[allow(dead_code)]
-#[path = "../../rig/src/cpu.rs"]
-mod cpu;
 mod delay;
 pub mod domain;
 mod ours;
 mod peers;
-#[path = "../../../tests/ddl/postgres_server.rs"]
-mod postgres_server;
 mod process;
 mod rows;
-#[path = "../../../tests/ddl/server.rs"]
-mod server;
 pub mod svc;
-#[allow(dead_code)]
-#[path = "../../rig/src/table.rs"]
-mod table;
 pub mod tenants;
 
 use std::env::var;
 
+use doudou_test_support::mysql_server;
+use doudou_test_support::postgres_server;
+use doudou_test_support::table::{grouped, median, table};
 use process::{Process, Sample};
-use table::{grouped, median, table};
 
 doudou_rt::include_service!(pub mod api, "svc");
 doudou_rt::include_tables!(pub mod dao, "domain");
@@ -80,7 +72,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
     let options = ["--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT"];
     for way in databases.iter().filter(|name| name.starts_with("mysql")) {
         let options = [&options[..], &["--sync-binlog=1"]].concat();
-        let server = server::private_mysql(way, &options).ok_or(server::NO_MYSQL)?;
+        let server = mysql_server::private_mysql(way, &options).ok_or(mysql_server::NO_MYSQL)?;
         let schema = Box::leak(Box::new(server)).database("bench").await;
         let mut name = schema.server.name.clone();
         // MySQL offers TLS by itself, which only some of the drivers would use.
@@ -93,7 +85,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
         compare(&name, &url, &["doudou", "sqlx", "mysql_async"], loads).await?;
     }
     if databases.contains(&"mariadb") {
-        let server = Box::leak(Box::new(server::private("", &options, &[])));
+        let server = Box::leak(Box::new(mysql_server::private("", &options, &[])));
         let schema = server.database("bench").await;
         compare(&schema.server.name, &schema.url, &["doudou", "sqlx"], loads).await?;
     }

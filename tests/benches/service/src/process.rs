@@ -5,7 +5,9 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::{Result, cpu, server};
+use doudou_test_support::{cpu, mysql_server};
+
+use crate::Result;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/load.lua");
 
@@ -25,7 +27,7 @@ pub struct Sample {
 
 impl Process {
     pub fn start(name: &str, url: &str) -> Result<Self> {
-        let port = server::free_port();
+        let port = mysql_server::free_port();
         let child = Command::new(std::env::current_exe()?)
             .args(["--serve", name])
             .envs([

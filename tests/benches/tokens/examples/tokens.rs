@@ -3,15 +3,13 @@
 
 #![allow(clippy::print_stdout, reason = "the table is the output")]
 
-#[path = "../../../guides/tests/tokens/process.rs"]
-mod process;
-
 use std::ffi::OsStr;
 use std::process::Command;
 
 use doudou_bench_rig::load::{SCENARIOS, Scenario};
 use doudou_bench_rig::process::Program;
 use doudou_bench_rig::{Error, callgrind};
+use doudou_test_support::provider;
 
 fn output(program: impl AsRef<OsStr>, arguments: &[&str]) -> Result<String, Error> {
     let output = Command::new(program).args(arguments).output()?;
@@ -22,9 +20,9 @@ fn output(program: impl AsRef<OsStr>, arguments: &[&str]) -> Result<String, Erro
 }
 
 fn main() -> Result<(), Error> {
-    let target = process::target();
+    let target = doudou_test_support::target();
     let server = target.join("release/bench-tokens");
-    let audience = format!("JWT_AUDIENCE={}", process::AUDIENCE);
+    let audience = format!("JWT_AUDIENCE={}", provider::AUDIENCE);
     // One token is repeated, and each of the others is sent once.
     let count = (1 + callgrind::REQUESTS).to_string();
     let measure = |name: &str, variable: String, tokens: Vec<&str>| -> Result<(), Error> {
@@ -57,7 +55,7 @@ fn main() -> Result<(), Error> {
         let tokens = output(&server, &[&count, &audience, &variable])?;
         measure(name, variable, tokens.lines().collect())?;
     }
-    let provider = process::Provider::start("");
+    let provider = provider::Provider::start("");
     // curl repeats the request for each number, and doesn't send the fragment.
     let endpoint = format!("{}/token#[1-{count}]", provider.url);
     let form =

@@ -34,6 +34,7 @@ fn workspace(prefix: &str) -> Folder {
             "[dependencies]\nfutures-util = { version = '0.3', default-features = false }";
         folder.replace(&format!("{name}/Cargo.toml"), "[dependencies]", streams);
         folder.replace(&format!("{name}/Cargo.toml"), "db-sqlite", "db-sqlite\", \"mcp");
+        folder.share_build(name);
     }
     folder
 }

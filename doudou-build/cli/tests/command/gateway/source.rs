@@ -109,7 +109,7 @@ fn the_document_and_the_client_have_each_public_type_once() {
 #[test]
 fn merging_changes_no_operation() {
     let folder = workspace("");
-    let source = repository().join("tests/cases/kitchen_sink");
+    let source = repository().join("tests/http/cases/kitchen_sink");
     for name in ["people", "wares"] {
         folder.run(0, &format!("cp -R {source:?}/. {name}/src"));
         folder.replace(&format!("{name}/src/svc.rs"), "pub trait", "#[expose] pub trait");

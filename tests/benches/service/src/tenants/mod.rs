@@ -8,9 +8,10 @@ use std::process::{Command, Stdio};
 use doudou_rt::client::reqwest;
 use doudou_rt::db::{Db, Options, SyncMode};
 use doudou_rt::{Config, Server};
+use doudou_test_support::postgres_server;
+use doudou_test_support::table::{grouped, table};
 
-use crate::table::{grouped, table};
-use crate::{Result, dao, postgres_server};
+use crate::{Result, dao};
 
 doudou_rt::include_service!(pub mod api, "tenants/svc");
 

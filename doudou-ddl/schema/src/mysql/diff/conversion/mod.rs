@@ -4,7 +4,7 @@
 //! write the server's conversion as SQL, so that a query can count its effects without making it. A
 //! pair of types that none of them knows is refused for every value.
 //!
-//! A trial on a copy would need space, locks and rights. `tests/data/tests/data/conversions`
+//! A trial on a copy would need space, locks and rights. `tests/migrations/tests/conversions`
 //! compares the SQL with the servers for every pair of types.
 //!
 //! Writers aren't kept out between the count and the change. So a narrower type needs

@@ -1,0 +1,16 @@
+//! Client tests over real sockets: discovery, retries, hedging and deadlines.
+
+mod bodies;
+mod deadlines;
+mod discovery;
+mod gateways;
+mod hedges;
+mod http2;
+mod imported;
+mod metrics;
+mod node;
+mod retries;
+mod secrets;
+mod shutdown;
+mod single;
+mod timeouts;

@@ -1,0 +1,19 @@
+//! The public API of the runtime, over real sockets.
+#![allow(clippy::unwrap_used, reason = "a test that fails panics")]
+
+mod bodies;
+#[cfg(feature = "client")]
+mod client;
+#[cfg(feature = "etcd")]
+mod etcd;
+mod layers;
+mod log;
+#[cfg(all(feature = "client", feature = "otel"))]
+mod otel;
+mod registry;
+mod server;
+mod signals;
+#[cfg(feature = "tls")]
+mod tls;
+#[cfg(all(feature = "client", feature = "db-sqlite", feature = "jobs"))]
+mod worker;

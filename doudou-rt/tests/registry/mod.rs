@@ -1,0 +1,7 @@
+//! Cluster nodes over real sockets, each on its own loopback address.
+
+mod joining;
+mod junk;
+mod node;
+mod records;
+mod refusals;

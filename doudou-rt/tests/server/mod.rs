@@ -1,0 +1,27 @@
+//! The server over real sockets, with a service written by hand.
+
+mod answers;
+mod direct;
+mod exposition;
+mod fallback;
+mod http2;
+mod limits;
+mod listed;
+mod listen;
+mod management;
+mod manual;
+mod multiplexing;
+mod overrides;
+mod own_settings;
+mod panics;
+mod peer;
+mod per_core;
+mod recording;
+mod root_path;
+pub(crate) mod service;
+mod settings;
+mod several;
+mod shutdown;
+mod slow_clients;
+pub(crate) mod wire;
+mod work;

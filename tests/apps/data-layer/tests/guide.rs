@@ -1,0 +1,44 @@
+//! The guide shows this package, and the package runs on each database.
+
+use std::process::Command;
+
+use doudou_test_support::mysql_server;
+use doudou_test_support::postgres_server;
+
+#[test]
+fn the_code_of_the_guide_is_this_package() {
+    let blocks =
+        include_str!("../../../../docs/guides/data-layer.md").split("```rust,ignore\n").skip(1);
+    let shown: Vec<&str> = blocks.filter_map(|block| block.split("```").next()).collect();
+    let files = [
+        include_str!("../build.rs"),
+        include_str!("../src/domain.rs"),
+        include_str!("../src/main.rs"),
+    ];
+    assert_eq!(shown.join("\n"), files.join("\n"));
+}
+
+#[tokio::test]
+async fn it_runs_on_each_database() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = "\u{feff}GDD_ENV=dev\r\nDATABASE_URL=\"sqlite://app.db?mode=rwc\"\r\n";
+    std::fs::write(folder.path().join(".env"), file).unwrap();
+    std::fs::write(folder.path().join(".env.other"), "DB_SYNC=never").unwrap();
+    let schema = mysql_server::mariadb().database("guide").await;
+    let database = postgres_server::servers()[0].database("guide").await;
+    for (variable, error) in [
+        (Some(("GDD_ENV", "prod")), "run `doudou ddl sync`"),
+        (Some(("GDD_ENV", "other")), "DB_SYNC is `never`"),
+        (Some(("DB_SCHEMA", "other")), "two databases"),
+        (None, ""),
+        (Some(("DATABASE_URL", &*schema.url)), ""),
+        (Some(("DATABASE_URL", &*database.url)), ""),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-data-guide"));
+        let output = command.current_dir(&folder).env_clear().envs(variable).output().unwrap();
+        let log = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() == error.is_empty() && log.contains(error), "{log}");
+    }
+    assert_eq!(schema.column("SELECT points FROM user ORDER BY id").await, ["7", "3", "0"]);
+    assert_eq!(database.column("SELECT points FROM \"user\" ORDER BY id").await, ["7", "3", "0"]);
+}

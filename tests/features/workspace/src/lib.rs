@@ -1,0 +1,1 @@
+//! An empty crate; its manifest unifies the features of dependencies.

@@ -1,0 +1,55 @@
+//! The build script's part of the `language` tests: generates their services into
+//! `OUT_DIR/language`. Only that test program includes them.
+
+mod matrix;
+mod table;
+
+use std::path::Path;
+use std::{fs, io};
+
+/// Generates every service and `mod.rs`, which declares a module for each.
+pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
+    let read = |file: &str| {
+        println!("cargo::rerun-if-changed={file}");
+        fs::read_to_string(package.join(file))
+    };
+    let fixture = |name: &str| read(&format!("tests/contract/language/services/{name}.rs"));
+    let (matrix, calls) = matrix::generate();
+    let mut services = examples(&read("../../docs/reference/service-language.md")?);
+    services.push(("matrix".to_owned(), fixture("types")? + &matrix));
+    for name in
+        ["bodies", "contract", "forms", "names", "queries", "results", "senders", "wire_types"]
+    {
+        services.push((name.to_owned(), fixture(name)?));
+    }
+    let mut modules = String::new();
+    for (name, source) in services {
+        let (svc, api) = (out.join(&name).join("svc.rs"), out.join(format!("{name}_svc.rs")));
+        fs::create_dir_all(out.join(&name))?;
+        fs::write(&svc, source)?;
+        let builder = doudou_build::configure().root(out).out_dir(out).mock(true);
+        let builder = builder.module(format!("crate::language::generated::{name}::svc"));
+        // An error fails the one test program, not the whole package.
+        let api = match builder.try_compile(format!("{name}/svc.rs")) {
+            Ok(_) => format!("include!({api:?});"),
+            Err(error) => format!("compile_error!({:?});", error.to_string()),
+        };
+        modules += &format!(
+            "pub mod {name} {{ #[path = {svc:?}] pub mod svc; pub mod api {{ {api} }} }}\n"
+        );
+    }
+    fs::write(out.join("calls.rs"), calls)?;
+    fs::write(out.join("mod.rs"), modules)
+}
+
+/// Returns each Rust block of a page, named after its service trait in lower case.
+fn examples(page: &str) -> Vec<(String, String)> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    let examples = blocks.filter_map(|block| block.strip_prefix("rust")).map(|block| {
+        let lines = block.lines().map(|line| line.strip_prefix("# ").unwrap_or(line));
+        let source = lines.filter(|line| *line != "#").collect::<Vec<_>>().join("\n");
+        let name = source.split("pub trait ").nth(1).and_then(|rest| rest.split(' ').next());
+        (name.unwrap_or("example_without_a_service").to_lowercase(), source)
+    });
+    examples.collect()
+}

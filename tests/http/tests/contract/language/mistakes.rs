@@ -1,0 +1,91 @@
+//! Likely mistakes get one message, which names the feature to use.
+
+use doudou_build::Severity::{Error, Warning};
+use doudou_build::{Severity, configure};
+
+/// Compiles only if an import that an attribute needs counts as used.
+#[deny(unused_imports)]
+#[allow(dead_code, reason = "compiling is the test")]
+mod imports {
+    use std::collections::BTreeSet;
+    use std::f64::consts::PI;
+    use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+    use std::time::Duration;
+
+    #[doudou_rt::service]
+    #[errors(Duration)]
+    trait Service {
+        async fn turn(
+            &self,
+            #[garde(inner(range(min = MIN, max = PI)))] by: Vec<f64>,
+        ) -> Result<(), u8>;
+        #[cfg(false)]
+        async fn disabled(&self, #[garde(range(max = MISSING))] by: u8) -> Result<(), u8>;
+    }
+
+    #[deny(dead_code)]
+    const MIN: f64 = 0.0;
+
+    #[derive(doudou_rt::Schema)]
+    #[schema(as = "[IpAddr; 2]")]
+    struct Pair;
+
+    #[derive(doudou_rt::Schema)]
+    struct Fields<T> {
+        #[schema(required, as = "BTreeSet<Ipv4Addr>")]
+        nested: Option<u8>,
+        #[schema(as = "Vec<T>")]
+        generic: T,
+        #[schema(as = "no_dependency::Id")]
+        qualified: u8,
+    }
+
+    #[derive(doudou_rt::Schema)]
+    enum Variants {
+        One(#[schema(as = "Ipv6Addr")] u8),
+    }
+}
+
+const TAKES: &str = "async fn m(&self, s: S) -> Result<()>";
+const RETURNS: &str = "async fn m(&self) -> Result<S>";
+const FAILS: &str = "async fn m(&self) -> Result<(), E>";
+
+/// Attributes of the trait, its method, other items, and the expected severity and text.
+#[rustfmt::skip]
+const MISTAKES: &[(&str, &str, &str, Severity, &str)] = &[
+    ("", "#[status(200)] #[status(201)] async fn m(&self) -> Result<u8>", "", Warning, "only the last"),
+    ("", "#[status(200, 201)] async fn m(&self) -> Result<u8>", "", Error, "one variant per status"),
+    ("", FAILS, "pub enum E { #[status(404)] #[status(410)] A }", Warning, "only the first"),
+    ("", FAILS, "pub enum E { #[status(302)] A }", Error, "a variant of a result enum"),
+    ("", FAILS, "pub enum E { #[status(404)] A(u8) }", Error, "mark one as the `#[body]`"),
+    ("", RETURNS, "#[derive(Schema)] pub enum S { #[status(200)] A, #[status(404)] B }", Error, "`E` in `Result<T, E>`"),
+    ("", "#[body(text)] async fn m(&self) -> Result<String>", "", Error, "struct Text("),
+    ("", "#[errors(E)] async fn m(&self) -> Result<u8>", "", Error, "`E` in `Result<T, E>`"),
+    ("#[errors(E)]", FAILS, "#[derive(Debug, thiserror::Error, Problem)] pub enum E { #[status(404)] A }", Error, "is an error enum"),
+    ("#[errors(E)]", RETURNS, "pub struct S {} #[derive(Serialize)] pub struct E {}", Error, "Deserialize"),
+    ("#[errors(E)]", RETURNS, "pub struct S {} #[derive(Deserialize)] pub struct E {}", Error, "Serialize"),
+    ("", "async fn m(&self, #[query(default = 3)] a: u8) -> Result<()>", "", Error, "`#[default(…)]`"),
+    ("", "async fn m(&self, #[form(\"a\", explode = false)] a: Vec<u8>) -> Result<()>", "", Error, "`#[form(separator"),
+    ("", "async fn m(&self, #[form] s: S) -> Result<()>", "pub struct S {}", Error, "one `#[form]` parameter per field"),
+    ("", "async fn m(&self, a: semver::Version) -> Result<()>", "", Error, "ExternType::any()"),
+    ("", "async fn m(&self, #[schema(as = \"String\")] a: u8) -> Result<()>", "", Error, "in a newtype"),
+    ("", "#[get(\"/{a=**}\")] async fn m(&self, a: String) -> Result<()>", "", Error, "`{*name}`"),
+    ("", "#[get(\"/{a*}\")] async fn m(&self, a: String) -> Result<()>", "", Error, "`{*name}`"),
+    ("", TAKES, "pub struct S { #[serde(default, deserialize_with = \"f\")] pub a: Option<Option<u8>> }", Error, "doudou_rt::patch"),
+    ("", TAKES, "pub struct S { #[serde(default, skip_serializing_if = \"Maybe::is_absent\")] pub a: doudou_rt::Maybe<Option<u8>> }", Warning, "remove the innermost"),
+];
+
+#[test]
+fn each_mistake_gets_one_message_with_its_fix() {
+    let mut failures = Vec::new();
+    for &(attributes, method, items, severity, text) in MISTAKES {
+        let source =
+            format!("#[doudou_rt::service] {attributes} pub trait T {{ {method}; }} {items}");
+        let all = crate::language::severity::diagnostics_of(configure(), &source);
+        let found: Vec<_> = all.iter().map(|it| (it.severity, &it.message, &it.help)).collect();
+        if found.len() != 1 || found[0].0 != severity || !format!("{found:?}").contains(text) {
+            failures.push(format!("{source}\n{found:?}"));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}

@@ -1,0 +1,125 @@
+//! The charsets and collations of text for which the structs state none.
+
+use doudou_test_support::mysql_server::{TestServer, servers};
+
+use crate::cli::Project;
+
+const NOTE: &str = r#"
+    enum Mood { #[sqlx(rename = "好")] Good, #[sqlx(rename = "坏")] Bad }
+    struct Note { #[dd(unique)] sign: String, mark: char, mood: Mood, #[dd(type = "text")] body: String }"#;
+const EMOJI: &str = "INSERT INTO note (sign, mark, mood, body) VALUES ('👍', '🦀', '好', '你'), ('👎', 'a', '坏', '')";
+
+async fn project(server: &'static TestServer, default: &str, sql: &str, structs: &str) -> Project {
+    let project =
+        Project::new(server.database_with("text", &format!("COLLATE {default}")).await, "");
+    project.database.run(sql).await.unwrap();
+    project.declare(structs);
+    project
+}
+
+/// Syncs, and asserts that nothing is left to do. Returns the output.
+fn sync(project: &Project) -> String {
+    let run = project.run("sync").ended(0);
+    project.assert_in_sync("");
+    run.out + &run.err
+}
+
+#[tokio::test]
+async fn new_tables_hold_and_tell_apart_all_characters() {
+    for server in servers() {
+        for (default, attribute, ignores_case) in [
+            ("latin1_swedish_ci", "", true),
+            ("latin1_swedish_ci", r#"#[dd(charset = "utf8mb4")]"#, true),
+            ("latin1_bin", "", false),
+            ("utf8mb3_general_ci", "", true),
+            ("utf8mb4_general_ci", "", true),
+            ("utf8mb4_unicode_ci", "", true),
+            ("utf8mb4_bin", "", false),
+        ] {
+            let structs = NOTE.replace("struct", &format!("{attribute} struct"));
+            let project = project(server, default, "", &structs).await;
+            sync(&project);
+            project.database.run(EMOJI).await.unwrap();
+            let found = "SELECT CONCAT(mark, mood, body) FROM note WHERE sign = '👍'";
+            assert_eq!(project.database.column(found).await, ["🦀好你"], "{default}");
+            let found = project.database.column("SELECT 1 FROM note WHERE mark = 'A'").await;
+            assert_eq!(found.len(), usize::from(ignores_case), "{default}");
+
+            // The next release's columns can be compared with these.
+            project.declare(&format!("{structs} {attribute} struct Tag {{ name: String }}"));
+            assert!(!sync(&project).contains("ALTER"));
+            project.database.run("SELECT 1 FROM note JOIN tag ON sign = name").await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn old_tables_keep_their_charset_and_get_complete_new_columns() {
+    const OLD: &str = "CREATE TABLE note (old varchar(255) NOT NULL DEFAULT '')";
+    const FIELD: &str = r#"struct Note { #[dd(default = "''")] old: String,"#;
+    for server in servers() {
+        for default in ["latin1_swedish_ci", "utf8mb3_general_ci"] {
+            let project = project(server, default, OLD, &format!("{FIELD} }}")).await;
+            project.assert_in_sync("");
+            project.declare(&NOTE.replace("struct Note {", FIELD));
+            let plan = sync(&project);
+            assert!(!plan.contains("MODIFY") && !plan.contains("DEFAULT CHARACTER"), "{plan}");
+            project.database.run(EMOJI).await.unwrap();
+            project.database.run("SELECT 1 FROM note WHERE old = sign").await.unwrap();
+
+            // Stating the charset converts the rest.
+            project.declare(
+                &NOTE.replace("struct Note {", &format!(r#"#[dd(charset = "utf8mb4")] {FIELD}"#)),
+            );
+            sync(&project);
+            project.database.run("UPDATE note SET old = sign WHERE old <> sign").await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn columns_of_one_key_get_one_collation() {
+    const OLD: &str = "CREATE TABLE land (code varchar(255) PRIMARY KEY, kind varchar(255)); \
+                       CREATE TABLE other (code varchar(9) COLLATE ascii_bin PRIMARY KEY)";
+    const STRUCTS: &str = r#"
+        struct Street { #[dd(references(Town.land))] land: String }
+        struct Town { #[dd(pk, references(Land.code))] land: String, name: String,
+            #[dd(references("=other".code))] other: String, #[dd(references(Tag.name))] tag: String }
+        struct Tag { #[dd(pk, collation = "utf8mb4_bin")] name: String }
+        struct Kind { #[dd(pk)] name: String }
+        #[dd(fulltext(columns(code, motto)))]
+        struct Land { #[dd(pk)] code: String, #[dd(references(Kind.name))] kind: Option<String>,
+            motto: Option<String> }"#;
+    for server in servers() {
+        for default in ["latin1_swedish_ci", "utf8mb4_general_ci"] {
+            let project = project(server, default, OLD, STRUCTS).await;
+            let plan = project.run("sync").ended(0).out;
+            assert!(!plan.contains("MODIFY"), "{plan}");
+            project.run("check").ended(0);
+            project
+                .database
+                .run("SELECT 1 FROM town WHERE name = '你' OR name = land")
+                .await
+                .unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn new_columns_can_be_compared_with_existing_ones() {
+    for server in servers() {
+        for default in ["utf8mb4_general_ci", "latin1_swedish_ci"] {
+            let old = "CREATE TABLE old (name varchar(255) COLLATE utf8mb4_general_ci)";
+            let project = project(server, default, old, NOTE).await;
+            let sync = project.run("sync").ended(0);
+            assert_eq!(sync.err.matches("all emoji are equal").count(), 1, "{}", sync.err);
+            assert!(!project.run("check").ended(0).err.contains("emoji"));
+            project.database.run("SELECT 1 FROM note JOIN old ON sign = name").await.unwrap();
+
+            let advice = r#"unique, collation = "utf8mb4_unicode_520_ci""#;
+            project.declare(&NOTE.replace("unique", advice));
+            project.run("sync").ended(0);
+            project.database.run(EMOJI).await.unwrap();
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Compares the costs of a plan with what the server does.
+
+use doudou_test_support::mysql_server::servers;
+
+use super::consent::declare;
+use super::project::Project;
+use crate::cli::{self, Run};
+
+/// Returns a number that changes when `north_item` is copied.
+pub(super) async fn storage(project: &mut Project) -> String {
+    let view = match project.letter {
+        's' => {
+            return project
+                .value("SELECT '' || rootpage FROM sqlite_schema WHERE name = 'north_item'")
+                .await;
+        }
+        'p' => return project.value("SELECT pg_relation_filenode('north_item')").await,
+        'm' => "innodb_tables",
+        _ => "innodb_sys_tables",
+    };
+    project.value(&format!("SELECT table_id FROM information_schema.{view} WHERE name = CONCAT(DATABASE(), '/north_item')")).await
+}
+
+/// Whether a plan says that it copies `north_item`, now or after a backfill.
+pub(super) fn announces_copy(plan: &str) -> bool {
+    let mut parts = plan
+        .split("\n\n")
+        .filter(|part| part.starts_with("~ north_item") || part.starts_with("with these"));
+    parts.any(|part| part.contains("copies the table") || part.contains("rewrites the table"))
+}
+
+async fn expect_true_cost(project: &mut Project) {
+    let before = storage(project).await;
+    let run = project.run("sync --allow-drop").ended(0);
+    assert_eq!(
+        announces_copy(&run.out),
+        storage(project).await != before,
+        "{}: {run:?}",
+        project.letter
+    );
+    assert!(!run.out.contains("estimate"), "{run:?}");
+}
+
+#[tokio::test]
+async fn a_table_is_copied_if_and_only_if_the_plan_says_so() {
+    for mut project in Project::on("ma").await {
+        declare(&project, "a: String, #[dd(index)] b: i32");
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item VALUES (1, 'a', 1)").await.unwrap();
+        for fields in [
+            "a: String",
+            r#"#[dd(type = "varchar(300)")] a: String, b: Option<i32>"#,
+            r#"#[dd(type = "text", default = "'x'")] c: String"#,
+            r#"#[dd(default = "(id + 1)")] d: i32"#,
+            "d: i32, #[dd(references(Item.id))] e: Option<i32>",
+            r#"d: i32, #[dd(references(Item.id), rename_from = "e")] f: Option<i32>"#,
+        ] {
+            declare(&project, fields);
+            expect_true_cost(&mut project).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_last_instant_change_is_foreseen_or_fails_without_a_copy() {
+    for server in servers().filter(|server| !server.mariadb && server.version < (9, 1, 0)) {
+        let rows = format!(
+            "CREATE TABLE t (n int); INSERT INTO t VALUES (1); {}",
+            "INSERT INTO t SELECT * FROM t;".repeat(14)
+        );
+        let sql = rows + &"ALTER TABLE t ADD x int; ALTER TABLE t DROP x;".repeat(32);
+        let project =
+            cli::Project::with(server, &sql, "struct T { n: Option<i32>, m: Option<i32> }").await;
+        let account = project
+            .database
+            .account(&format!("GRANT ALL ON {}.* TO {{}}", project.database.name))
+            .await;
+        project
+            .run_at(&account.url, "sync")
+            .ended(2)
+            .prints("no scan or copy (an estimate)")
+            .prints("but the server refuses that");
+        project.run("plan --format sql").prints("ALGORITHM=INPLACE");
+        project.run("sync").ended(0).prints("-- blocks no reads or writes; copies the table\n");
+    }
+}
+
+#[tokio::test]
+async fn a_cost_without_a_trial_is_an_estimate() {
+    for server in servers() {
+        let project =
+            cli::Project::with(server, "CREATE TABLE t (n int)", "struct T { n: Option<i64> }")
+                .await;
+        let account = project
+            .database
+            .account(&format!("GRANT SELECT ON {}.* TO {{}}", project.database.name))
+            .await;
+        project.run_at(&account.url, "plan").ended(0).prints("copies the table (an estimate)");
+        project.run("plan").prints("copies the table\n");
+        assert_eq!(project.database.column("SHOW TABLES").await, ["t"]);
+    }
+}
+
+#[tokio::test]
+async fn a_finished_index_build_outlasts_a_transaction() {
+    for mut project in Project::on("a").await {
+        declare(&project, "code: String");
+        project.run("sync").ended(0);
+        project
+            .sql("INSERT INTO north_item SELECT seq, md5(seq) FROM seq_1_to_200000")
+            .await
+            .unwrap();
+        declare(&project, "#[dd(index)] code: String");
+        let mut sync = project.start("sync --lock-wait-timeout 300");
+        let build = |state| {
+            format!(
+                "SELECT query_id FROM information_schema.processlist WHERE db = DATABASE() \
+             AND info LIKE 'ALTER TABLE `north_item` ADD%' AND state LIKE '{state}%'"
+            )
+        };
+        let mut seen = Vec::new();
+        for (state, then) in
+            [("altering", "BEGIN; SELECT 1 FROM north_item LIMIT 1"), ("Waiting", "DO sleep(2)")]
+        {
+            seen.clear();
+            while seen.is_empty() {
+                if sync.try_wait().unwrap().is_some() {
+                    return doudou_test_support::skip(
+                        "the index was built before a transaction could begin",
+                    );
+                }
+                seen = project.query(&build(state)).await.unwrap();
+            }
+            project.sql(then).await.unwrap();
+        }
+        assert_eq!(project.query(&build("Waiting")).await.unwrap(), seen);
+        project.sql("COMMIT").await.unwrap();
+        Run::from(sync.wait_with_output().unwrap()).ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_backfill_is_tried_and_foretold_before_its_column_is_added() {
+    for mut project in Project::on("maps").await {
+        declare(&project, "a: String");
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item VALUES (1, 'abc')").await.unwrap();
+        for (letters, fill, ty) in [
+            ("ma", "cast(a as signed)", "i32"),
+            ("maps", "a", "uuid::Uuid"),
+            ("m", "(select max(t.id) from north_item t)", "i32"),
+        ] {
+            if letters.contains(project.letter) {
+                declare(&project, &format!("a: String, #[dd(fill = {fill:?})] b: {ty}"));
+                project.run("sync").ended(2).prints("the `fill` of");
+                assert_eq!(project.values().await.len(), 2, "{}", project.log);
+            }
+        }
+        declare(&project, r#"a: String, #[dd(fill = "id")] b: i32"#);
+        let plan = project.run("plan").out;
+        assert_eq!(plan.matches("ADD COLUMN").count(), 1, "{plan}");
+        assert!(plan.split_once("with these").unwrap().1.contains("s the table"), "{plan}");
+        declare(&project, "");
+        project.run("check").ended(1).prints("not counted");
+    }
+}
+
+#[tokio::test]
+async fn a_dropped_fulltext_index_is_taken_into_account() {
+    for server in servers() {
+        let sql = "CREATE TABLE t (s varchar(255), FULLTEXT (s)); DROP INDEX s ON t";
+        let project =
+            cli::Project::with(server, sql, "struct T { s: Option<String>, n: Option<i32> }").await;
+        project.run("plan --format sql").prints("copies the table\n");
+        assert!(!project.run("sync").ended(0).err.contains("refuses"));
+    }
+}

@@ -1,0 +1,211 @@
+//! A project on any database.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use doudou_schema::Kind;
+use doudou_schema::declared::Table;
+use doudou_test_support::{mysql_server, postgres_server};
+use sqlx::{AssertSqlSafe, Connection as _, Row as _};
+
+use crate::cli::{Run, executable};
+
+pub(super) const PREFIX: &str = "north_";
+
+/// The values of each table's columns in the order of `id`, by their names in lower case.
+pub(super) type Values = BTreeMap<(String, String), Vec<Option<String>>>;
+
+enum Client {
+    MySql(sqlx::MySqlConnection),
+    Postgres(sqlx::PgConnection),
+    Sqlite(sqlx::SqliteConnection),
+}
+
+pub(super) struct Project {
+    /// `m` for MySQL, `a` for MariaDB, `p` for PostgreSQL and `s` for SQLite.
+    pub(super) letter: char,
+    pub(super) url: String,
+    /// The statements and commands so far, for the message of a failure.
+    pub(super) log: String,
+    client: Client,
+    folder: tempfile::TempDir,
+    _database: Box<dyn Send>,
+}
+
+impl Project {
+    /// Returns an empty project on each server whose letter is among `letters`.
+    pub(super) async fn on(letters: &str) -> Vec<Self> {
+        let mut all = Vec::new();
+        for server in mysql_server::servers() {
+            all.push(Self::on_mysql(server).await);
+        }
+        for server in postgres_server::servers().iter().filter(|_| letters.contains('p')) {
+            all.push(Self::on_postgres(server).await);
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let url = format!("sqlite://{}/a.db?mode=rwc", folder.path().display());
+        let client = Client::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap());
+        all.push(Self::new('s', url, client, folder, ()));
+        all.retain(|project| letters.contains(project.letter));
+        all
+    }
+
+    pub(super) async fn on_mysql(server: &'static mysql_server::TestServer) -> Self {
+        let database = server.database("edits").await;
+        let client = Client::MySql(database.connect().await);
+        let letter = if server.mariadb { 'a' } else { 'm' };
+        let mut project =
+            Self::new(letter, database.url.clone(), client, tempfile::tempdir().unwrap(), database);
+        project.sql("SET sql_mode = 'ANSI_QUOTES'").await.unwrap();
+        project
+    }
+
+    pub(super) async fn on_postgres(server: &'static postgres_server::TestServer) -> Self {
+        let database = server.database("edits").await;
+        let client = Client::Postgres(database.connect().await);
+        Self::new('p', database.url.clone(), client, tempfile::tempdir().unwrap(), database)
+    }
+
+    fn new(
+        letter: char,
+        url: String,
+        client: Client,
+        folder: tempfile::TempDir,
+        database: impl Send + 'static,
+    ) -> Self {
+        fs::create_dir_all(folder.path().join("src/domain")).unwrap();
+        fs::write(folder.path().join("Cargo.toml"), super::package::manifest()).unwrap();
+        Self { letter, url, log: String::new(), client, folder, _database: Box::new(database) }
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        self.folder.path()
+    }
+
+    fn domain(&self) -> PathBuf {
+        self.folder.path().join("src/domain")
+    }
+
+    pub(super) fn write(&self, file: &str, text: &str) {
+        fs::write(self.domain().join(file), text).unwrap();
+    }
+
+    /// Returns the text of each file of the domain.
+    pub(super) fn files(&self) -> BTreeMap<String, String> {
+        let entries = fs::read_dir(self.domain()).unwrap().map(Result::unwrap);
+        let read = |entry: fs::DirEntry| {
+            (entry.file_name().into_string().unwrap(), fs::read_to_string(entry.path()).unwrap())
+        };
+        entries.map(read).collect()
+    }
+
+    pub(super) fn text(&self) -> String {
+        self.files().into_values().collect()
+    }
+
+    pub(super) fn declared(&self) -> Vec<Table> {
+        doudou_ddl::parse::declare(&self.domain(), PREFIX, Kind::Postgres).unwrap().declared
+    }
+
+    /// Returns the program, with [`PREFIX`] unless the arguments have another.
+    pub(super) fn command(&self, arguments: &str) -> Command {
+        let mut command = Command::new(executable());
+        command.args((!arguments.contains("--pre=")).then(|| format!("--pre={PREFIX}")));
+        command.args(arguments.split(' ')).current_dir(self.root());
+        command.env_clear().env("DATABASE_URL", &self.url).stdin(Stdio::null());
+        command
+    }
+
+    pub(super) fn start(&self, arguments: &str) -> Child {
+        self.command(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    }
+
+    /// Starts a sync. Returns when it has printed its plan and, on a server, waits for a table.
+    pub(super) async fn start_blocked(&mut self, arguments: &str) -> Child {
+        let mut sync = self.start(arguments);
+        sync.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        let waiting = match self.letter {
+            's' => "SELECT 'planned'",
+            'p' => "SELECT 1 FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
+            _ => {
+                "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND state LIKE 'Waiting for table%'"
+            }
+        };
+        while self.query(waiting).await.unwrap().is_empty() && sync.try_wait().unwrap().is_none() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        sync
+    }
+
+    pub(super) fn run(&mut self, arguments: &str) -> Run {
+        let run = Run::from(self.command(arguments).output().unwrap());
+        self.log += &format!("$ {arguments}\n{}{}", run.out, run.err);
+        run
+    }
+
+    pub(super) async fn sql(&mut self, sql: &str) -> sqlx::Result<()> {
+        self.log += &format!("> {sql}\n");
+        // SQLite reloads definitions that another process has changed when it reads a table.
+        if self.letter == 's' {
+            self.query("SELECT name FROM sqlite_schema").await?;
+        }
+        self.query(sql).await.map(drop)
+    }
+
+    pub(super) async fn query(&mut self, sql: &str) -> sqlx::Result<Vec<Vec<Option<String>>>> {
+        macro_rules! rows {
+            ($client:expr, $cell:ty) => {{
+                let rows = sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all($client).await?;
+                let text = |cell: $cell| Vec::<u8>::from(cell).escape_ascii().to_string();
+                let rows = rows.iter().map(|row| {
+                    (0..row.len())
+                        .map(|at| row.get_unchecked::<Option<$cell>, _>(at).map(text))
+                        .collect()
+                });
+                Ok(rows.collect())
+            }};
+        }
+        match &mut self.client {
+            Client::MySql(client) => rows!(client, &[u8]),
+            Client::Postgres(client) => rows!(client, &str),
+            Client::Sqlite(client) => rows!(client, &[u8]),
+        }
+    }
+
+    /// Returns the first value of a query.
+    pub(super) async fn value(&mut self, sql: &str) -> String {
+        self.query(sql).await.expect(sql).remove(0).remove(0).unwrap()
+    }
+
+    pub(super) async fn values(&mut self) -> Values {
+        let columns =
+            "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema =";
+        let columns = match self.letter {
+            's' => "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'".to_owned(),
+            'p' => format!("{columns} 'public'"),
+            _ => format!("{columns} DATABASE()"),
+        };
+        let mut tables = BTreeMap::<_, Vec<_>>::new();
+        for row in self.query(&columns).await.unwrap() {
+            let [Some(table), Some(column)] = &*row else { panic!("{row:?}") };
+            // On MariaDB, such a column is part of a partial index.
+            if !column.starts_with("doudou_where_") {
+                tables.entry(table.clone()).or_default().push(column.clone());
+            }
+        }
+        let mut values = Values::new();
+        for (table, columns) in tables.iter().filter(|(table, _)| table.starts_with(PREFIX)) {
+            let query = format!(r#"SELECT "{}" FROM {table} ORDER BY id"#, columns.join(r#"", ""#));
+            let rows = self.query(&query).await.unwrap();
+            for (at, column) in columns.iter().enumerate() {
+                let cells = rows.iter().map(|row| row[at].clone());
+                values.insert((table.clone(), column.to_lowercase()), cells.collect());
+            }
+        }
+        values
+    }
+}

@@ -1,0 +1,9 @@
+//! Generates the application of the tests of tenants.
+
+fn main() {
+    doudou_ddl::compile("before");
+    doudou_ddl::compile("after");
+    doudou_ddl::compile("sites");
+    doudou_ddl::compile("uuids");
+    doudou_build::compile("office.rs");
+}

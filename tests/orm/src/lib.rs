@@ -1,0 +1,13 @@
+//! An application before and after it gets tenants.
+#![allow(missing_docs, missing_debug_implementations)]
+
+pub mod after;
+pub mod before;
+pub mod office;
+pub mod sites;
+pub mod uuids;
+
+doudou_rt::include_tables!(pub mod dao, "after");
+doudou_rt::include_tables!(pub mod old_dao, "before");
+doudou_rt::include_tables!(pub mod sites_dao, "sites");
+doudou_rt::include_tables!(pub mod uuids_dao, "uuids");

@@ -1,0 +1,224 @@
+//! Reads that share a round trip.
+
+use doudou_context::recording::{Kind, Outcome};
+use doudou_db::{Db, Error, Filter, Result};
+use doudou_test_support::counter::Counter;
+use doudou_test_support::fails;
+use doudou_test_support::postgres_server::{Database, servers};
+use doudou_test_tables::dao::team;
+use doudou_test_tables::domain::Team;
+use doudou_test_tables::tenants::{dao as desk, desk::Ticket};
+use futures_util::future::join_all;
+
+use super::{entrances, until_waiting};
+use crate::recording::recorded;
+use crate::start;
+
+const SMALL: &[(&str, &str)] = &[
+    ("DB_POOL_SIZE", "2"),
+    ("DB_PIPELINE", "true"),
+    ("DB_SHARE_READS", "true"),
+    ("DB_SYNC", "off"),
+    ("DB_WAIT_MS", "300000"),
+];
+const FAILING: u32 = 98;
+const SLOW: u32 = 99;
+/// Only fast reads are shared, so a loaded machine may need many rounds.
+const ROUNDS: usize = 500;
+
+/// A table whose reads are counted. One row fails, and one waits for a lock.
+const TEAMS: &str = "
+    CREATE SEQUENCE reads; SELECT nextval('reads');
+    CREATE FUNCTION name_of(id int8) RETURNS text STABLE LANGUAGE plpgsql AS $$ BEGIN
+        PERFORM nextval('reads');
+        IF id = 98 THEN RAISE 'unlucky'; END IF;
+        IF id = 99 THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
+        RETURN id || coalesce(current_setting('app.suffix', true), '');
+    END $$;
+    CREATE VIEW team AS SELECT id, name_of(id) AS name, NULL::int8 AS parent_id
+    FROM generate_series(1, 99::int8) AS id";
+
+async fn read_many(db: &Db) {
+    let read = async |id| assert_eq!(db.get::<Team>(id).await.unwrap().name, id.to_string());
+    join_all((1..=20).map(read)).await;
+}
+
+async fn until_shared(counter: &Counter, twenty_reads: impl AsyncFn()) {
+    for _ in 0..ROUNDS {
+        if counter.during(twenty_reads()).await < 10 {
+            return;
+        }
+    }
+    panic!("no round trip was shared");
+}
+
+async fn reads(database: &Database) -> u64 {
+    database.column("SELECT last_value::text FROM reads").await[0].parse().unwrap()
+}
+
+/// Repeats 41 reads until some of them were sent twice, and so were in a round trip that failed.
+async fn until_repeated(work: impl AsyncFn(&Db, &Database)) {
+    let database = servers()[0].database("sharing").await;
+    database.run(TEAMS).await.unwrap();
+    let (urls, _poolers) = entrances(&database, "");
+    'urls: for url in urls {
+        let counter = Counter::new(&url).await;
+        let db = start(&counter.url, SMALL).await.unwrap();
+        for _ in 0..ROUNDS {
+            until_shared(&counter, async || read_many(&db).await).await;
+            let before = reads(&database).await;
+            work(&db, &database).await;
+            if reads(&database).await - before > 41 {
+                continue 'urls;
+            }
+        }
+        panic!("no read was repeated");
+    }
+}
+
+#[tokio::test]
+async fn each_read_has_its_own_error() {
+    until_repeated(async |db, _| {
+        let failing = async { fails!(db.get::<Team>(FAILING), Error::Raised { .. }, "unlucky") };
+        let missing = async { fails!(db.get::<Team>(100), Error::NotFound { .. }) };
+        tokio::join!(read_many(db), failing, missing, read_many(db));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_slow_read_holds_up_no_other_and_is_stopped_when_it_is_dropped() {
+    until_repeated(async |db, database| {
+        let holder = Db::connect(&database.url).await.unwrap();
+        let held = holder.transaction(async |holder| -> Result<()> {
+            holder.execute("SELECT pg_advisory_xact_lock(1)", ()).await?;
+            let beside_slow = async {
+                tokio::select! {
+                    biased;
+                    slow = db.get::<Team>(SLOW) => panic!("{slow:?}"),
+                    () = read_many(db) => {}
+                }
+            };
+            tokio::join!(read_many(db), beside_slow);
+            until_waiting(database, 0).await;
+            Ok(())
+        });
+        held.await.unwrap();
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn sharing_goes_on_beside_free_connections_until_reads_come_alone() {
+    let database = servers()[0].database("rush").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, SMALL).await.unwrap();
+    let pair = async || _ = tokio::try_join!(db.get::<Team>(1), db.get::<Team>(2)).unwrap();
+    for _ in 0..ROUNDS {
+        tokio::join!(pair(), pair());
+        if counter.during(pair()).await == 1 {
+            for id in 1..=64 {
+                db.get::<Team>(id).await.unwrap();
+            }
+            return assert!(counter.during(pair()).await >= 2);
+        }
+    }
+    panic!("no pair was shared");
+}
+
+#[tokio::test]
+async fn a_shared_read_that_hangs_is_recorded() {
+    let database = servers()[0].database("recorded").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, SMALL).await.unwrap();
+    let holder = Db::connect(&database.url).await.unwrap().connection().await.unwrap();
+    holder.execute("SELECT pg_advisory_lock(1)", ()).await.unwrap();
+    for _ in 0..20 {
+        until_shared(&counter, async || read_many(&db).await).await;
+        let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
+        let entry = recorded(async {
+            tokio::select! {
+                biased;
+                slow = join_all([SLOW; 3].map(|id| db.get::<Team>(id))) => panic!("{slow:?}"),
+                () = async { drop(taken); until_waiting(&database, 2).await; } => {}
+            }
+        });
+        let entry = entry.await;
+        until_waiting(&database, 0).await;
+        let statements = entry.spans.iter().filter(|span| span.kind == Kind::Statement);
+        // Two connections can run only two reads alone.
+        if statements.filter(|span| span.outcome == Outcome::Unfinished).count() > 2 {
+            return;
+        }
+    }
+    panic!("only the reads that ran alone were recorded");
+}
+
+#[tokio::test]
+async fn waiting_reads_time_out_and_keep_no_connection() {
+    let database = servers()[0].database("waiting").await;
+    database.run(TEAMS).await.unwrap();
+    let db =
+        start(&database.url, &[&SMALL[..4], &[("DB_WAIT_MS", "2000")]].concat()).await.unwrap();
+    let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
+    join_all((1..=5).map(async |id| fails!(db.get::<Team>(id), Error::PoolTimeout))).await;
+    drop(taken);
+    db.get::<Team>(1).await.unwrap();
+    db.close().await;
+}
+
+#[tokio::test]
+async fn reads_with_settings_or_calls_run_alone() {
+    let database = servers()[0].database("alone").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, SMALL).await.unwrap();
+    let marked = db.with_setting("app.suffix", "!");
+    for _ in 0..5 {
+        until_shared(&counter, async || read_many(&db).await).await;
+        let ((), own) = tokio::join!(read_many(&db), marked.get::<Team>(1));
+        assert_eq!(own.unwrap().name, "1!");
+        let call =
+            |_| db.count(team::ID.eq(1).and(Filter::<Team>::raw("nextval('reads') > 0", ())));
+        assert!(counter.during(join_all((0..20).map(call))).await >= 20);
+    }
+}
+
+#[tokio::test]
+async fn tenants_in_one_round_trip_get_only_their_own_rows() {
+    let database = servers()[0].database("tenants").await;
+    let owner = Db::connect_with(
+        doudou_test_support::orm::options(&[("DATABASE_URL", &database.url), ("GDD_ENV", "test")])
+            .unwrap(),
+    );
+    owner.await.unwrap().sync(desk::TABLES).await.unwrap();
+    let fill = "INSERT INTO ticket (id, org, number, score, gone) \
+                SELECT n, n, n, 0, false FROM generate_series(1, 20) AS n";
+    database.run(fill).await.unwrap();
+    let (urls, _poolers) = entrances(&database, "");
+    for url in urls {
+        let counter = Counter::new(&url).await;
+        let db = start(&counter.url, SMALL).await.unwrap();
+        let read = async |org: i64| {
+            let rows: Vec<Ticket> = db.tenant(org).list(desk::ticket::all()).await.unwrap();
+            assert_eq!(Vec::from_iter(rows.iter().map(|row| row.org)), [org]);
+        };
+        until_shared(&counter, async || _ = join_all((1..=20).map(&read)).await).await;
+    }
+}
+
+#[tokio::test]
+async fn by_default_each_read_runs_once_in_a_round_trip_of_its_own() {
+    let database = servers()[0].database("unshared").await;
+    database.run(TEAMS).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    let db = start(&counter.url, &[&SMALL[..2], &SMALL[3..]].concat()).await.unwrap();
+    for _ in 0..20 {
+        let before = reads(&database).await;
+        let work = async { tokio::join!(read_many(&db), db.get::<Team>(FAILING)) };
+        assert!(counter.during(work).await >= 21);
+        assert_eq!(reads(&database).await - before, 21);
+    }
+}

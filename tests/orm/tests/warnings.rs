@@ -1,0 +1,64 @@
+//! Warnings about mistakes that compile, and about a database's settings.
+
+use doudou_db::Db;
+use doudou_test_support::postgres_server::servers;
+use doudou_test_tables::dao::{self, sale};
+
+/// Returns the log lines of some work.
+async fn logged<T>(work: impl Future<Output = doudou_db::Result<T>>) -> String {
+    logged_at(tracing::Level::INFO, work).await
+}
+
+pub(crate) async fn logged_at<T>(
+    level: tracing::Level,
+    work: impl Future<Output = doudou_db::Result<T>>,
+) -> String {
+    // With a single subscriber, tracing asks the thread that first reaches an event for all threads.
+    let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let logger = tracing_subscriber::fmt().with_ansi(false).with_writer(file.reopen().unwrap());
+    let _logger = tracing::subscriber::set_default(logger.with_max_level(level).finish());
+    work.await.unwrap();
+    std::fs::read_to_string(&file).unwrap()
+}
+
+#[tokio::test]
+async fn a_lock_outside_a_transaction_is_warned_of_once() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    let lock = async |db: Db| db.list(sale::ID.eq(1).for_update()).await;
+    let logs = [
+        logged(db.transaction(lock)).await,
+        logged(lock(db.clone())).await,
+        logged(lock(db)).await,
+    ];
+    assert_eq!(logs.map(|log| log.contains("Db::transaction")), [false, true, false]);
+}
+
+#[tokio::test]
+async fn another_zone_hidden_operators_and_listen_are_warned_of() {
+    let database = servers()[0].database("warnings").await;
+    let db = Db::connect(&database.url).await.unwrap();
+    assert!(logged(db.execute("LISTEN news", ())).await.contains("PgListener"));
+    assert_eq!(logged(Db::connect(&database.url)).await, "");
+    let zone = format!("ALTER DATABASE {} SET timezone = 'Asia/Tokyo'", database.name);
+    database
+        .run(&format!("{zone}; CREATE SCHEMA more; CREATE EXTENSION citext SCHEMA more"))
+        .await
+        .unwrap();
+    let log = logged(Db::connect(&database.url)).await;
+    assert!(log.contains("TimeZone=Asia/Tokyo") && log.contains("lacks more"), "{log}");
+}
+
+#[tokio::test]
+async fn rows_that_vanish_with_their_parent_are_warned_of() {
+    use doudou_test_tables::sales_dao::line;
+    let log = async |build: fn()| {
+        logged(async {
+            build();
+            Ok(())
+        })
+        .await
+    };
+    assert_eq!(log(|| drop(line::all().join(line::references::NUMBER.or_none()))).await, "");
+    assert!(log(|| drop(line::all().join(line::references::NUMBER))).await.contains("or_none()"));
+}

@@ -1,0 +1,36 @@
+//! Checks of the repository itself: its documentation and its module structure.
+
+mod assistants;
+mod builds;
+mod cluster;
+mod databases;
+mod dependencies;
+mod docs;
+mod modules;
+mod source;
+mod suite;
+
+use std::path::{Path, PathBuf};
+
+fn root() -> &'static Path {
+    doudou_test_support::repository()
+}
+
+/// Reads a file, given relative to the repository root.
+fn read(file: impl AsRef<Path>) -> String {
+    std::fs::read_to_string(root().join(file)).unwrap()
+}
+
+/// Lists the files with an extension below `folder`, skipping build output and templates.
+fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() && ![".git", "target", "templates"].iter().any(|it| path.ends_with(it)) {
+            found.extend(files(&path, extension));
+        } else if path.extension().is_some_and(|it| it == extension) {
+            found.push(path);
+        }
+    }
+    found
+}

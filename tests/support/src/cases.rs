@@ -1,0 +1,43 @@
+//! The builder of each golden case in `tests/http/cases`, for build scripts and tests.
+
+/// Returns the builder with the options of a case.
+pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
+    let builder =
+        doudou_build::configure().root(cases).module(format!("crate::cases::{name}::svc"));
+    let mocked = [
+        "docs",
+        "kitchen_sink",
+        "modules",
+        "names",
+        "places",
+        "readme",
+        "requests",
+        "responses",
+        "results",
+        "scalars",
+        "types",
+    ];
+    let builder = builder.mock(mocked.contains(&name));
+    match name {
+        "snake_case" => builder
+            .case(doudou_build::Case::Snake)
+            .route_style(doudou_build::RouteStyle::Method)
+            .type_attribute("SnakesClient", "#[doc(alias = \"snakes\")]"),
+        "external" => builder.extern_type(
+            "crate::cases::external::svc::Color",
+            doudou_build::ExternType::string().with_pattern("^#[0-9a-f]{2}$"),
+        ),
+        "bad_examples" => {
+            builder.extern_type("elsewhere::Told", doudou_build::ExternType::schema("{\"type\": "))
+        }
+        "types" => builder.extern_type(
+            "std::net::Ipv4Addr",
+            doudou_build::ExternType::string().with_format("ipv4"),
+        ),
+        // These have one-way fields, which a generated client could not use.
+        "names" | "serde_names" => builder.client(false),
+        "yaml" => builder.yaml(true),
+        "bad_changes" => builder.compatible_with("bad_changes/before.json"),
+        _ => builder,
+    }
+}

@@ -1,0 +1,42 @@
+//! Helpers that several test programs and benchmarks share.
+#![allow(clippy::unwrap_used, reason = "a failed setup step fails the test")]
+#![allow(missing_docs, missing_debug_implementations, reason = "the crate isn't published")]
+
+pub mod cargo;
+#[cfg(feature = "cases")]
+pub mod cases;
+#[cfg(all(unix, feature = "orm"))]
+pub mod counter;
+pub mod cpu;
+pub mod ddl_program;
+pub mod growth;
+mod isolation;
+#[cfg(all(unix, feature = "servers"))]
+pub mod mysql_server;
+pub mod numbers;
+#[cfg(feature = "orm")]
+pub mod orm;
+#[cfg(all(unix, feature = "servers"))]
+pub mod postgres_server;
+#[cfg(all(unix, feature = "orm"))]
+pub mod production;
+pub mod program;
+pub mod provider;
+mod skip;
+pub mod table;
+
+use std::path::{Path, PathBuf};
+
+pub use isolation::ran_in_own_process;
+pub use skip::skip;
+
+/// Returns the root folder of the repository.
+pub fn repository() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
+}
+
+/// Returns cargo's target folder. This program is in `PROFILE/deps` or `PROFILE/examples`.
+pub fn target() -> PathBuf {
+    let program = std::env::current_exe().expect("the program has a path");
+    program.ancestors().nth(3).expect("the program is in a target folder").to_owned()
+}

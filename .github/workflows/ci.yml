@@ -17,6 +17,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/rust
+        with:
+          cache: cargo-test
       - run: cargo test --locked --no-fail-fast
 
   suite:

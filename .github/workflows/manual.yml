@@ -13,6 +13,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/rust
+        with:
+          cache: manual
       - run: sudo apt-get update && sudo apt-get install --yes protobuf-compiler libprotobuf-dev
       - run: cargo install --locked mdbook --version 0.5.2
       - run: mdbook build

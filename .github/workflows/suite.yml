@@ -2,6 +2,14 @@ name: Suite
 on:
   workflow_call:
     inputs:
+      soak:
+        description: A part of `tests/run --soak` to run instead of the suite
+        type: string
+        default: ""
+      exact-features:
+        description: Build each generated project with only its own features
+        type: boolean
+        default: false
       update:
         description: Run `cargo update` first
         type: boolean
@@ -10,24 +18,9 @@ permissions:
   contents: read
 
 jobs:
-  list:
+  run:
     runs-on: ubuntu-latest
-    outputs:
-      parts: ${{ steps.list.outputs.parts }}
-    steps:
-      - uses: actions/checkout@v5
-      - id: list
-        run: echo "parts=$(tests/run --list | jq -Rcn '[inputs]')" >> "$GITHUB_OUTPUT"
-
-  part:
-    needs: list
-    strategy:
-      fail-fast: false
-      matrix:
-        part: ${{ fromJSON(needs.list.outputs.parts) }}
-    name: ${{ matrix.part }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     # The suite installs Debian's packages, and some tests create network namespaces.
     container:
       image: rust:bookworm
@@ -35,17 +28,25 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/rust
+        with:
+          cache: suite
+          save: ${{ !inputs.soak && !inputs.update && !inputs.exact-features }}
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/doudou
+          key: tools-${{ hashFiles('tests/suite/downloads.sh') }}-${{ inputs.soak != '' }}
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - if: matrix.part == 'clients'
+      - if: inputs.soak == ''
         uses: actions/setup-go@v6
         with:
           go-version: stable
           cache: false
       - if: inputs.update
         run: cargo update
-      - run: tests/run "$PART"
+      - run: tests/run ${PART:+--soak "$PART"}
         env:
-          PART: ${{ matrix.part }}
+          PART: ${{ inputs.soak }}
+          DOUDOU_EXACT_FEATURES: ${{ inputs.exact-features && '1' || '' }}

@@ -1,4 +1,4 @@
-name: Newest dependencies
+name: Weekly
 on:
   schedule:
     - cron: "17 4 * * 1"
@@ -7,20 +7,46 @@ permissions:
   contents: read
 
 jobs:
-  suite:
+  list:
+    runs-on: ubuntu-latest
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v5
+      # Citus needs a cluster that the suite can't install.
+      - id: list
+        run: echo "parts=$(tests/run --soak --except citus --list | jq -Rcn '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  # The part `benches` compiles the benchmarks and the fuzz targets.
+  soak:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    uses: ./.github/workflows/suite.yml
+    with:
+      soak: ${{ matrix.part }}
+
+  exact-features:
+    uses: ./.github/workflows/suite.yml
+    with:
+      exact-features: true
+
+  newest-dependencies:
     uses: ./.github/workflows/suite.yml
     with:
       update: true
 
-  # Shows whether the exact versions of sqlx and garde can be raised, on the newest Rust.
-  unpinned:
+  newest-rust:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - run: rustup update stable && rustup default stable
-      - run: sed -Ei '/^(sqlx|garde) =/s/"=/"/' Cargo.toml
-      - run: cargo update && cargo test --no-fail-fast
+      - run: cargo update
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo test --no-fail-fast
 
   # New projects start from the committed lock file, so this job doesn't update it.
   advisories:

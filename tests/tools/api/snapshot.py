@@ -24,6 +24,7 @@ FOREIGN = {
     "http::Parts": "http::request::Parts",
     "opentelemetry::Tracer": "opentelemetry::trace::Tracer",
     "serde::DeserializeOwned": "serde::de::DeserializeOwned",
+    "tokio::AsyncWrite": "tokio::io::AsyncWrite",
     "tokio::JoinHandle": "tokio::task::JoinHandle",
     "tower_http::CompressionBody": "tower_http::compression::CompressionBody",
     "tower_http::CorsLayer": "tower_http::cors::CorsLayer",

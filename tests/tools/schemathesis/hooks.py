@@ -1,4 +1,4 @@
-"""Skips test cases that violate the schema but serialize to a valid request."""
+"""Skips test cases whose serialized request means something else than their data."""
 
 import schemathesis
 
@@ -8,9 +8,12 @@ def filter_case(context, case):
     """Skips a scalar for a form list, because `ids=0` also encodes `[0]`.
     Skips an empty string for a header list, because it also encodes the empty list.
     Skips a plain value for a file, because both are sent as bytes.
-    Skips an empty string for an optional query parameter or form field, because it is a blank input."""
+    Skips an empty string for an optional query parameter or form field, because it is a blank input.
+    Skips an undeclared form field whose name looks like JSON, because the server takes it for a mislabelled body."""
     forms = {"application/x-www-form-urlencoded", "multipart/form-data"}
     if case.media_type in forms and isinstance(case.body, dict):
+        if any(map(looks_like_json, case.body)):
+            return False
         for body in case.operation.body:
             properties = body.definition.get("schema", {}).get("properties", {})
             if any(is_no_file(properties.get(name, {}), value) for name, value in case.body.items()):
@@ -28,6 +31,10 @@ def filter_case(context, case):
         if parameter.name.lower() in empty and is_list_of_one(parameter.definition.get("schema", {}), ""):
             return False
     return True
+
+
+def looks_like_json(name):
+    return name.lstrip().lstrip("'").startswith(("{", "[")) and any(mark in name for mark in '":, ')
 
 
 def is_blank(value):

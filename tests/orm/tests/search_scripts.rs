@@ -262,7 +262,12 @@ async fn mixed_searches_use_their_index() {
                 db.execute("VACUUM ANALYZE memo", ()).await.unwrap();
                 "Bitmap Index Scan on grams"
             }
-            _ => "\"access_type\": \"fulltext\"",
+            _ => {
+                // Just after a bulk insert, MariaDB's index can miss a committed row for a moment.
+                // A rebuild leaves no entries for InnoDB to write in the background.
+                db.execute("ALTER TABLE memo FORCE", ()).await.unwrap();
+                "\"access_type\": \"fulltext\""
+            }
         };
         for text in ["微服务", "框架", "猫", "Rust", "rus*", "\"Rust编写\" -新闻"] {
             assert_eq!(find(db, text).await, [-1], "{text}");

@@ -9,6 +9,7 @@ pub mod cases;
 pub mod counter;
 pub mod cpu;
 pub mod ddl_program;
+#[cfg(feature = "cases")]
 pub mod growth;
 mod isolation;
 #[cfg(all(unix, feature = "servers"))]

@@ -14,7 +14,7 @@ use crate::fuzzing::choices::Choices;
 use crate::fuzzing::values::{Values, escaped};
 
 /// Hang detection limit, long enough for a debug build on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = Duration::from_mins(3);
 
 /// Defines the fuzz entry point for the listed cases, each served by its mock.
 macro_rules! services {

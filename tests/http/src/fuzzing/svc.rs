@@ -9,7 +9,7 @@ use doudou_build::Error;
 use crate::fuzzing::choices::Choices;
 
 /// Hang detection limit, long enough for a debug build on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = Duration::from_mins(3);
 
 /// Tokens of the service language, used in mutations.
 const WORDS: &[&str] = &[

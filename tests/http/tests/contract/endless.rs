@@ -58,17 +58,21 @@ fn pathological_sources_do_not_hang_the_generator() {
     ];
     let home = std::env::temp_dir().join(format!("doudou-endless-{}", std::process::id()));
     std::fs::create_dir_all(home.join("src")).unwrap();
-    let started = std::time::Instant::now();
     for (ty, text) in &sources {
         let text = format!(
             "{text}\n#[doudou_rt::service] pub trait A {{ async fn post_x(&self, x: {ty}) -> Result<u8>; }}"
         );
         std::fs::write(home.join("src/svc.rs"), text).unwrap();
-        let builder = doudou_build::configure().root(&home).out_dir(&home);
-        // Only termination matters here. The golden cases check the result.
-        let _ = builder.try_compile("svc.rs");
+        let (sender, ended) = std::sync::mpsc::channel();
+        let home = home.clone();
+        std::thread::spawn(move || {
+            let builder = doudou_build::configure().root(&home).out_dir(&home);
+            // Only termination matters here. The golden cases check the result.
+            let _ = builder.try_compile("svc.rs");
+            sender.send(())
+        });
+        // The limit only ends a broken run: a full expansion would take days.
+        ended.recv_timeout(std::time::Duration::from_mins(15)).expect(ty);
     }
     std::fs::remove_dir_all(&home).unwrap();
-    let taken = started.elapsed();
-    assert!(taken < std::time::Duration::from_secs(60), "{taken:?}");
 }

@@ -64,6 +64,7 @@ macro_rules! on_each_url {
 }
 
 mod basics;
+mod cancellation;
 mod differential;
 mod faults;
 mod foreign;

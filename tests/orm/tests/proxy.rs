@@ -14,7 +14,7 @@ pub(crate) struct Proxy {
     frozen: watch::Sender<String>,
 }
 
-fn address(url: &str) -> &str {
+pub(crate) fn address(url: &str) -> &str {
     url.rsplit('@').next().unwrap().split('/').next().unwrap()
 }
 

@@ -3,6 +3,8 @@
 mod connection;
 pub(crate) mod errors;
 mod hints;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub(crate) mod kill;
 mod link;
 mod pool;
 mod predictor;

@@ -1,9 +1,5 @@
-//! The behaviour that all database servers share: logging in, failovers, and stopping a session.
-//!
-//! The session of a dropped write is killed by the connection that replaces it, so the pool
-//! reserves no place for that.
+//! The behaviour that all database servers share: logging in, and failovers.
 
-use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +9,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::link::{Cancel, Failure, Link, Search, Source, StoredCode};
+use super::link::{Failure, Link, Search, Source, StoredCode};
 use super::pool::SLOW_LOGIN;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
@@ -30,10 +26,6 @@ const MAX_AGE: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
 /// all the time.
 const RETIRE_PAUSE: Duration = Duration::from_secs(1);
-/// The pause that lets a short statement end by itself, and between two looks at a session.
-const STOP_PAUSE: Duration = Duration::from_millis(10);
-/// The time after which a server that does not stop a session is taken for lost.
-const STOP_LIMIT: Duration = Duration::from_secs(3);
 
 /// A database server. It is a [`Source`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {
@@ -61,12 +53,12 @@ pub(crate) trait Server: Send + Sync + 'static {
         tenure: Tenure,
     ) -> impl Future<Output = Result<Self::Link, Refusal>> + Send;
 
-    /// Kills another session or its statement, and returns whether the session still existed.
+    /// Kills another session or its statement, if `link` can reach it.
     fn kill(
         link: &mut Self::Link,
         session: &Self::Identity,
         extent: Kill,
-    ) -> impl Future<Output = sqlx::Result<bool>> + Send;
+    ) -> impl Future<Output = sqlx::Result<Sighting>> + Send;
 }
 
 /// The part of a session that is killed.
@@ -76,18 +68,15 @@ pub(crate) enum Kill {
     Session,
 }
 
-/// Implements [`Link::canceller`].
-pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
-    Arc::new(Canceller::<S>(session.clone()))
-}
-
-struct Canceller<S: Server>(S::Identity);
-
-impl<S: Server> Cancel for Canceller<S> {
-    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool> {
-        let link = (through as &mut dyn Any).downcast_mut().expect("a pool has one type of link");
-        Box::pin(async move { S::kill(link, &self.0, Kill::Statement).await.unwrap_or(false) })
-    }
+/// What an attempt to kill a session has found.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sighting {
+    /// The session existed, and the server got the request.
+    Present,
+    /// The session has ended, or a proxy hides it. Another attempt would be useless.
+    Absent,
+    /// The connection leads to another server, as through a load balancer.
+    Elsewhere,
 }
 
 /// A failed login.
@@ -102,7 +91,7 @@ pub(crate) struct Refusal {
 /// The state of a server that its connections share.
 pub(crate) struct Remote {
     /// The account and the address, for messages.
-    name: String,
+    pub(super) name: String,
     pub(crate) builder: Builder,
     /// See [`Source::has_peers`].
     pub(crate) has_peers: bool,
@@ -117,10 +106,11 @@ pub(crate) struct Remote {
     is_down: AtomicBool,
     warned_at: Mutex<Option<Instant>>,
     /// Lets one replacement connect at a time. Holds the time at which the server was last lost.
-    stopping: tokio::sync::Mutex<Option<Instant>>,
+    pub(super) stopping: tokio::sync::Mutex<Option<Instant>>,
 }
 
 /// The state of a connection that decides how long the pool keeps it.
+#[derive(Clone)]
 pub(crate) struct Tenure {
     generation: u64,
     opened: Instant,
@@ -146,7 +136,7 @@ impl Remote {
         }
     }
 
-    fn tenure(&self) -> Tenure {
+    pub(super) fn tenure(&self) -> Tenure {
         let generation = self.generation.load(Ordering::Relaxed);
         Tenure { generation, opened: Instant::now(), is_spoiled: false, reached: None }
     }
@@ -200,10 +190,14 @@ impl Remote {
         Ok(())
     }
 
+    pub(super) fn has_retired(&self, tenure: &Tenure) -> bool {
+        tenure.generation != self.generation.load(Ordering::Relaxed)
+    }
+
     /// Implements [`Link::is_reusable`].
     pub(crate) fn may_reuse(&self, tenure: &Tenure, idle: Duration) -> bool {
         !tenure.is_spoiled
-            && tenure.generation == self.generation.load(Ordering::Relaxed)
+            && !self.has_retired(tenure)
             && idle < MAX_IDLE
             // A connection that has just returned is asked again before its next use.
             && (idle.is_zero() || tenure.opened.elapsed() < MAX_AGE)
@@ -314,52 +308,4 @@ pub(crate) fn close(connection: impl sqlx::Connection + 'static) -> BoxFuture<'s
     Box::pin(async move {
         let _ = timeout(TEST_LIMIT, connection.close()).await;
     })
-}
-
-/// Implements [`Link::stop`] for a session whose socket was closed.
-///
-/// A session that waits for a lock does not notice that its client is gone. It would stay, and
-/// apply its statement later. So the connection that replaces it kills it first.
-pub(crate) async fn stop<S: Server>(server: Arc<S>, session: S::Identity) -> Option<Box<dyn Link>> {
-    let mut pause = STOP_PAUSE;
-    loop {
-        let start = Instant::now();
-        sleep(pause).await;
-        let mut lost_at = server.remote().stopping.lock().await;
-        if lost_at.is_some_and(|lost_at| lost_at > start) {
-            return None;
-        }
-        match timeout(STOP_LIMIT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
-            Stop::Done(replacement) => return Some(replacement),
-            Stop::Pending => pause = Duration::from_secs(1).min(pause * 4),
-            Stop::Lost => {
-                *lost_at = Some(Instant::now());
-                server.remote().retire();
-                return None;
-            }
-        }
-    }
-}
-
-enum Stop {
-    Done(Box<dyn Link>),
-    /// The session is rolling back, or takes the last connection that the server allows.
-    Pending,
-    Lost,
-}
-
-async fn replace<S: Server>(server: &Arc<S>, session: &S::Identity) -> Stop {
-    let mut link = match server.log_in(server.remote().tenure()).await {
-        Ok(link) => Box::new(link),
-        Err(refusal) => return if refusal.is_full { Stop::Pending } else { Stop::Lost },
-    };
-    for _ in 0..20 {
-        match S::kill(&mut link, session, Kill::Session).await {
-            Ok(true) => sleep(STOP_PAUSE).await,
-            Ok(false) => return Stop::Done(link),
-            Err(_) => return Stop::Lost,
-        }
-    }
-    link.close().await;
-    Stop::Pending
 }

@@ -135,3 +135,40 @@ async fn a_procedure_that_the_server_stops_may_have_committed() {
     let db = Db::connect(&database.url).await.unwrap();
     fails!(db.execute("CALL work()", ()), Error::Unconfirmed);
 }
+
+#[tokio::test]
+async fn a_statement_is_cancelled_although_the_pooler_is_full() {
+    let database = servers()[0].database("full").await;
+    let direct = Db::connect(&database.url).await.unwrap();
+    let (urls, _poolers) =
+        super::entrances(&database, "default_pool_size = 1\nquery_wait_timeout = 0");
+    for (url, in_transaction) in urls[1..].iter().flat_map(|url| [(url, false), (url, true)]) {
+        let mut options = doudou_db::Options::new(url).unwrap();
+        options.pipeline = true;
+        let db = Db::connect_with(options).await.unwrap();
+        let [first, second] = [db.connection().await.unwrap(), db.connection().await.unwrap()];
+        let holder = direct.connection().await.unwrap();
+        holder.execute("SELECT pg_advisory_lock(1), pg_advisory_lock(2)", ()).await.unwrap();
+        let lock = |key: i64| {
+            async move |db: Db| db.execute("SELECT pg_advisory_xact_lock(?)", (key,)).await
+        };
+        let mut dropped = Box::pin(async move {
+            if in_transaction { first.transaction(lock(1)).await } else { lock(1)(first).await }
+        });
+        tokio::select! {
+            end = &mut dropped => panic!("{end:?}"),
+            () = until_waiting(&database, 1) => {}
+        }
+        // The next client takes the only session, so no SQL gets through.
+        let (next, ()) = tokio::join!(async { lock(2)(second).await }, async {
+            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+            drop(dropped);
+            let sql = "SELECT objid::text FROM pg_locks JOIN pg_database ON oid = database \
+                       WHERE NOT granted AND datname = current_database()";
+            while !database.column(sql).await.contains(&"2".to_owned()) {}
+            until_waiting(&database, 1).await;
+            holder.execute("SELECT pg_advisory_unlock_all()", ()).await.unwrap();
+        });
+        next.unwrap();
+    }
+}

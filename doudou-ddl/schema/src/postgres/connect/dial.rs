@@ -57,7 +57,11 @@ pub(super) async fn log_in(
     Ok((login.await.map_err(|error| shared_socket.explain(error))?, shared_socket))
 }
 
-async fn open(mode: PgSslMode, options: &Options, host: &Host) -> sqlx::Result<Box<dyn Stream>> {
+pub(super) async fn open(
+    mode: PgSslMode,
+    options: &Options,
+    host: &Host,
+) -> sqlx::Result<Box<dyn Stream>> {
     let route = route_to(options, host);
     let mut server = route.connect().await?;
     let trust = match mode {

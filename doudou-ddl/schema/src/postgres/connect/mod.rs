@@ -2,6 +2,8 @@
 
 mod balancer;
 #[cfg(feature = "pipeline")]
+mod cancel;
+#[cfg(feature = "pipeline")]
 mod dial;
 mod error;
 mod keywords;
@@ -19,6 +21,8 @@ mod syntax;
 mod tests;
 mod tls;
 
+#[cfg(feature = "pipeline")]
+pub use cancel::CancelRequest;
 pub use error::{Outlook, describe};
 pub use login::Driver;
 pub use options::Options;

@@ -52,6 +52,8 @@ struct State {
     /// The I/O error that ended the relay task. It is kept because sqlx only sees its local socket
     /// being closed, and not the cause.
     failure: Option<io::Error>,
+    /// The body of the login's `BackendKeyData`.
+    cancel_key: Option<Vec<u8>>,
 }
 
 impl State {
@@ -114,6 +116,8 @@ impl State {
                     messages.extend_from_slice(message);
                     if message.starts_with(b"Z") {
                         self.is_driver_waiting = false;
+                    } else if message.starts_with(b"K") {
+                        self.cancel_key = Some(message[HEADER..].to_vec());
                     }
                 }
                 None if messages.is_empty() => ready!(self.poll_fill(context))?,
@@ -176,8 +180,13 @@ impl SharedSocket {
             replay: Vec::new(),
             ping_left: 0,
             failure: None,
+            cancel_key: None,
         }));
         Self { task: tokio::spawn(carry(driver, Arc::clone(&state))).abort_handle(), state }
+    }
+
+    pub(super) fn cancel_key(&self) -> Option<Vec<u8>> {
+        lock(&self.state).cancel_key.clone()
     }
 
     /// Replaces an I/O error of sqlx, which only says that its local socket was closed, with the

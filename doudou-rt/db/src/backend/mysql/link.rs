@@ -14,15 +14,16 @@ use sqlx::{
 };
 
 use super::fence::Fence;
+use super::identity::Identity;
 use super::prediction::Inspections;
-use super::server::{Identity, Server};
+use super::server::Server;
 use super::session::{self, Variables};
 use super::{errors, handwritten, position};
 use crate::driver::remote::{self, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Failure, Keep, Link, Outcome, Predictor, Prepared, Script, Step,
+    Attempt, Cancel, Failure, Keep, Link, Outcome, Predictor, Prepared, Script, Step, kill,
 };
 use crate::error::{BoxError, Error};
 use crate::options::Isolation;
@@ -33,8 +34,8 @@ use crate::value::Fetched;
 pub(super) struct MySqlLink {
     pub(super) inner: MySqlConnection,
     server: Arc<Server>,
-    variables: Variables,
-    identity: Option<Identity>,
+    pub(super) variables: Variables,
+    pub(super) identity: Option<Identity>,
     canceller: Option<Arc<dyn Cancel>>,
     pub(super) tenure: Tenure,
     prepared: Prepared,
@@ -58,7 +59,7 @@ impl MySqlLink {
             inner,
             server,
             variables,
-            canceller: identity.as_ref().map(remote::canceller::<Server>),
+            canceller: identity.as_ref().map(kill::canceller::<Server>),
             identity,
             tenure,
             prepared: Prepared::default(),
@@ -288,7 +289,7 @@ impl Link for MySqlLink {
             match step {
                 Step::Begin(level) => {
                     self.transaction = Some(level);
-                    self.tenure.is_spoiled |= level.is_some() && self.variables.keeps_level;
+                    self.tenure.is_spoiled |= level.is_some() && self.variables.is_vitess;
                 }
                 Step::Commit | Step::Rollback => {
                     (self.transaction, self.writes_latest) = (None, false);
@@ -377,8 +378,8 @@ impl Link for MySqlLink {
     }
 
     fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
-        let Self { server, identity, .. } = *self;
-        Box::pin(async move { remote::stop(server, identity?).await })
+        let Self { server, identity, tenure, .. } = *self;
+        Box::pin(async move { kill::stop(server, identity?, tenure).await })
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {

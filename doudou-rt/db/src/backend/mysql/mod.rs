@@ -6,6 +6,7 @@ mod errors;
 mod fence;
 mod handwritten;
 mod hosts;
+mod identity;
 mod link;
 mod position;
 mod prediction;
@@ -82,7 +83,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let server = Arc::new(Server {
         remote,
         addresses: hosts.into_iter().map(address).map(Arc::new).collect(),
-        predicts_rows: version.mysql(8, 0, 22) && !variables.keeps_level,
+        predicts_rows: version.mysql(8, 0, 22) && !variables.is_vitess,
         allows_unsafe_topology: options.allow_unsafe_topology,
     });
     Ok(Pool::new(Box::new(server), options.pool_size, options))

@@ -1,17 +1,18 @@
-//! Opens the connections of a pool, and kills the sessions of those that were given up.
+//! Opens the connections of a pool.
 
 use std::sync::Arc;
 
 use doudou_schema::topology;
-use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
+use sqlx::Executor as _;
 use tokio::time::timeout;
 
 use super::fence::Fence;
 use super::hosts::{self, Address, Host};
+use super::identity::Identity;
 use super::link::MySqlLink;
 use super::prediction::Inspections;
 use super::{handwritten, session};
-use crate::driver::remote::{self, Kill, Refusal, Remote, Tenure};
+use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
 use crate::sql::tokens;
@@ -30,21 +31,6 @@ impl Server {
     pub(super) fn is_listed(&self) -> bool {
         self.addresses.len() > 1
     }
-}
-
-/// A session as the process list shows it. Another server, or this one after a restart, may have
-/// the same id, but not for the same port of the client.
-#[derive(Clone)]
-pub(super) struct Identity {
-    id: u64,
-    host: String,
-}
-
-/// Returns `None` behind a proxy that hides the session.
-async fn identify(link: &mut MySqlConnection) -> Option<Identity> {
-    let sql = "SELECT id, host FROM information_schema.processlist WHERE id = CONNECTION_ID()";
-    let row = link.fetch_all(sql).await.ok()?.pop()?;
-    Some(Identity { id: row.try_get_unchecked(0).ok()?, host: row.try_get_unchecked(1).ok()? })
 }
 
 impl remote::Server for Server {
@@ -70,7 +56,7 @@ impl remote::Server for Server {
         }
         self.remote.note_role(node.is_read_only);
         let complete = async {
-            let identity = identify(&mut inner).await;
+            let identity = Identity::of(&mut inner).await;
             if self.remote.is_replica {
                 // The server's `read_only` may be off, and doesn't restrict an administrator.
                 inner.execute("SET SESSION TRANSACTION READ ONLY").await?;
@@ -107,17 +93,9 @@ impl remote::Server for Server {
 
     async fn kill(
         link: &mut MySqlLink,
-        Identity { id, host }: &Identity,
+        session: &Identity,
         extent: Kill,
-    ) -> sqlx::Result<bool> {
-        let sql = format!("SELECT host FROM information_schema.processlist WHERE id = {id}");
-        let row = link.inner.fetch_all(AssertSqlSafe(sql)).await?.pop();
-        let exists = row.is_some_and(|row| row.try_get_unchecked(0).ok() == Some(&**host));
-        if exists {
-            let part = if extent == Kill::Statement { "QUERY " } else { "" };
-            // This fails if the session has just ended.
-            let _ = link.inner.execute(AssertSqlSafe(format!("KILL {part}{id}"))).await;
-        }
-        Ok(exists)
+    ) -> sqlx::Result<Sighting> {
+        session.kill(link, extent).await
     }
 }

@@ -27,13 +27,15 @@ const VARIABLES: &str = "\
 pub(super) struct Variables {
     pub(super) node: Node,
     pub(super) is_mariadb: bool,
+    /// Whether the server itself answers the `KILL` of an unknown session without an error, as TiDB.
+    pub(super) ignores_unknown_kills: bool,
     /// Whether transactions are serializable unless they choose a level.
     pub(super) is_serializable: bool,
     /// Whether writing a row that changed since the snapshot ends the transaction. This is the
     /// default from MariaDB 11.6.2.
     pub(super) checks_snapshot: bool,
-    /// Whether the level that is set for one transaction stays for the session, as on Vitess.
-    pub(super) keeps_level: bool,
+    /// On Vitess, the level that is set for one transaction stays for the session.
+    pub(super) is_vitess: bool,
     /// Whether `COMMIT` and `ROLLBACK` take no options, as on `OceanBase`.
     pub(super) lacks_chaining: bool,
     /// `max_allowed_packet`, in bytes.
@@ -77,8 +79,9 @@ pub(super) async fn variables(link: &mut MySqlConnection) -> sqlx::Result<Variab
             "innodb_snapshot_isolation" => found.checks_snapshot = !matches!(value, "OFF" | "0"),
             "version" => {
                 found.is_mariadb = value.contains("MariaDB");
+                found.ignores_unknown_kills = value.contains("TiDB");
                 found.lacks_chaining = value.contains("OceanBase");
-                found.keeps_level = value.contains("Vitess") || value.contains("PlanetScale");
+                found.is_vitess = value.contains("Vitess") || value.contains("PlanetScale");
             }
             "tx_isolation" | "transaction_isolation" => {
                 found.is_serializable = value == "SERIALIZABLE";

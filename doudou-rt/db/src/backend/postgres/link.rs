@@ -37,7 +37,9 @@ use super::{errors, handwritten, position};
 use crate::driver::remote::{self, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
-use crate::driver::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Source as _, Step};
+use crate::driver::{
+    Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Source as _, Step, kill,
+};
 use crate::error::{Error, Index};
 use crate::options::Isolation;
 use crate::sql::{Effect, Settings, Statement};
@@ -63,6 +65,9 @@ pub(super) struct PostgresLink {
     /// The handle that cancels this connection's statements, created once if the server process
     /// never changes. It is `None` behind a pooler.
     canceller: Option<Arc<dyn Cancel>>,
+    /// Behind a pooler, the means to stop a statement even if no session is free.
+    #[cfg(feature = "pipeline")]
+    pub(super) cancel_request: Option<Box<connect::CancelRequest>>,
     /// The value of [`Server::epoch`] when the cached statements were described. If the two differ,
     /// the cache is discarded.
     pub(super) epoch: u64,
@@ -164,9 +169,11 @@ impl PostgresLink {
                 server.target.wants_shared_socket,
             ),
             epoch: server.epoch.load(Ordering::Relaxed),
-            canceller: identity.as_ref().map(remote::canceller::<Server>),
+            canceller: identity.as_ref().map(kill::canceller::<Server>),
             server,
             tenure,
+            #[cfg(feature = "pipeline")]
+            cancel_request: None,
             role: None,
             is_pooled,
             identity,
@@ -228,6 +235,10 @@ impl PostgresLink {
         self.statements.move_to(&new.statements);
         self.inner = new.inner;
         self.shared_socket = new.shared_socket;
+        #[cfg(feature = "pipeline")]
+        {
+            self.cancel_request = new.cancel_request;
+        }
         self.tenure = new.tenure;
         Ok(())
     }
@@ -478,7 +489,7 @@ impl Link for PostgresLink {
     }
 
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {
-        self.canceller.clone().or_else(|| self.identity.as_ref().map(remote::canceller::<Server>))
+        self.canceller.clone().or_else(|| self.identity.as_ref().map(kill::canceller::<Server>))
     }
 
     fn may_commit(&self) -> bool {
@@ -574,10 +585,16 @@ impl Link for PostgresLink {
             if self.shared_socket.is_some() && self.trip.awaits_identity() {
                 let _ = timeout(PARTING, self.receive(|trip| !trip.awaits_identity())).await;
             }
-            let server = Arc::clone(&self.server);
+            // The pooler forgets the key when the socket closes, and then gives this session to no
+            // other client. Without an identity, the statement may be a commit.
+            #[cfg(feature = "pipeline")]
+            if let (Some(request), Some(_)) = (&self.cancel_request, &self.identity) {
+                request.send().await;
+            }
+            let (server, tenure) = (Arc::clone(&self.server), self.tenure.clone());
             let identity = self.identity.take();
             drop(self);
-            remote::stop(server, identity?).await
+            kill::stop(server, identity?, tenure).await
         })
     }
 

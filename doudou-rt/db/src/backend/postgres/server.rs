@@ -15,7 +15,7 @@ use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 use super::link::PostgresLink;
 use super::rows::RawRows;
 use super::{settings, stored};
-use crate::driver::remote::{self, Kill, Refusal, Remote, Tenure};
+use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
 
@@ -53,6 +53,9 @@ pub(super) struct Server {
 pub(super) struct Identity {
     process: i32,
     start: i64,
+    /// The start time of the server, which tells it from others behind a load balancer. It is
+    /// `None` behind a pooler.
+    server: Option<i64>,
 }
 
 impl Identity {
@@ -63,7 +66,11 @@ impl Identity {
     }
 
     pub(super) fn of_row(row: &PgRow) -> Option<Self> {
-        Some(Self { process: row.try_get(0).ok()?, start: row.try_get(1).ok()? })
+        Some(Self {
+            process: row.try_get(0).ok()?,
+            start: row.try_get(1).ok()?,
+            server: (row.len() > 2).then(|| row.try_get(2).ok()).flatten(),
+        })
     }
 
     pub(super) fn read(rows: &RawRows) -> std::io::Result<Self> {
@@ -71,7 +78,7 @@ impl Identity {
         /// timestamps.
         const EPOCH: i64 = 946_684_800_000_000;
         let start = i64::from_be_bytes(rows.fixed(0, 1)?).saturating_add(EPOCH);
-        Ok(Self { process: i32::from_be_bytes(rows.fixed(0, 0)?), start })
+        Ok(Self { process: i32::from_be_bytes(rows.fixed(0, 0)?), start, server: None })
     }
 }
 
@@ -156,8 +163,10 @@ impl remote::Server for Server {
     }
 
     async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<PostgresLink, Refusal> {
-        let Opened { mut connection, shared_socket, is_pooled, is_read_only, rank, .. } =
-            self.open().await?;
+        let opened = self.open().await?;
+        #[cfg(feature = "pipeline")]
+        let request = opened.is_pooled.then(|| connect::CancelRequest::of(&opened)).flatten();
+        let Opened { mut connection, shared_socket, is_pooled, is_read_only, rank, .. } = opened;
         self.remote.note_role(is_read_only);
         let failed = |error: sqlx::Error| Refusal {
             message: connect::describe(&error),
@@ -168,9 +177,10 @@ impl remote::Server for Server {
             settings::apply(&mut connection, &self.target, is_pooled).await.map_err(failed)?;
         let mut identity = None;
         if !is_pooled {
-            let start = microseconds("backend_start");
+            let [start, server] = ["backend_start", "pg_postmaster_start_time()"].map(microseconds);
             let sql = format!(
-                "{AS_LOGIN_ROLE}; SELECT pid, {start} FROM pg_stat_get_activity(pg_backend_pid())"
+                "{AS_LOGIN_ROLE}; SELECT pid, {start}, {server} \
+                 FROM pg_stat_get_activity(pg_backend_pid())"
             );
             identity = identify(&mut connection, sql).await.unwrap_or(None);
         }
@@ -181,6 +191,7 @@ impl remote::Server for Server {
         link.role = Role::new(rank, self.target.follows_roles() || self.remote.is_replica);
         #[cfg(feature = "pipeline")]
         if is_pooled {
+            link.cancel_request = request.map(Box::new);
             link.probe_pooler().await.map_err(failed)?;
         }
         Ok(link)
@@ -190,14 +201,22 @@ impl remote::Server for Server {
         stored::search(code)
     }
 
-    async fn kill(link: &mut PostgresLink, session: &Identity, extent: Kill) -> sqlx::Result<bool> {
-        let Identity { process, start } = session;
+    async fn kill(
+        link: &mut PostgresLink,
+        session: &Identity,
+        extent: Kill,
+    ) -> sqlx::Result<Sighting> {
+        let Identity { process, start, server } = session;
+        if server.is_some() && link.identity.as_ref().is_some_and(|own| own.server != *server) {
+            return Ok(Sighting::Elsewhere);
+        }
         let action = if extent == Kill::Statement { "cancel" } else { "terminate" };
         let [login, begin] = ["backend_start", "xact_start"].map(microseconds);
         let sql = format!(
             "{AS_LOGIN_ROLE}; SELECT pg_{action}_backend(pid) FROM pg_stat_get_activity({process}) \
              WHERE {start} IN ({login}, {begin})"
         );
-        Ok(!link.inner.fetch_all(AssertSqlSafe(sql)).await?.is_empty())
+        let rows = link.inner.fetch_all(AssertSqlSafe(sql)).await?;
+        Ok(if rows.is_empty() { Sighting::Absent } else { Sighting::Present })
     }
 }

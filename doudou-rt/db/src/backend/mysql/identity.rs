@@ -1,0 +1,86 @@
+//! Identifies a session, so that a `KILL` can hit no other.
+
+use sqlx::mysql::MySqlDatabaseError;
+use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
+
+use super::link::MySqlLink;
+use crate::driver::errors::warn_once;
+use crate::driver::remote::{Kill, Sighting};
+
+/// `ER_NO_SUCH_THREAD`.
+const UNKNOWN_SESSION: u16 = 1094;
+
+/// A session as the process list shows it. After a restart, its server may use the same id again,
+/// but not for the same port of the client.
+#[derive(Clone)]
+pub(super) struct Identity {
+    id: u64,
+    host: String,
+    server: String,
+}
+
+impl Identity {
+    /// Returns `None` if the process list doesn't show the session.
+    pub(super) async fn of(link: &mut MySqlConnection) -> Option<Self> {
+        // MariaDB has no `server_uuid`, and skips a comment with this version.
+        let sql = "SELECT id, host, CONCAT_WS(' ', @@hostname, @@port, @@server_id /*!50700 , @@server_uuid */) \
+                   FROM information_schema.processlist WHERE id = CONNECTION_ID()";
+        let Some(row) = link.fetch_all(sql).await.ok().and_then(|mut rows| rows.pop()) else {
+            warn_of("`information_schema.processlist` doesn't show the session");
+            return None;
+        };
+        let text = |index| row.try_get_unchecked(index).ok();
+        Some(Self { id: row.try_get_unchecked(0).ok()?, host: text(1)?, server: text(2)? })
+    }
+
+    pub(super) async fn kill(
+        &self,
+        through: &mut MySqlLink,
+        extent: Kill,
+    ) -> sqlx::Result<Sighting> {
+        let Self { id, host, server } = self;
+        if is_proxied(through).await? {
+            warn_of("a proxy gives the sessions ids of its own");
+            return Ok(Sighting::Absent);
+        }
+        if through.identity.as_ref().is_none_or(|own| own.server != *server) {
+            return Ok(Sighting::Elsewhere);
+        }
+        let sql = format!("SELECT host FROM information_schema.processlist WHERE id = {id}");
+        let row = through.inner.fetch_all(AssertSqlSafe(sql)).await?.pop();
+        if row.is_none_or(|row| row.try_get_unchecked(0).ok() != Some(&**host)) {
+            return Ok(Sighting::Absent);
+        }
+        let part = if extent == Kill::Statement { "QUERY " } else { "" };
+        // This fails if the session has just ended.
+        let _ = through.inner.execute(AssertSqlSafe(format!("KILL {part}{id}"))).await;
+        Ok(Sighting::Present)
+    }
+}
+
+/// Whether a proxy would take the id in a `KILL` for that of one of its own sessions.
+async fn is_proxied(link: &mut MySqlLink) -> sqlx::Result<bool> {
+    // ProxySQL answers exactly this text with its own name.
+    let row = link.inner.fetch_all("select @@version_comment limit 1").await?.pop();
+    let comment = row.and_then(|row| row.try_get_unchecked::<String, _>(0).ok());
+    if link.variables.is_vitess || comment.is_some_and(|text| text.contains("ProxySQL")) {
+        return Ok(true);
+    }
+    // No session has the id 2^32, or 0 if that is truncated. A server says so, while MaxScale
+    // reports a success for every id.
+    match link.inner.execute("KILL QUERY 4294967296").await {
+        Ok(_) => Ok(!link.variables.ignores_unknown_kills),
+        Err(sqlx::Error::Database(error)) => {
+            let error = error.try_downcast_ref::<MySqlDatabaseError>();
+            Ok(error.is_none_or(|error| error.number() != UNKNOWN_SESSION))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn warn_of(cause: &str) {
+    warn_once(format!(
+        "cannot cancel statements, because {cause}; one that is given up only loses its \
+         connection, so make the proxy or the server end the statements of closed connections"
+    ));
+}

@@ -1,0 +1,98 @@
+//! Cancels a statement, or ends a session, from another connection.
+//!
+//! The session of a dropped write is killed by the connection that replaces it, so the pool
+//! reserves no place for that.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::BoxFuture;
+use tokio::time::{sleep, timeout};
+
+use super::link::{Cancel, Link};
+use super::remote::{Kill, Server, Sighting, Tenure};
+
+/// The pause that lets a short statement end by itself, and between two looks at a session.
+const STOP_PAUSE: Duration = Duration::from_millis(10);
+/// The time after which a server that does not answer is taken for lost.
+const STOP_LIMIT: Duration = Duration::from_secs(3);
+/// The most logins with which a session is sought and ended. They are up to a second apart.
+const ATTEMPTS: u32 = 20;
+
+/// Implements [`Link::canceller`].
+pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
+    Arc::new(Canceller::<S>(session.clone()))
+}
+
+struct Canceller<S: Server>(S::Identity);
+
+impl<S: Server> Cancel for Canceller<S> {
+    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool> {
+        let link = (through as &mut dyn Any).downcast_mut().expect("a pool has one type of link");
+        Box::pin(async move {
+            matches!(S::kill(link, &self.0, Kill::Statement).await, Ok(Sighting::Present))
+        })
+    }
+}
+
+/// Implements [`Link::stop`] for a session whose socket was closed.
+///
+/// A session that waits for a lock does not notice that its client is gone. It would stay, and
+/// apply its statement later. So the connection that replaces it kills it first.
+pub(crate) async fn stop<S: Server>(
+    server: Arc<S>,
+    session: S::Identity,
+    tenure: Tenure,
+) -> Option<Box<dyn Link>> {
+    let remote = server.remote();
+    let mut pause = STOP_PAUSE;
+    for _ in 0..ATTEMPTS {
+        let start = Instant::now();
+        sleep(pause).await;
+        let mut lost_at = remote.stopping.lock().await;
+        if lost_at.is_some_and(|lost_at| lost_at > start) {
+            return None;
+        }
+        match timeout(STOP_LIMIT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
+            // After a restart or a failover, no login leads to the session's server.
+            Stop::Elsewhere(link) if !remote.has_retired(&tenure) => link.close().await,
+            Stop::Done(replacement) | Stop::Elsewhere(replacement) => return Some(replacement),
+            Stop::Pending => pause = Duration::from_secs(1).min(pause * 4),
+            Stop::Lost => {
+                *lost_at = Some(Instant::now());
+                remote.retire();
+                return None;
+            }
+        }
+    }
+    let name = &remote.name;
+    doudou_text::log!(WARN, "cannot end a session of {name}; its statement may still be running");
+    None
+}
+
+enum Stop {
+    Done(Box<dyn Link>),
+    /// The login has reached another server.
+    Elsewhere(Box<dyn Link>),
+    /// The session is rolling back, or takes the last connection that the server allows.
+    Pending,
+    Lost,
+}
+
+async fn replace<S: Server>(server: &Arc<S>, session: &S::Identity) -> Stop {
+    let mut link = match server.log_in(server.remote().tenure()).await {
+        Ok(link) => Box::new(link),
+        Err(refusal) => return if refusal.is_full { Stop::Pending } else { Stop::Lost },
+    };
+    for _ in 0..20 {
+        match S::kill(&mut link, session, Kill::Session).await {
+            Ok(Sighting::Present) => sleep(STOP_PAUSE).await,
+            Ok(Sighting::Absent) => return Stop::Done(link),
+            Ok(Sighting::Elsewhere) => return Stop::Elsewhere(link),
+            Err(_) => return Stop::Lost,
+        }
+    }
+    link.close().await;
+    Stop::Pending
+}

@@ -1,0 +1,142 @@
+//! A cancellation reaches its own statement and no other, whatever lies before the server.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use doudou_db::{Db, Options};
+use doudou_test_support::{counter, mysql_server, postgres_server};
+use futures_util::future::join_all;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::proxy::address;
+
+/// What a proxy does with MySQL's `KILL`.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Kills {
+    Pass,
+    /// It takes every id for one of its own, and reports a success.
+    MaxScale,
+    /// The same for ids of 31 bits. It also names itself in `version_comment`.
+    ProxySql,
+    /// The same without a name, so that it can't be detected.
+    Unknown,
+}
+
+/// A proxy that keeps its connection to the server when its client leaves.
+struct Proxy {
+    kills: Kills,
+    /// The servers of the next connections, from last to first. The first stays.
+    targets: Mutex<Vec<String>>,
+    /// The possible session ids that it has taken for its own.
+    killed: Mutex<Vec<i32>>,
+}
+
+impl Proxy {
+    /// Returns a proxy, and a pool of one connection behind it.
+    async fn start(url: &str, kills: Kills) -> (Arc<Self>, Db) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let own = url.replace(address(url), &listener.local_addr().unwrap().to_string());
+        let targets = Mutex::new(vec![address(url).to_owned()]);
+        let proxy = Arc::new(Self { kills, targets, killed: Mutex::default() });
+        let shared = Arc::clone(&proxy);
+        tokio::spawn(async move {
+            while let Ok((client, _)) = listener.accept().await {
+                let mut targets = shared.targets.lock().unwrap();
+                let target =
+                    if targets.len() > 1 { targets.pop() } else { targets.first().cloned() };
+                tokio::spawn(Arc::clone(&shared).relay(client, target.unwrap()));
+            }
+        });
+        let mut options = Options::new(&own).unwrap();
+        (options.pool_size, options.wait) = (1, Duration::from_mins(3));
+        (proxy, Db::connect_with(options).await.unwrap())
+    }
+
+    async fn relay(self: Arc<Self>, mut client: TcpStream, target: String) -> Option<()> {
+        let mut server = TcpStream::connect(target).await.ok()?;
+        client.set_nodelay(true).and(server.set_nodelay(true)).ok()?;
+        let [mut request, mut answer] = [(); 2].map(|()| vec![0; 1 << 16]);
+        loop {
+            tokio::select! {
+                Ok(count @ 1..) = client.read(&mut request) => match self.intercepts(&mut request[..count]) {
+                    true => client.write_all(&[7, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0]).await.ok()?,
+                    false => server.write_all(&request[..count]).await.ok()?,
+                },
+                count = server.read(&mut answer) => {
+                    client.write_all(&answer[..count.ok().filter(|count| *count > 0)?]).await.ok()?;
+                }
+            }
+        }
+    }
+
+    fn intercepts(&self, packet: &mut [u8]) -> bool {
+        let sql = packet.get_mut(5..).unwrap_or_default();
+        if self.kills == Kills::ProxySql && sql == b"select @@version_comment limit 1" {
+            sql.copy_from_slice(format!("{:32}", "select '(ProxySQL)'").as_bytes());
+        }
+        if self.kills == Kills::Pass || !sql.starts_with(b"KILL ") {
+            return false;
+        }
+        let id = str::from_utf8(sql).unwrap().rsplit(' ').next().unwrap().parse::<i32>().ok();
+        self.killed.lock().unwrap().extend(id);
+        id.is_some() || self.kills == Kills::MaxScale
+    }
+}
+
+/// Starts an endless statement, and drops it once `direct` shows it. Returns whether it is still
+/// running when the pool has its connection back.
+async fn survives_its_drop(db: &Db, direct: &str, mark: &str, before_drop: impl Fn()) -> bool {
+    let (sql, sessions) = match direct.starts_with("mysql") {
+        true => {
+            (format!("SELECT sleep(999) AS {mark}"), "information_schema.processlist WHERE info")
+        }
+        false => (
+            format!("SELECT pg_sleep(999) AS {mark}"),
+            "pg_stat_activity WHERE wait_event = 'PgSleep' AND query",
+        ),
+    };
+    let state = if direct.starts_with("mysql") { "AND state = 'User sleep'" } else { "" };
+    let count = format!("SELECT count(*) FROM {sessions} = ? {state}");
+    let direct = Db::connect(direct).await.unwrap();
+    let is_running = async || direct.query::<i64>(&count, (&*sql,)).await.unwrap() != [0];
+    tokio::select! {
+        end = db.execute(&sql, ()) => panic!("{end:?}"),
+        () = async {
+            while !is_running().await {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            before_drop();
+        } => {}
+    }
+    db.ping().await.unwrap();
+    is_running().await
+}
+
+#[tokio::test]
+async fn a_sql_proxy_gets_no_id_to_kill_and_blocks_no_connection() {
+    let modes = [Kills::Pass, Kills::MaxScale, Kills::ProxySql, Kills::Unknown];
+    let cases = mysql_server::servers().flat_map(|server| modes.map(|kills| (server, kills)));
+    join_all(cases.map(async |(server, kills)| {
+        let database = server.database("proxied").await;
+        let (proxy, db) = Proxy::start(&format!("{}?ssl-mode=disabled", database.url), kills).await;
+        let survives = survives_its_drop(&db, &database.url, &format!("by_{kills:?}"), || {}).await;
+        assert_eq!(survives, kills != Kills::Pass, "{kills:?}");
+        assert_eq!(proxy.killed.lock().unwrap().is_empty(), kills != Kills::Unknown, "{kills:?}");
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn a_statement_is_found_behind_a_load_balancer() {
+    let other = postgres_server::private("", &[]);
+    let postgres =
+        [&postgres_server::servers()[0], &other].map(|it| format!("{}/postgres", it.url));
+    let mysql = mysql_server::mysql().zip(counter::mysql());
+    let mysql = mysql.map(|(a, b)| [a, b].map(|it| format!("{}/mysql", it.url)));
+    for [own, other] in mysql.into_iter().chain([postgres]) {
+        let (proxy, db) = Proxy::start(&own, Kills::Pass).await;
+        let mislead = || proxy.targets.lock().unwrap().extend(vec![address(&other).to_owned(); 2]);
+        assert!(!survives_its_drop(&db, &own, "balanced", mislead).await, "{own}");
+    }
+}

@@ -43,6 +43,8 @@ pub enum EndpointState {
     Suspect,
     /// Shutting down. Used only if no other endpoint is available.
     Draining,
+    /// A readiness check fails. Used only if no ready endpoint is available.
+    Unready,
 }
 
 impl Endpoint {

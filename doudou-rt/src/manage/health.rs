@@ -1,6 +1,8 @@
 //! Readiness state and checks.
 
+use std::convert::Infallible;
 use std::fmt;
+use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
@@ -9,11 +11,12 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::task::{Id, JoinSet};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::html::Html;
 use super::json_response;
 use crate::error::Chain;
+use crate::registry::Registry;
 use crate::service::BoxFuture;
 use crate::{BoxError, Problem, Response};
 
@@ -61,6 +64,8 @@ pub(crate) struct Health {
 /// A named readiness check.
 pub(crate) struct Check {
     name: String,
+    /// Whether only probes learn its result, and neither the log nor other nodes.
+    pub(crate) is_for_probes: bool,
     run: Arc<dyn Fn() -> BoxFuture<Result<(), BoxError>> + Send + Sync>,
 }
 
@@ -75,7 +80,7 @@ impl Check {
             let check = check();
             Box::pin(async move { check.await.map_err(Into::into) })
         };
-        Self { name, run: Arc::new(run) }
+        Self { name, is_for_probes: false, run: Arc::new(run) }
     }
 }
 
@@ -134,6 +139,29 @@ impl Health {
     #[cfg(feature = "grpc")]
     pub(crate) async fn is_ready(&self) -> bool {
         self.verdict().await.state == State::Ready
+    }
+
+    /// Whether service discovery has to follow any check.
+    pub(crate) fn has_announced_checks(&self) -> bool {
+        self.checks.iter().any(|check| !check.is_for_probes)
+    }
+
+    /// Runs the checks, and gives their result to gossip and etcd.
+    pub(crate) async fn announce(&self, registry: &Registry) {
+        let outcomes = self.outcomes().await;
+        let mut pairs = self.checks.iter().zip(&*outcomes);
+        registry.0.set_ready(pairs.all(|(check, it)| check.is_for_probes || it.error.is_none()));
+    }
+
+    /// Calls [`announce`](Self::announce) every second, until the future is dropped.
+    pub(crate) async fn keep_announcing(&self, registry: Option<&Registry>) -> Infallible {
+        let Some(registry) = registry.filter(|_| self.has_announced_checks()) else {
+            return pending().await;
+        };
+        loop {
+            self.announce(registry).await;
+            sleep(CACHE_TIME).await;
+        }
     }
 
     /// Returns the name and the error of each failing check.
@@ -239,6 +267,7 @@ impl Health {
                 .and_then(|round| round.outcomes.get(index))
                 .is_some_and(|outcome| outcome.error.is_some());
             match &outcome.error {
+                _ if check.is_for_probes => {}
                 Some(error) if !had_failed => {
                     tracing::warn!(check = check.name, error, "the service isn't ready");
                 }

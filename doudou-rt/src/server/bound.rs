@@ -176,6 +176,7 @@ impl Listening {
         };
         let observers = Observers::start(observed, checks, record_limit)?;
         let Observers { metrics, health, records, .. } = &observers;
+        end_guard.0.set_health(health);
         hooks.extend(records.as_ref().and_then(Records::export));
         let manage = Some(Endpoints {
             pages: observers.pages(observed, &overrides, address),
@@ -357,12 +358,14 @@ async fn serve_and_drain(
 ) -> Result<(), ServeError> {
     let Config { shutdown_delay, grace_timeout, .. } = shared.config;
     let mut work = pin!(work);
-    let membership = cluster.map(Cluster::start);
+    let registry = cluster.as_ref().map(Cluster::registry);
+    let membership = cluster.map(|cluster| cluster.start(!shared.health.has_announced_checks()));
     shared.health.set_ready(true);
     handle.enter(Stage::Serving);
     tokio::select! {
         biased;
         () = stop => {}
+        _ = shared.health.keep_announcing(registry.as_ref()) => {}
         end = &mut work => return end.map(drop).map_err(ServeError::Listener),
     }
 

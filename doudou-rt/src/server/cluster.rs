@@ -81,7 +81,10 @@ impl Cluster {
             has_joined.store(is_well, Relaxed);
             async move { if is_well { Ok(()) } else { Err("no node has been joined yet") } }
         };
-        Some(Check::new("cluster".to_owned(), check))
+        let mut check = Check::new("cluster".to_owned(), check);
+        // Any node that could learn its result has been joined.
+        check.is_for_probes = true;
+        Some(check)
     }
 
     /// Returns the node's view of the cluster.
@@ -105,7 +108,8 @@ impl Cluster {
     }
 
     /// Starts the node and joins the cluster.
-    pub(super) fn start(self) -> Membership {
+    pub(super) fn start(self, is_ready: bool) -> Membership {
+        self.registry.0.set_ready(is_ready);
         Membership::start(self.node, self.registry)
     }
 }

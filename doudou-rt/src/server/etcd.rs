@@ -10,7 +10,7 @@ impl Etcd {
     /// same `registry` as to [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST` and
     /// `GDD_MEM_NAME` also apply with `GDD_MODE=mono`. The node name in etcd is `<name>-<port>`.
     ///
-    /// The registration starts when the server is ready, follows changes, and ends when the server
+    /// The registration starts when the server does, follows its readiness, and ends when it
     /// drains or stops. Await the returned task to complete the withdrawal before exiting. Set
     /// `GDD_SHUTDOWN_DELAY` to give clients time to see it.
     ///
@@ -22,8 +22,20 @@ impl Etcd {
         server: Handle,
         registry: Registry,
     ) -> Result<JoinHandle<()>, EtcdError> {
-        let starting = server.clone();
-        let ready = async move { starting.ready().await };
-        self.0.announce(ready, async move { server.stopping().await }, registry.0)
+        let (starting, first, later) = (server.clone(), registry.clone(), registry.clone());
+        let ready = async move {
+            if let (true, Some(health)) = (starting.ready().await, starting.health()) {
+                health.announce(&first).await;
+            }
+            starting.is_ready()
+        };
+        let stopping = async move {
+            let Some(health) = server.health() else { return };
+            tokio::select! {
+                () = server.stopping() => {}
+                _ = health.keep_announcing(Some(&later)) => {}
+            }
+        };
+        self.0.announce(ready, stopping, registry.0)
     }
 }

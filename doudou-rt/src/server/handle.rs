@@ -5,12 +5,13 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use tokio::sync::watch;
 
 use super::TlsError;
 use super::connection::tls::Tls;
+use crate::manage::Health;
 
 /// The lifecycle stage of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +69,8 @@ struct State {
     command: watch::Sender<Command>,
     addresses: OnceLock<(SocketAddr, Option<SocketAddr>)>,
     tls: OnceLock<Arc<Tls>>,
+    /// Weak, because the checks may own resources that must end with the server.
+    health: OnceLock<Weak<Health>>,
 }
 
 impl Handle {
@@ -148,6 +151,15 @@ impl Handle {
         let _ = self.0.tls.set(tls);
     }
 
+    pub(super) fn set_health(&self, health: &Arc<Health>) {
+        self.0.health.get_or_init(|| Arc::downgrade(health));
+    }
+
+    #[cfg(feature = "etcd")]
+    pub(super) fn health(&self) -> Option<Arc<Health>> {
+        self.0.health.get()?.upgrade()
+    }
+
     fn raise(&self, command: Command) {
         self.0.command.send_if_modified(|current| {
             let raised = *current < command;
@@ -204,6 +216,7 @@ impl EndGuard {
             command: watch::Sender::new(Command::Serve),
             addresses: OnceLock::new(),
             tls: OnceLock::new(),
+            health: OnceLock::new(),
         };
         Self(Handle(Arc::new(state)))
     }

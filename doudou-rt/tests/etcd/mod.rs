@@ -21,6 +21,8 @@ use process::{Process, Proxy};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use crate::registry::readiness::{assert_follows, with_switch};
+
 /// Generous deadline for conditions that must become true.
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -171,6 +173,20 @@ async fn a_server_is_announced_while_it_is_ready() {
     let announced = etcd.announce(server.handle(), Registry::new()).unwrap();
     drop(server);
     timeout(PATIENCE, announced).await.unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn the_record_follows_the_readiness_checks() {
+    let process = Process::start().await;
+    let etcd = etcd(&process.address);
+    let (host, mem_name) = ("127.0.0.1".to_owned(), "late".to_owned());
+    let config = Config { host, port: 0, mem_name, ..Config::default() };
+    let registry = Registry::new();
+    let (server, switch) =
+        with_switch(Server::new(Users).config(config).registry(registry.clone()));
+    etcd.announce(server.handle(), registry).unwrap();
+    tokio::spawn(server.bind().await.unwrap().serve(std::future::pending()));
+    assert_follows(&switch, etcd.watch("users")).await;
 }
 
 #[tokio::test]

@@ -3,5 +3,6 @@
 mod joining;
 mod junk;
 mod node;
+pub(crate) mod readiness;
 mod records;
 mod refusals;

@@ -99,8 +99,9 @@ pub(super) async fn run<S: Sockets>(
     let advertiser = Advertiser::start(node.sockets.clone(), &node.config, node.is_ipv6).await;
     let address = SocketAddr::new(advertiser.ip(), node.local_addr().port());
     log::address(node, advertiser.host(), address);
-    let core = core(node, node.record.clone(), address)?;
-    let mut actor = Actor::new(node, registry, core, advertiser);
+    let record = Record { unready: !*registry.watch_ready().borrow(), ..node.record.clone() };
+    let core = core(node, record.clone(), address)?;
+    let mut actor = Actor::new(node, registry, core, record, advertiser);
     actor.look_up_name();
     if let Some(file) = node.config.snapshot.clone() {
         actor.remember(file).await;
@@ -157,6 +158,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         node: &'a Node<S>,
         registry: &'a Registry,
         core: Core<Outbox<S>, Time<S>, StdRng>,
+        record: Record,
         advertiser: Advertiser<S>,
     ) -> Self {
         let now = Instant::now();
@@ -165,7 +167,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
             node,
             registry,
             core,
-            record: node.record.clone(),
+            record,
             spawner: Spawner::new(node, settings.timing.tcp_timeout),
             buffer: vec![0; DATAGRAM],
             late_since: None,
@@ -194,7 +196,12 @@ impl<'a, S: Sockets> Actor<'a, S> {
         let udp = self.core.transport().udp.clone();
         let mut alarm = pin!(sleep(Duration::ZERO));
         let mut is_commanded = true;
+        let mut is_ready = self.registry.watch_ready();
         loop {
+            let unready = !*is_ready.borrow_and_update();
+            if std::mem::replace(&mut self.record.unready, unready) != unready {
+                self.announce_record();
+            }
             self.spawner.begin(self.core.transport());
             self.publish();
             let is_over = self.leave_until.is_some_and(|end| Instant::now() >= end);
@@ -214,6 +221,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
                     Some(command) => self.handle_command(command),
                     None => is_commanded = false,
                 },
+                _ = is_ready.changed() => {}
                 () = alarm.as_mut() => {}
             }
             // Handle input before timers: an ack may have arrived in time while the process was

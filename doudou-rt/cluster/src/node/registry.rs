@@ -19,6 +19,8 @@ struct Shared {
     members: watch::Sender<Arc<Members>>,
     events: broadcast::Sender<Event>,
     recent: Mutex<VecDeque<Event>>,
+    /// Whether the local node is to be announced as ready.
+    is_ready: watch::Sender<bool>,
     /// Watched endpoint lists, by lower-case service name.
     watched: Mutex<HashMap<String, watch::Sender<Endpoints>>>,
 }
@@ -31,6 +33,7 @@ impl Registry {
             members: watch::Sender::default(),
             events: broadcast::Sender::new(EVENTS),
             recent: Mutex::default(),
+            is_ready: watch::Sender::new(true),
             watched: Mutex::default(),
         }))
     }
@@ -39,6 +42,15 @@ impl Registry {
     pub(super) fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + use<> {
         let shared = Arc::downgrade(&self.0);
         move || shared.upgrade().map(Self)
+    }
+
+    /// Sets the readiness that gossip and etcd announce for the local node. Default: ready.
+    pub fn set_ready(&self, is_ready: bool) {
+        self.0.is_ready.send_if_modified(|known| std::mem::replace(known, is_ready) != is_ready);
+    }
+
+    pub(crate) fn watch_ready(&self) -> watch::Receiver<bool> {
+        self.0.is_ready.subscribe()
     }
 
     /// Returns the current members.
@@ -117,8 +129,9 @@ fn endpoints_of(members: &Members, service: &str) -> Endpoints {
 fn endpoint_of(member: &Member, service: &str) -> Option<Endpoint> {
     let record = member.record.as_ref().filter(|record| record.serves(service))?;
     let state = match member.state {
-        // Draining takes precedence over suspicion.
+        // These take precedence over suspicion.
         _ if record.draining => EndpointState::Draining,
+        _ if record.unready => EndpointState::Unready,
         MemberState::Suspect => EndpointState::Suspect,
         _ => EndpointState::Alive,
     };
@@ -172,6 +185,7 @@ mod tests {
             weight: 1,
             zone: String::new(),
             draining: false,
+            unready: false,
             registered_at: 0,
             doudou_version: String::new(),
             rust_version: String::new(),

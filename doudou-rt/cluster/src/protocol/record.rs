@@ -35,6 +35,10 @@ pub struct Record {
     pub zone: String,
     /// Whether the node is shutting down and should get no new requests.
     pub draining: bool,
+    /// Whether a readiness check of the node fails, or has yet to pass. Nodes before 0.1.10 never
+    /// set it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unready: bool,
     /// Start time of the node, in Unix milliseconds.
     pub registered_at: u64,
     /// The version of the runtime.
@@ -108,6 +112,7 @@ impl Record {
         fields.text(tag::BUILD_USER, &self.build_user);
         fields.text(tag::BUILD_TIME, &self.build_time);
         fields.text(tag::DATA, &self.data);
+        fields.number(tag::UNREADY, self.unready.into());
         let bytes = fields.finish();
         if bytes.len() > Self::MAX_LEN {
             return Err(RecordError::TooLarge { bytes: bytes.len() });
@@ -143,6 +148,7 @@ impl Record {
                 tag::BUILD_USER => record.build_user = text(value)?,
                 tag::BUILD_TIME => record.build_time = text(value)?,
                 tag::DATA => record.data = text(value)?,
+                tag::UNREADY => record.unready = numeral::<u8>(value)? != 0,
                 _ => {}
             }
         }
@@ -251,6 +257,7 @@ mod tag {
     pub(super) const BUILD_USER: u8 = 14;
     pub(super) const BUILD_TIME: u8 = 15;
     pub(super) const DATA: u8 = 16;
+    pub(super) const UNREADY: u8 = 17;
 
     /// Tags inside a service entry start again at 1.
     pub(super) const NAME: u8 = 1;

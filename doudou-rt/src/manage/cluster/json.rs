@@ -42,6 +42,8 @@ struct Said<'a> {
     base_url: Option<String>,
     manage_url: Option<String>,
     draining: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unready: bool,
     weight: u32,
     zone: &'a str,
     started_at: u64,
@@ -99,6 +101,7 @@ fn said<'a>(view: &View, member: &Member, record: &'a Record) -> Said<'a> {
         base_url: record.base_url(member.address),
         manage_url: record.manage_url(member.address),
         draining: record.draining,
+        unready: record.unready,
         weight: record.weight,
         zone: &record.zone,
         started_at: seconds(start),

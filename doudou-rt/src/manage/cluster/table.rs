@@ -105,6 +105,9 @@ fn state(view: &View, member: &Member) -> Html {
     if condition == Condition::Suspect && is_draining(member) {
         html = Html::words([html, Html::badge("", "draining")]);
     }
+    if condition == Condition::Alive && member.record.as_ref().is_some_and(|it| it.unready) {
+        html = Html::words([html, Html::badge("bad", "not ready")]);
+    }
     if condition != Condition::Alive && condition != Condition::Draining {
         html.push(&below(&Html::words([Html::text("for"), view.age(member.since)])));
     }

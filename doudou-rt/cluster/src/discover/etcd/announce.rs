@@ -22,27 +22,35 @@ pub(super) async fn announce(
     }
     let mut stopping = pin!(stopping);
     let mut members = registry.watch_members();
+    let mut is_ready = registry.watch_ready();
     let mut announced = None;
     let mut registrations = Vec::new();
     let mut replaced = Vec::new();
     loop {
-        let announcement = Announcement::of(&members.borrow_and_update(), etcd.settings.format);
+        let mut announcement = Announcement::of(&members.borrow_and_update(), etcd.settings.format);
+        if let (Some(announcement), false) = (&mut announcement, *is_ready.borrow_and_update()) {
+            announcement.endpoint.state = EndpointState::Unready;
+        }
         if announcement != announced {
             replaced = std::mem::take(&mut registrations);
             registrations = announcement.as_ref().map_or_else(Vec::new, |it| it.register(&etcd));
             announced = announcement;
         }
-        // Keep the old registrations until the new ones have replaced them.
-        let settle = async {
+        let changed = async {
+            // Finish each change before the next, or an old value could be written last.
             for registration in &registrations {
                 registration.registered().await;
+            }
+            replaced.clear();
+            // Cannot fail: `registry` holds the senders.
+            tokio::select! {
+                _ = members.changed() => {}
+                _ = is_ready.changed() => {}
             }
         };
         tokio::select! {
             () = &mut stopping => break,
-            () = settle, if !replaced.is_empty() => replaced.clear(),
-            // Cannot fail: `registry` holds the sender.
-            _ = members.changed() => {}
+            () = changed => {}
         }
     }
     let mut withdrawals = JoinSet::new();
@@ -125,6 +133,7 @@ mod tests {
             weight: 3,
             zone: "eu-1".to_owned(),
             draining: false,
+            unready: false,
             registered_at: 9,
             doudou_version: String::new(),
             rust_version: String::new(),

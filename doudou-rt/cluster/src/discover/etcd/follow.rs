@@ -260,10 +260,10 @@ impl View {
     }
 
     fn endpoints(&self) -> Vec<Endpoint> {
-        let suspects = self
-            .suspects
-            .values()
-            .map(|(endpoint, _)| Endpoint { state: EndpointState::Suspect, ..endpoint.clone() });
+        let suspects = self.suspects.values().map(|(endpoint, _)| match endpoint.state {
+            EndpointState::Unready => endpoint.clone(),
+            _ => Endpoint { state: EndpointState::Suspect, ..endpoint.clone() },
+        });
         self.nodes.values().cloned().chain(suspects).collect()
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn node_name(endpoint: &Endpoint) -> Result<String, String> {
 
 pub(super) fn encode(value: &Value) -> String {
     // go-doudou's client panics without `weight` or `rootPath`, and ignores the other fields.
-    let metadata = json!({
+    let mut metadata = json!({
         "weight": value.weight,
         "rootPath": value.root_path,
         "https": value.https,
@@ -23,6 +23,9 @@ pub(super) fn encode(value: &Value) -> String {
         "draining": value.draining,
         "registered_at": value.registered_at,
     });
+    if value.unready {
+        metadata["unready"] = true.into();
+    }
     let address = format!("{}:{}", value.host, value.port);
     json!({ "Op": 0, "Addr": address, "Metadata": metadata }).to_string()
 }
@@ -55,6 +58,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
         weight: weight.map_err(|_| "`weight` isn't a whole number from 0 to 4294967295")?,
         zone: text("zone").unwrap_or_default(),
         draining: text("draining").is_some_and(|it| it == "true"),
+        unready: text("unready").is_some_and(|it| it == "true"),
         registered_at: text("registered_at").and_then(|it| it.parse().ok()).unwrap_or_else(started),
     })
 }
@@ -85,14 +89,16 @@ mod tests {
 
     #[test]
     fn no_field_is_lost_between_doudou_nodes() {
-        let endpoint = Endpoint {
-            id: "a#17".into(),
-            weight: 3,
-            zone: "eu-1".into(),
-            state: EndpointState::Draining,
-            ..Endpoint::new("https://[::1]:6060/api")
-        };
-        let record = write(GoDoudou, &endpoint, 17).unwrap();
-        assert_eq!(read(GoDoudou, "a", record.as_bytes()), Ok(endpoint));
+        for state in [EndpointState::Draining, EndpointState::Unready] {
+            let endpoint = Endpoint {
+                id: "a#17".into(),
+                weight: 3,
+                zone: "eu-1".into(),
+                state,
+                ..Endpoint::new("https://[::1]:6060/api")
+            };
+            let record = write(GoDoudou, &endpoint, 17).unwrap();
+            assert_eq!(read(GoDoudou, "a", record.as_bytes()), Ok(endpoint));
+        }
     }
 }

@@ -238,7 +238,7 @@ impl Registrar {
         let revoked = revoked.await;
         match &revoked {
             Ok(()) => {
-                tracing::info!(target: TARGET, key = self.key, "the node is withdrawn from etcd");
+                tracing::info!(target: TARGET, key = self.key, "an etcd registration is withdrawn");
             }
             Err(error) => {
                 failures::count("etcd", "withdraw");

@@ -30,6 +30,8 @@ pub(super) struct Value {
     pub(super) zone: String,
     #[serde(default)]
     pub(super) draining: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) unready: bool,
     /// Registration time in Unix milliseconds.
     #[serde(default)]
     pub(super) registered_at: u64,
@@ -69,6 +71,7 @@ pub(super) fn write(
         weight: endpoint.weight,
         zone: endpoint.zone.to_string(),
         draining: endpoint.state == EndpointState::Draining,
+        unready: endpoint.state == EndpointState::Unready,
         registered_at,
     };
     let text = match format {
@@ -123,6 +126,8 @@ pub(super) fn read(format: EtcdFormat, name: &str, value: &[u8]) -> Result<Endpo
     endpoint.zone = value.zone.into();
     if value.draining {
         endpoint.state = EndpointState::Draining;
+    } else if value.unready {
+        endpoint.state = EndpointState::Unready;
     }
     Ok(endpoint)
 }

@@ -132,6 +132,7 @@ pub(super) fn record(service: &str) -> Record {
         weight: 1,
         zone: String::new(),
         draining: false,
+        unready: false,
         registered_at: 1_700_000_000_000,
         doudou_version: "0.1.0".to_owned(),
         rust_version: "1.95".to_owned(),

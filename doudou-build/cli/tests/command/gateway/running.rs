@@ -175,6 +175,37 @@ fn one_client_and_one_page_have_both_services() {
     folder.expect(0, &open, &["/card", "/shop", "\"console_errors\": []"]);
 }
 
+/// Runs nginx with the file `routes.conf`.
+fn start_nginx(folder: &Folder) -> Running {
+    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|kind| format!("{kind}_temp_path tmp;"))
+        .concat();
+    let http = format!("http {{ access_log off; {temporary} include routes.conf; }}");
+    folder.write(
+        "nginx.conf",
+        &format!("daemon off; master_process off; pid pid; events {{}} {http}"),
+    );
+    let line = "PATH=\"$PATH:/usr/sbin\" nginx -e stderr -p \"$PWD\" -c nginx.conf";
+    folder.run(0, &format!("{line} -t"));
+    folder.start(line)
+}
+
+/// Checks `routes` with shorter times, before two servers that never answer.
+fn nginx_repeats_no_slow_request(folder: &Folder, routes: impl Fn([u16; 2]) -> String, port: u16) {
+    let silent = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let routes = routes(silent.each_ref().map(|it| it.local_addr().unwrap().port()));
+    let text = folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{port}"));
+    let text =
+        text.replace(" 1h;", " 2s;").replace(" 30s;", " 1s;").replace("(?:GET", "(?:DELETE|GET");
+    folder.write("routes.conf", &text);
+    let mut nginx = start_nginx(folder);
+    wait_until(|| TcpStream::connect(("127.0.0.1", port)).is_ok());
+    assert_has(&call(port, "DELETE /people/me", ""), &["504 Gateway"]);
+    let is_called = |it: &&TcpListener| it.set_nonblocking(true).and_then(|()| it.accept()).is_ok();
+    assert_eq!(silent.iter().filter(is_called).count(), 1);
+    nginx.stop(Signal::TERM);
+}
+
 #[test]
 fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     let folder = workspace("proxied-");
@@ -208,11 +239,14 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
         );
     }
 
-    let routes = format!(
-        "doudou routes --upstream proxied-people=127.0.0.1:{first},127.0.0.1:{} \
-         --upstream proxied-wares=127.0.0.1:{wares} --format",
-        first + 1
-    );
+    let routes = |[first, second]: [u16; 2]| {
+        format!(
+            "doudou routes --upstream proxied-people=127.0.0.1:{first},127.0.0.1:{second} \
+         --upstream proxied-wares=127.0.0.1:{wares} --format"
+        )
+    };
+    nginx_repeats_no_slow_request(&folder, routes, nginx);
+    let routes = routes([first, first + 1]);
     assert_eq!(
         folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{nginx} > routes.conf")),
         ""
@@ -223,17 +257,7 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     folder.write("proxied-wares/.env.other", "GDD_ROUTE_ROOT_PATH=/shop");
     folder.run(0, &format!("{routes} traefik --env other > routes/other.yaml"));
     folder.run(0, &format!("{routes} nginx --env other --listen 127.0.0.1:{nginx} >> routes.conf"));
-    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        .map(|kind| format!("{kind}_temp_path tmp;"))
-        .concat();
-    let http = format!("http {{ access_log off; {temporary} include routes.conf; }}");
-    folder.write(
-        "nginx.conf",
-        &format!("daemon off; master_process off; pid pid; events {{}} {http}"),
-    );
-    let line = "PATH=\"$PATH:/usr/sbin\" nginx -e stderr -p \"$PWD\" -c nginx.conf";
-    folder.run(0, &format!("{line} -t"));
-    let mut proxies = vec![(nginx, folder.start(line))];
+    let mut proxies = vec![(nginx, start_nginx(&folder))];
     if folder.run(0, "command -v traefik || true").is_empty() {
         let skips = env::var_os("DOUDOU_SKIPS").unwrap_or("/dev/stderr".into());
         let mut skips = fs::File::options().append(true).open(skips).unwrap();

@@ -6,6 +6,7 @@ use std::path::Path;
 
 fn main() {
     doudou_build::compile("bank.rs");
+    doudou_build::compile("board.rs");
     doudou_build::compile("busy.rs");
     doudou_build::configure().mock(true).compile("desk.rs");
     doudou_build::compile("ledger.rs");

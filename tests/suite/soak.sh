@@ -4,7 +4,7 @@
 
 SOAK_PARTS=(benches server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
-    citus clusters failover replicas direct pooler{,-sqlx} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    history citus clusters failover replicas direct pooler{,-sqlx} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 
@@ -61,6 +61,7 @@ soak() {
         DOUDOU_ROUNDS=10 run_tests distributed proof::topics
         PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/topics/Cargo.toml --locked --test relay
         ;;
+    history) DOUDOU_ROUNDS=10 run_tests distributed --nocapture proof::history ;;
     clusters) run_tests distributed --include-ignored clusters:: ;;
     failover) run_tests distributed --ignored --nocapture --test-threads=1 failover_on_ ;;
     replicas) DOUDOU_PAIRS=10000 run_tests distributed --nocapture --test-threads=1 replicas:: ;;

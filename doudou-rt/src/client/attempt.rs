@@ -33,7 +33,13 @@ pub(super) struct Attempt {
 
 impl CallSpec {
     /// Starts an attempt. The caller enforces the deadline.
-    pub(super) fn attempt(&self, pick: Pick, now: Instant, connection: Connection) -> Running<'_> {
+    pub(super) fn attempt(
+        &self,
+        mut pick: Pick,
+        now: Instant,
+        connection: Connection,
+    ) -> Running<'_> {
+        pick.is_expected = true;
         Running {
             result: Box::pin(self.exchange(pick.base_url().clone(), now, connection)),
             pick,
@@ -119,7 +125,7 @@ impl CallSpec {
         attempt.answer
     }
 
-    /// Cancels an attempt that took too long. It counts against the node if it ran for `fair`.
+    /// Cancels an attempt that took too long. It counts towards an ejection if it ran for `fair`.
     pub(super) fn time_out(&self, mut running: Running<'_>, fair: Duration) {
         let mut attempt = Attempt::failed(ClientError::TimedOut { attempts: 1 }, Failure::TimedOut);
         if running.began.elapsed() < fair {
@@ -133,19 +139,22 @@ impl Attempt {
     fn new(answer: Result<Answer, ClientError<Problem>>, failure: Option<Failure>) -> Self {
         let outcome = match (failure, &answer) {
             (Some(Failure::Unreachable), _) => Some(Outcome::Unreachable),
-            // A shutdown, a stream limit or a busy callee says nothing about the node's health.
+            // A shutdown, a stream limit or a busy callee is no reason to eject the node.
             (Some(Failure::Unprocessed | Failure::ShedFurtherOn), _) => None,
             (Some(Failure::Broken | Failure::TimedOut), _) => {
                 Some(Outcome::Failed { retry_after: None })
             }
-            (Some(Failure::Unavailable(retry_after)), _) => Some(Outcome::Failed { retry_after }),
-            (Some(Failure::Shed), _) => Some(Outcome::Busy),
-            (Some(Failure::TooMany(_)), _) | (None, Ok(_)) => Some(Outcome::Success),
+            (Some(Failure::Unavailable(retry_after) | Failure::GatewayTimeout(retry_after)), _) => {
+                Some(Outcome::Failed { retry_after })
+            }
+            (Some(Failure::Shed { .. }), _) => Some(Outcome::Busy),
+            (Some(Failure::TooMany(_)), _) => Some(Outcome::Rejected),
+            (None, Ok(_)) => Some(Outcome::Success),
             (None, Err(error)) => error.answered().map(|status| {
                 if status.is_server_error() {
                     Outcome::Failed { retry_after: None }
                 } else {
-                    Outcome::Success
+                    Outcome::Rejected
                 }
             }),
         };
@@ -159,7 +168,7 @@ impl Attempt {
     fn label(&self) -> AttemptResult {
         match (self.failure, self.outcome) {
             (Some(failure), _) => failure.into(),
-            (None, Some(Outcome::Success)) => AttemptResult::Answered,
+            (None, Some(Outcome::Success | Outcome::Rejected)) => AttemptResult::Answered,
             (None, Some(_)) => AttemptResult::Failed,
             (None, None) => AttemptResult::Broken,
         }

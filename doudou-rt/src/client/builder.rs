@@ -37,14 +37,19 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// # Retries
 ///
-/// An idempotent call is retried on another node after a connection failure, a broken response, an
-/// attempt timeout, a 502, 503 or 504, or a 429 whose `Retry-After` fits the deadline. GET, HEAD,
-/// OPTIONS, PUT and DELETE are idempotent; `#[annotation(idempotent = "true")]` and
+/// An idempotent call is retried on another node after a connection failure, a broken response, a
+/// 502 or 503, or a 429 whose `Retry-After` fits the deadline. GET, HEAD, OPTIONS, PUT and DELETE
+/// are idempotent; `#[annotation(idempotent = "true")]` and
 /// [`Request::idempotent`](super::Request::idempotent) override that.
 ///
-/// Other calls are retried only if the node cannot have processed them: the connection failed, or
-/// the node refused the HTTP/2 stream. Otherwise a lost request or response is a
-/// [`Transport`](super::ClientError::Transport) error.
+/// After an attempt timeout, a hedge delay or a 504, the earlier attempt may still be running. Only
+/// reads and methods with `#[idempotency_key]` get such overlapping attempts, because a late write
+/// could undo the caller's next one. To allow them for another write, declare it idempotent
+/// explicitly, and set [`hedge`](Self::hedge) or [`attempt_timeout`](Self::attempt_timeout).
+///
+/// Other calls are retried only if their handler cannot have begun: the connection failed, or the
+/// node refused the HTTP/2 stream or shed the request beforehand. Otherwise a lost request or
+/// response is a [`Transport`](super::ClientError::Transport) error.
 ///
 /// Calls that wait for `Retry-After` return one at a time, and more slowly if refused again.
 ///
@@ -140,8 +145,8 @@ impl ClientBuilder {
         self
     }
 
-    /// Sets how long an idempotent call waits for an attempt before it starts another, if
-    /// [`retries`](Self::retries) allows one. The slow attempt continues; the first success wins.
+    /// Sets how long a call waits for an attempt before it starts another, if
+    /// [they may overlap](Self#retries). The slow attempt continues; the first success wins.
     ///
     /// Default: a quarter of the call's time, and at most 15 s unless the method or call sets its
     /// own timeout. The default applies only if an untried node exists and the request body is at
@@ -185,7 +190,7 @@ impl ClientBuilder {
 
     /// Uses HTTP/2 with prior knowledge. Default: HTTP/1.1, or the protocol that TLS negotiates.
     ///
-    /// Requests to a node share two connections: one for streams and non-idempotent calls, and one
+    /// Requests to a node share two connections: one for streams and most writes, and one
     /// for the rest. A server closes a connection if many of its requests are cancelled at once (a
     /// doudou server: more than 400), which breaks the other requests on that connection.
     pub fn http2(mut self, http2: bool) -> Self {

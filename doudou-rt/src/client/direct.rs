@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use super::call::Exchange;
 use super::connections::Connection;
 use super::exchange::{self, ReadMode};
-use super::failure::Failure;
+use super::failure::{Failure, Repeat};
 use super::pacing::backoff;
 use super::request::{Prepared, Request};
 use super::transport::Channel;
@@ -21,7 +21,7 @@ struct DirectCall {
     channel: Channel,
     request: Prepared,
     mode: ReadMode,
-    idempotent: bool,
+    repeat: Repeat,
     idle_timeout: Option<Duration>,
 }
 
@@ -42,13 +42,13 @@ pub(super) fn begin(
     request.overrides_timeout =
         matches!(channel, Channel::Custom(_)) && (own.is_some() || mode.is_streamed());
     let call = DirectCall {
-        idempotent: options.is_idempotent(&request.method),
+        repeat: options.repeat(&request.method, || request.has_idempotency_key()),
         idle_timeout: options.idle_timeout.or(default.and(own).map(timeouts::idle)),
         channel,
         request,
         mode,
     };
-    if call.idempotent && call.request.has_idempotency_key() {
+    if call.repeat != Repeat::Never && call.request.has_idempotency_key() {
         return Ok(Box::pin(call.run_with_retries(limit.unwrap_or(timeouts::NO_LIMIT))));
     }
     Ok(match limit {
@@ -79,7 +79,8 @@ impl DirectCall {
             let attempt = timeout_at(deadline, self.attempt()).await;
             let (answer, failure) = attempt.map_err(|_| ClientError::TimedOut { attempts })?;
             // There is neither another node nor a budget for a call that was shed.
-            let failure = failure.filter(|failure| !failure.is_overload());
+            let failure =
+                failure.filter(|failure| !failure.is_overload() && self.repeat.allows(*failure));
             let wait = failure.map(|it| it.retry_after().unwrap_or_else(|| backoff(attempts)));
             match wait.filter(|wait| attempts < KEYED_ATTEMPTS && *wait < deadline - Instant::now())
             {
@@ -121,7 +122,7 @@ impl DirectCall {
             };
             match (Failure::of_error(&error), connection) {
                 (Some(Failure::Unprocessed), _) => {}
-                (Some(Failure::Broken), Connection::Pooled) if self.idempotent => {
+                (Some(Failure::Broken), Connection::Pooled) if self.repeat != Repeat::Never => {
                     connection = Connection::New;
                 }
                 _ => return Err(ClientError::Transport(error)),

@@ -6,7 +6,28 @@ use std::time::{Duration, SystemTime};
 use http::header::{HeaderMap, RETRY_AFTER};
 use http::{Method, StatusCode};
 
-use crate::overload::{HERE, X_OVERLOADED};
+use crate::overload::{HERE, STARTED, X_HANDLER_BEGAN, X_OVERLOADED};
+
+/// How a request may be repeated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Repeat {
+    /// Only if its handler has not begun.
+    Never,
+    /// Only after an attempt has ended. One that is merely slow could undo the caller's next write.
+    InTurn,
+    /// Also while an earlier attempt may still be running.
+    Overlapping,
+}
+
+impl Repeat {
+    pub(super) fn allows(self, failure: Failure) -> bool {
+        match self {
+            Self::Never => failure.is_safe(),
+            Self::InTurn => !matches!(failure, Failure::TimedOut | Failure::GatewayTimeout(_)),
+            Self::Overlapping => true,
+        }
+    }
+}
 
 /// A failure that may be retryable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,12 +40,14 @@ pub(super) enum Failure {
     Broken,
     /// The attempt timed out.
     TimedOut,
-    /// The response was a 502, 503 or 504. Holds its `Retry-After` delay, if any.
+    /// The response was a 502 or 503. Holds its `Retry-After` delay, if any.
     Unavailable(Option<Duration>),
+    /// The same for a 504, after which the handler or its last statement may still be running.
+    GatewayTimeout(Option<Duration>),
     /// The response was a 429, or a 409 for an idempotency key, with this `Retry-After` delay.
     TooMany(Duration),
-    /// The node has shed the request, which had no effect.
-    Shed,
+    /// The node has shed the request.
+    Shed { may_have_begun: bool },
     /// A service behind the node is overloaded. Only its direct caller retries.
     ShedFurtherOn,
 }
@@ -36,11 +59,16 @@ impl Failure {
             _ if status.is_server_error()
                 && let Some(place) = headers.get(X_OVERLOADED) =>
             {
-                Some(if place == HERE { Self::Shed } else { Self::ShedFurtherOn })
+                // Servers before 0.1.10 don't send this header.
+                let may_have_begun =
+                    headers.get(X_HANDLER_BEGAN).is_none_or(|began| began != "false");
+                let is_here = place == HERE || place == STARTED;
+                Some(if is_here { Self::Shed { may_have_begun } } else { Self::ShedFurtherOn })
             }
-            StatusCode::BAD_GATEWAY
-            | StatusCode::SERVICE_UNAVAILABLE
-            | StatusCode::GATEWAY_TIMEOUT => Some(Self::Unavailable(retry_after(headers))),
+            StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE => {
+                Some(Self::Unavailable(retry_after(headers)))
+            }
+            StatusCode::GATEWAY_TIMEOUT => Some(Self::GatewayTimeout(retry_after(headers))),
             StatusCode::TOO_MANY_REQUESTS => retry_after(headers).map(Self::TooMany),
             _ => None,
         }
@@ -82,17 +110,23 @@ impl Failure {
 
     /// Returns whether even a non-idempotent request may be retried.
     pub(super) fn is_safe(self) -> bool {
-        matches!(self, Self::Unreachable | Self::Unprocessed)
+        matches!(self, Self::Unreachable | Self::Unprocessed | Self::Shed { may_have_begun: false })
     }
 
     pub(super) fn is_overload(self) -> bool {
-        matches!(self, Self::Shed | Self::ShedFurtherOn)
+        matches!(self, Self::Shed { .. } | Self::ShedFurtherOn)
     }
 
     /// Returns the delay that the server asked for, unless it is zero.
     pub(super) fn retry_after(self) -> Option<Duration> {
         match self {
-            Self::TooMany(wait) | Self::Unavailable(Some(wait)) if !wait.is_zero() => Some(wait),
+            Self::TooMany(wait)
+            | Self::Unavailable(Some(wait))
+            | Self::GatewayTimeout(Some(wait))
+                if !wait.is_zero() =>
+            {
+                Some(wait)
+            }
             _ => None,
         }
     }
@@ -135,7 +169,8 @@ mod tests {
 
     #[test]
     fn only_transient_statuses_are_retryable() {
-        for status in [502, 503, 504] {
+        assert_eq!(of_answer(504, None), Some(Failure::GatewayTimeout(None)));
+        for status in [502, 503] {
             assert_eq!(of_answer(status, None), Some(Failure::Unavailable(None)));
         }
         let wait = Some(Duration::from_secs(3));

@@ -3,15 +3,16 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use super::failure::Repeat;
 use super::spec::CallSpec;
 use super::timeouts::NO_LIMIT;
 
 /// The delay after which a call is also sent to a second node. The first response wins and the
 /// other request is cancelled.
 ///
-/// Only idempotent calls are hedged. Each hedge counts against [`Retries`](super::Retries). With
-/// retries disabled, a call is still hedged once. If the budget is zero, hedges get the default
-/// budget.
+/// Only [calls whose attempts may overlap](super::ClientBuilder#retries) are hedged. Each hedge
+/// counts against [`Retries`](super::Retries). With retries disabled, a call is still hedged once.
+/// If the budget is zero, hedges get the default budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Hedge {
@@ -24,7 +25,7 @@ pub enum Hedge {
 impl CallSpec {
     /// Returns the hedge delay, or `None` if the call is not hedged.
     pub(super) fn hedge_delay(&self) -> Option<Duration> {
-        match self.nodes.limits.hedge.filter(|_| self.idempotent)? {
+        match self.nodes.limits.hedge.filter(|_| self.repeat == Repeat::Overlapping)? {
             Hedge::After(delay) => Some(delay.min(NO_LIMIT)),
             Hedge::P95 => self.nodes.latencies.as_ref()?.p95(),
         }

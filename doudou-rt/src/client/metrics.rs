@@ -222,7 +222,10 @@ impl From<Failure> for AttemptResult {
             Failure::Unprocessed => Self::Unprocessed,
             Failure::Broken => Self::Broken,
             Failure::TimedOut => Self::TimedOut,
-            Failure::Unavailable(_) | Failure::Shed | Failure::ShedFurtherOn => Self::Failed,
+            Failure::Unavailable(_)
+            | Failure::GatewayTimeout(_)
+            | Failure::Shed { .. }
+            | Failure::ShedFurtherOn => Self::Failed,
             Failure::TooMany(_) => Self::Answered,
         }
     }

@@ -31,7 +31,7 @@ pub(super) struct Limits {
 /// The connection pools of a client.
 pub(super) struct Channels {
     pub(super) main: Channel,
-    /// With HTTP/2, separate connections for calls and streams that cannot be repeated. Servers
+    /// With HTTP/2, separate connections for streams and for calls that cannot overlap. Servers
     /// close a connection on which many requests are cancelled.
     pub(super) unrepeatable: Option<Channel>,
 }

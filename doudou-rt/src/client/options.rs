@@ -5,11 +5,15 @@ use std::time::Duration;
 
 use doudou_cluster::hash::{Fnv1a, GOLDEN, fnv1a};
 
+use super::failure::{self, Repeat};
+
 /// Overrides for a single call.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Options {
     /// Overrides the idempotency of the HTTP method.
     pub(super) idempotent: Option<bool>,
+    /// Whether the idempotency key was added for a method that may ignore it.
+    pub(super) has_spare_key: bool,
     /// Overrides the client's timeout.
     pub(super) timeout: Option<Duration>,
     /// Overrides the client's idle timeout for a streamed response.
@@ -27,7 +31,21 @@ impl Options {
 
     /// Returns whether the call is safe to repeat.
     pub(super) fn is_idempotent(&self, method: &http::Method) -> bool {
-        self.idempotent.unwrap_or_else(|| super::failure::is_idempotent(method))
+        self.idempotent.unwrap_or_else(|| failure::is_idempotent(method))
+    }
+
+    /// Returns how the call may be repeated. The attempts of a write overlap only if it is declared
+    /// idempotent and `has_cover`: an idempotency key, or a client that is set to hedge.
+    pub(super) fn repeat(&self, method: &http::Method, has_cover: impl Fn() -> bool) -> Repeat {
+        if !self.is_idempotent(method) {
+            Repeat::Never
+        } else if method.is_safe()
+            || self.idempotent == Some(true) && !self.has_spare_key && has_cover()
+        {
+            Repeat::Overlapping
+        } else {
+            Repeat::InTurn
+        }
     }
 }
 

@@ -26,7 +26,7 @@ use super::timeouts::NO_LIMIT;
 use super::{Answer, ClientError};
 use crate::Problem;
 
-/// An attempt that the call's deadline cuts shorter than this does not count against the node.
+/// An attempt that the call's deadline cuts shorter than this does not count towards an ejection.
 const FAIR: Duration = Duration::from_secs(1);
 
 /// Shortest and longest pause after a backup found no node or no budget.
@@ -174,7 +174,8 @@ impl<'a> Attempts<'a> {
     /// Cancels the running attempts. An overdue one that began before the winner is a failure.
     fn cancel_others(&mut self, winner: usize) {
         let timeout = self.spec.attempt_timeout.unwrap_or(NO_LIMIT);
-        for (index, running) in self.running.drain(..).enumerate() {
+        for (index, mut running) in self.running.drain(..).enumerate() {
+            running.pick.is_expected = index < winner;
             if index < winner && running.began.elapsed() >= timeout {
                 self.spec.time_out(running, timeout);
             } else if let Some(metrics) = &self.spec.nodes.metrics {
@@ -208,19 +209,23 @@ impl<'a> Attempts<'a> {
 
     /// Waits out any delay and picks a node for a retry. Returns `None` if no retry is allowed.
     async fn retry(&mut self, failure: Failure, is_outdated: bool) -> Option<Pick> {
-        let CallSpec { nodes, deadline, idempotent, .. } = self.spec;
+        let CallSpec { nodes, deadline, repeat, .. } = self.spec;
         let left = *deadline - Instant::now();
-        if failure.is_overload() {
-            return (failure == Failure::Shed && !left.is_zero()).then(|| self.elsewhere())?;
+        if !repeat.allows(failure) || left.is_zero() {
+            return None;
         }
-        if !self.has_attempts_left() || !(*idempotent || failure.is_safe()) || left.is_zero() {
+        if failure.is_overload() {
+            return (failure != Failure::ShedFurtherOn).then(|| self.elsewhere())?;
+        }
+        if !self.has_attempts_left() {
             return None;
         }
         // The first two cases move load instead of multiplying it.
         let is_affordable = || failure.is_safe() || is_outdated || nodes.take_from_budget(false);
         // A rate limit may be shared by all nodes.
         if !matches!(failure, Failure::TooMany(_)) {
-            let pick = nodes.try_pick(&self.pick_request())?;
+            let is_desperate = failure.retry_after().is_none();
+            let pick = nodes.try_pick(&PickRequest { is_desperate, ..self.pick_request() })?;
             if self.is_untried(&pick) {
                 return is_affordable().then_some(pick);
             }

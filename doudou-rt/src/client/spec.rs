@@ -8,6 +8,7 @@ use tokio::time::{Instant, timeout_at};
 use super::balance::PickRequest;
 use super::connections::Connection;
 use super::exchange::ReadMode;
+use super::failure::Repeat;
 use super::metrics::{CallResult, InFlight};
 use super::nodes::Nodes;
 use super::request::{Prepared, Request};
@@ -31,8 +32,7 @@ pub(super) struct CallSpec {
     route: u64,
     pub(super) start: Instant,
     pub(super) deadline: Instant,
-    /// Whether the request is safe to repeat.
-    pub(super) idempotent: bool,
+    pub(super) repeat: Repeat,
     /// Time after which an attempt is overdue and a backup attempt starts.
     pub(super) attempt_timeout: Option<Duration>,
     pub(super) idle_timeout: Duration,
@@ -56,9 +56,13 @@ impl CallSpec {
         nodes.set_timeout_header(request.headers_mut(), limit).inspect_err(|_| {
             InFlight::begin(nodes.metrics.as_ref(), start).end(CallResult::TimedOut);
         })?;
-        let idempotent = options.is_idempotent(&request.method);
+        let repeat = options.repeat(&request.method, || {
+            limits.hedge.is_some()
+                || limits.attempt_timeout.is_some()
+                || request.has_idempotency_key()
+        });
         let attempt_timeout = match limits.attempt_timeout {
-            _ if !idempotent => None,
+            _ if repeat != Repeat::Overlapping => None,
             None if request.body_size() > LARGE_BODY => None,
             None => Some(timeouts::attempt(limit, options.timeout.is_some())),
             configured => configured,
@@ -75,7 +79,7 @@ impl CallSpec {
             route: options.route,
             start,
             deadline: start + limit,
-            idempotent,
+            repeat,
             attempt_timeout,
         })
     }
@@ -117,7 +121,9 @@ impl CallSpec {
 
     pub(super) fn channel(&self) -> &Channel {
         match &self.nodes.channels.unrepeatable {
-            Some(channel) if !self.idempotent || self.mode.is_streamed() => channel,
+            Some(channel) if self.repeat != Repeat::Overlapping || self.mode.is_streamed() => {
+                channel
+            }
             _ => &self.nodes.channels.main,
         }
     }

@@ -200,7 +200,7 @@ pub const VARIABLES: &[Variable] = &[
     fieldless!("GDD_RECORD_LIMIT", "a size of at least `1MiB` in whole units, like `64MiB`", "8MiB", parse::record_limit,
         "memory for recorded requests and jobs"),
     variable!("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
-        "load balancing weight of this node; with 0 it gets requests only if all weights are 0, unless `GDD_MEM_WEIGHT_INTERVAL` is set"),
+        "load balancing weight of this node; with 0 it gets requests only as a fallback, unless `GDD_MEM_WEIGHT_INTERVAL` is set"),
     variable!("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`, with no empty item", "", mem_seed = parse::seeds,
         "nodes to contact in order to join the cluster, on port 56199 by default; with none, this node waits to be contacted"),
     variable!("GDD_MEM_NAME", "a text of at most 63 bytes without control characters", "", mem_name = parse::node_name,

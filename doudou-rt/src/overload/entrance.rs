@@ -142,6 +142,7 @@ impl Entrance {
         let entrance = Arc::clone(self);
         Box::pin(async move {
             let method = entrance.method(route);
+            Ticket::update(|ticket| ticket.set_at_entrance(true));
             let mut turn = pin!(entrance.turn(method));
             // The innermost service answers a refused request, so that it passes the layers.
             let is_refused = || matches!(Ticket::get().overload, Some((_, Verdict::Refused)));
@@ -150,6 +151,7 @@ impl Entrance {
                 poll => poll,
             }))
             .await;
+            Ticket::update(|ticket| ticket.set_at_entrance(has_layers && is_refused()));
             if is_refused() {
                 return work.await;
             }

@@ -15,8 +15,8 @@ use std::time::Duration;
 use doudou_context::overload::{Flow, Queue, Resource, Ticket};
 pub(crate) use entrance::Entrance;
 #[cfg(feature = "client")]
-pub(crate) use response::{HERE, MIDWAY, X_OVERLOADED};
-pub(crate) use response::{mark_failure, shed};
+pub(crate) use response::{HERE, MIDWAY, STARTED, X_HANDLER_BEGAN, X_OVERLOADED};
+pub(crate) use response::{forbid_retry, mark_failure, shed};
 
 use crate::context::Current;
 

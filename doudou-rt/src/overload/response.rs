@@ -11,20 +11,31 @@ use crate::{Problem, Response};
 pub(crate) const X_OVERLOADED: HeaderName = HeaderName::from_static("x-overloaded");
 /// The node has shed the request, which another node may take.
 pub(crate) const HERE: &str = "node";
+/// The same for a request that must not run twice, after its handler began. It needs a value of its
+/// own, because clients of 0.1.9 retry every request after [`HERE`].
+pub(crate) const STARTED: &str = "started";
 /// A service that the node called is overloaded. Retries at each level would multiply its load.
 const FURTHER_ON: &str = "callee";
 /// The same, but the request may have had an effect.
 pub(crate) const MIDWAY: &str = "midway";
 
-fn unavailable(code: &str, cause: &str) -> Response {
-    let detail = format_args!("{cause}; the request had no effect, so repeat it later");
+/// Tells whether the handler of a shed request began: `true` or `false`.
+pub(crate) const X_HANDLER_BEGAN: HeaderName = HeaderName::from_static("x-handler-began");
+
+fn unavailable(code: &str, cause: &str, ticket: &Ticket) -> Response {
+    let (began, outcome) = match ticket.is_at_entrance() {
+        true => ("false", "had no effect, so repeat it later"),
+        false => ("true", "was stopped before it wrote to the database"),
+    };
+    let detail = format_args!("{cause}; the request {outcome}");
     let mut response = Problem::new(503).with_code(code).with_detail(detail).into_response();
     response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+    response.headers_mut().insert(X_HANDLER_BEGAN, HeaderValue::from_static(began));
     response
 }
 
-fn refusal(place: &'static str) -> Response {
-    let mut response = unavailable("overloaded", Problem::OVERLOADED);
+fn refusal(place: &'static str, ticket: &Ticket) -> Response {
+    let mut response = unavailable("overloaded", Problem::OVERLOADED, ticket);
     response.headers_mut().insert(X_OVERLOADED, HeaderValue::from_static(place));
     response
 }
@@ -37,9 +48,19 @@ pub(crate) fn shed(ticket: &mut Ticket) -> Option<Response> {
     ticket.overload = Some((resource, verdict));
     (verdict == Verdict::Shed).then(|| match resource {
         // The node may be broken, so clients count this as a failure.
-        Resource::Database => unavailable("database_unavailable", "the database is unavailable"),
-        _ => refusal(HERE),
+        Resource::Database => {
+            unavailable("database_unavailable", "the database is unavailable", ticket)
+        }
+        _ => refusal(HERE, ticket),
     })
+}
+
+/// Keeps clients from repeating a shed request that isn't idempotent, if its handler began.
+pub(crate) fn forbid_retry(ticket: &Ticket, response: &mut Response) {
+    let place = response.headers_mut().get_mut(X_OVERLOADED).filter(|place| *place == HERE);
+    if let Some(place) = place.filter(|_| ticket.is_request() && !ticket.is_at_entrance()) {
+        *place = HeaderValue::from_static(STARTED);
+    }
 }
 
 /// Passes the overload of another service on to the client, if the request has failed after it.
@@ -50,8 +71,11 @@ pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
     let has_met = ticket.overload == Some((Resource::Callee, Verdict::Delayed))
         && response.extensions().get::<Panicked>().is_none();
     // A handler may relay the response of another service, after work of its own.
-    let is_relayed =
-        ticket.is_request() && !is_shed && response.headers().contains_key(X_OVERLOADED);
+    let is_own = ticket.is_request() && !is_shed;
+    let is_relayed = is_own && response.headers().contains_key(X_OVERLOADED);
+    if is_own {
+        response.headers_mut().remove(X_HANDLER_BEGAN);
+    }
     if !status.is_server_error() || !(has_met || is_relayed) {
         return;
     }
@@ -61,7 +85,7 @@ pub(crate) fn mark_failure(ticket: &mut Ticket, response: &mut Response) {
         && !ticket.has_effect()
     {
         ticket.overload = Some((Resource::Callee, Verdict::Shed));
-        *response = refusal(FURTHER_ON);
+        *response = refusal(FURTHER_ON, ticket);
     } else {
         // Fails only if the header map is full.
         let _ = response.headers_mut().try_insert(X_OVERLOADED, HeaderValue::from_static(MIDWAY));
@@ -74,8 +98,9 @@ mod tests {
 
     #[test]
     fn a_relayed_refusal_invites_no_retry() {
-        let mut response = refusal(HERE);
-        mark_failure(&mut Ticket::new(None, true), &mut response);
+        let mut response = refusal(HERE, &Ticket::NONE);
+        mark_failure(&mut Ticket::new(None, true, true), &mut response);
         assert_eq!(response.headers()[X_OVERLOADED], MIDWAY);
+        assert!(!response.headers().contains_key(X_HANDLER_BEGAN));
     }
 }

@@ -134,7 +134,7 @@ async fn chain(url: &str) {
         let last = join_all([(); 2].map(|()| Process::start("half", url, &[]))).await;
         let middle = join_all([(); 2].map(|()| Process::start("half", url, &last))).await;
         let first = Process::start("half", url, &middle).await;
-        let (cells, calls) = surge(&first, url, "relay", 50.0, load.parse().unwrap()).await;
+        let (cells, calls) = surge(&first, url, "forward", 50.0, load.parse().unwrap()).await;
         tokio::time::sleep(Duration::from_secs(1)).await;
         let received: f64 = join_all(last.iter().map(Process::calls)).await.iter().sum();
         let added = (received / calls as f64 - 1.0) * 100.0;

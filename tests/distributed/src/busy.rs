@@ -8,6 +8,7 @@ use doudou_rt::client::Client;
 use doudou_rt::db::Db;
 use doudou_rt::registry::StaticList;
 use doudou_rt::{Error, Result, overload};
+use futures_util::{StreamExt as _, stream};
 use tokio::time::sleep;
 
 use crate::dao::{account, entry};
@@ -22,6 +23,10 @@ pub trait Busy {
     /// `steps` are separated by dots. Each new row has the `name`.
     #[post("/run/{steps}/{name}")]
     async fn run(&self, steps: String, name: String) -> Result<()>;
+
+    /// The same as an idempotent method.
+    #[put("/run/{steps}/{name}")]
+    async fn put(&self, steps: String, name: String) -> Result<()>;
 
     #[get("/count")]
     async fn count(&self) -> Result<u64>;
@@ -93,8 +98,15 @@ impl Busy for App {
                 "sqlx" => drop(db.sqlx::<doudou_rt::db::sqlx::SqliteConnection>().await?),
                 "spawn" => drop(doudou_rt::spawn(async {})),
                 "complete" => overload::run_to_completion(),
+                // Only its own waker reaches this write.
+                "nested" => _ = stream::iter([db.insert(row())]).buffered(1).next().await,
+                "hang" => std::future::pending().await,
                 "spin" => spin(),
                 "compute" => overload::compute(spin).await,
+                "forward" => match &self.next {
+                    Some(next) => next.put("forward".to_owned(), name.clone()).await?,
+                    None => _ = db.insert(row()).await?,
+                },
                 "relay" => match &self.next {
                     Some(next) => next.run("relay".to_owned(), name.clone()).await?,
                     None => _ = db.insert(row()).await?,
@@ -103,6 +115,10 @@ impl Busy for App {
             }
         }
         Ok(())
+    }
+
+    async fn put(&self, steps: String, name: String) -> Result<()> {
+        self.run(steps, name).await
     }
 
     async fn count(&self) -> Result<u64> {

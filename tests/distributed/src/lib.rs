@@ -2,6 +2,7 @@
 #![allow(missing_docs, missing_debug_implementations)]
 
 pub mod bank;
+pub mod board;
 pub mod busy;
 pub mod desk;
 pub mod domain;

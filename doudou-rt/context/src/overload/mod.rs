@@ -3,6 +3,7 @@
 //! A queue sheds a request by marking its [`Ticket`]. The server then drops the handler and sends
 //! the 503. An error would not do, because a handler could ignore it and write afterwards.
 
+mod abandoned;
 mod order;
 mod queue;
 #[cfg(test)]
@@ -10,6 +11,7 @@ mod tests;
 mod throttle;
 mod ticket;
 
+pub use abandoned::{finish_abandoned, take_waiter};
 pub use queue::{Parcel, Permit, Queue};
 pub use throttle::{Backlog, Throttle};
 pub use ticket::{Flow, Harmless, Resource, Ticket, Verdict, harmless};

@@ -8,17 +8,20 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use super::abandoned::{Barrier, Barriers};
 use super::throttle::Backlog;
 use super::ticket::Flow;
 
 /// The wait from which a lane of a growing queue is overloaded.
 const LONG: Duration = Duration::from_secs(1);
 /// The longest wait in an overloaded lane.
-const TARGET: Duration = Duration::from_millis(250);
+pub(super) const TARGET: Duration = Duration::from_millis(250);
 /// The longest wait of a request that can be shed.
 pub(super) const LONGEST: Duration = Duration::from_secs(5);
 /// The time for which a queue counts as growing, and from which holding a permit counts as slow.
 pub(super) const INTERVAL: Duration = Duration::from_millis(500);
+/// The time that the server may take to notice a disconnect.
+const NOTICE: Duration = Duration::from_millis(250);
 /// The number of waiters beyond the number of permits that chance can explain.
 const CHANCE: usize = 8;
 /// The most statements per request that an estimate assumes. One import says little about others.
@@ -66,6 +69,8 @@ struct Waiter<T> {
     /// The lane's number of grants at which it would be next in the order of arrival.
     due: u64,
     extensions: u8,
+    /// Whether it still has the short time limit of a request that can be shed.
+    is_promoted: bool,
     reply: T,
 }
 
@@ -102,6 +107,7 @@ pub(super) struct Order<T> {
     holds: Vec<Hold>,
     /// Cleared when a permit finds no waiter.
     lanes: Vec<Lane<T>>,
+    barriers: Barriers,
     last_id: u64,
     /// The time for which a lane with an equal share would have held permits.
     clock: Duration,
@@ -129,7 +135,7 @@ impl<T> Lane<T> {
     }
 
     /// Returns the list whose first waiter is next.
-    fn next(&self, is_growing: bool, now: Instant) -> Option<usize> {
+    fn next(&self, is_growing: bool, barriers: &Barriers, now: Instant) -> Option<usize> {
         let is_bulk = self.lists[STARTED].front().is_some_and(|waiter| waiter.claim.is_bulk);
         let order = if !is_growing && self.grants.is_multiple_of(LATE_SHARE) {
             [LATE, STARTED, FRESH]
@@ -139,7 +145,8 @@ impl<T> Lane<T> {
         } else {
             [STARTED, FRESH, LATE]
         };
-        order.into_iter().find(|list| !self.lists[*list].is_empty())
+        let may_go = |waiter: &Waiter<T>| !barriers.block(waiter.claim.flow, waiter.id);
+        order.into_iter().find(|list| self.lists[*list].front().is_some_and(may_go))
     }
 
     /// Removes the oldest new request if it has waited too long, or would miss its deadline.
@@ -167,6 +174,7 @@ impl<T> Order<T> {
             has_reserve,
             holds: Vec::new(),
             lanes: Vec::new(),
+            barriers: Barriers::default(),
             last_id: 0,
             clock: Duration::ZERO,
             slack: 0,
@@ -216,7 +224,9 @@ impl<T> Order<T> {
         };
         let hogs = (is_hog(&of_method), is_hog(&of_tenant));
         let is_related = |hold: &&Hold| {
-            hold.flow == flow || hogs.0 && of_method(hold.flow) || hogs.1 && of_tenant(hold.flow)
+            Flow { is_abandoned: flow.is_abandoned, ..hold.flow } == flow
+                || hogs.0 && of_method(hold.flow)
+                || hogs.1 && of_tenant(hold.flow)
         };
         let is_proven = now - waiting_since >= INTERVAL && !is_within(self.slow_at, LONG, now);
         let mut related = self.holds.iter().filter(is_related);
@@ -228,7 +238,7 @@ impl<T> Order<T> {
     /// Returns the id of a permit, if the flow need not wait.
     #[inline]
     pub(super) fn try_take(&mut self, flow: Flow, now: Instant) -> Option<u64> {
-        self.may_take(flow, now, now).then(|| {
+        (self.may_take(flow, now, now) && !self.barriers.block(flow, u64::MAX)).then(|| {
             self.last_id += 1;
             self.holds.push(Hold { id: self.last_id, flow, since: now });
             self.last_id
@@ -281,7 +291,8 @@ impl<T> Order<T> {
             lane.used = lane.used.max(self.clock);
         }
         let due = lane.grants + lane.len() as u64;
-        let waiter = Waiter { id, claim, since: now, due, extensions: 0, reply };
+        let waiter =
+            Waiter { id, claim, since: now, due, extensions: 0, is_promoted: false, reply };
         lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
         let is_cut = is_within(lane.cut_at, LONG, now);
         if claim.is_counted && lane.claims.0 < u32::MAX {
@@ -368,7 +379,7 @@ impl<T> Order<T> {
                     lane.lists[LATE].push_back(waiter);
                 }
             }
-            // Its caller has left, and may have sent a newer write since.
+            // These are reads whose callers have left.
             let is_over = |late: &mut Waiter<T>| late.claim.deadline.is_some_and(|end| end <= now);
             while let Some(waiter) = lane.lists[LATE].pop_front_if(is_over) {
                 self.decided.push((waiter.reply, Decision::TimedOut));
@@ -396,7 +407,7 @@ impl<T> Order<T> {
     ) -> Option<(usize, usize)> {
         let is_growing = self.is_growing(now);
         let heads = self.lanes.iter().enumerate().filter_map(|(at, lane)| {
-            let list = lane.next(is_growing, now)?;
+            let list = lane.next(is_growing, &self.barriers, now)?;
             is_eligible(lane, &lane.lists[list][0]).then_some((at, list))
         });
         let rank = |&(at, list): &(usize, usize)| {
@@ -405,7 +416,7 @@ impl<T> Order<T> {
                 usize::from(hold.flow.method == flow.method)
                     + usize::from(flow.tenant != 0 && hold.flow.tenant == flow.tenant)
             });
-            (is_growing && list == LATE, shares.sum::<usize>(), *lead, *used)
+            (is_growing && list == LATE, shares.sum::<usize>(), *lead, !flow.is_abandoned, *used)
         };
         heads.min_by_key(rank)
     }
@@ -435,19 +446,55 @@ impl<T> Order<T> {
         let age = (self.last_id as u32).wrapping_sub(low_bits);
         let (at, list, position) = self.find(self.last_id.checked_sub(age.into())?)?;
         let lists = &mut self.lanes[at].lists;
-        let waiter = lists[list].remove(position)?;
+        let mut waiter = lists[list].remove(position)?;
+        waiter.is_promoted |= std::mem::take(&mut waiter.claim.may_shed);
         let position = lists[STARTED].partition_point(|other| other.id < waiter.id);
         lists[STARTED].insert(position, waiter);
         Some(())
     }
 
-    /// Removes a waiter whose caller has given up.
+    /// Raises a barrier for a write whose caller has left. If it `may_shed`, it is shed when it
+    /// expires, even if it has started.
+    pub(super) fn abandon(&mut self, id: u64, may_shed: bool, now: Instant) -> Option<Barrier> {
+        let (at, list, position) = self.find(id)?;
+        let claim = &mut self.lanes[at].lists[list][position].claim;
+        claim.may_shed |= may_shed;
+        claim.flow.is_abandoned = true;
+        let tenant = claim.flow.tenant;
+        // The writes that arrived while its caller was waiting are concurrent, so any order is right.
+        let concurrent = self.lanes.iter().flat_map(|lane| &lane.lists).filter_map(|list| {
+            let count = list.partition_point(|waiter| now - waiter.since > NOTICE);
+            Some(list.get(count.checked_sub(1)?)?.id)
+        });
+        let barrier = Barrier { tenant, after: concurrent.fold(id, u64::max), owner: id };
+        self.barriers.0.insert(barrier);
+        if !may_shed {
+            self.promote(id as u32);
+        }
+        self.dispatch(now);
+        Some(barrier)
+    }
+
+    pub(super) fn lift(&mut self, barrier: Barrier, now: Instant) {
+        self.barriers.0.remove(&barrier);
+        self.dispatch(now);
+    }
+
+    /// Serves the waiters that stood behind a removed one, which a barrier may have held back.
+    fn unblock(&mut self, now: Instant) {
+        if !self.barriers.0.is_empty() {
+            self.dispatch(now);
+        }
+    }
+
+    /// Removes a waiter whose future is dropped.
     pub(super) fn leave(&mut self, id: u64, now: Instant) -> Option<T> {
         let (at, list, position) = self.find(id)?;
         let waiter = self.lanes[at].lists[list].remove(position)?;
         if now - waiter.since > TARGET && self.is_growing(now) {
             self.lanes[at].cut_at = Some(now);
         }
+        self.unblock(now);
         Some(waiter.reply)
     }
 
@@ -457,7 +504,7 @@ impl<T> Order<T> {
         let Some((at, list, position)) = self.find(id) else { return false };
         let lane = &mut self.lanes[at];
         let waiter = &mut lane.lists[list][position];
-        if list == STARTED && std::mem::take(&mut waiter.claim.may_shed) {
+        if std::mem::take(&mut waiter.is_promoted) {
             return true;
         }
         if !waiter.claim.may_shed && lane.grants > waiter.due && waiter.extensions < EXTENSIONS {
@@ -472,11 +519,12 @@ impl<T> Order<T> {
                 self.grew_at = Some(now);
             }
             self.decided.push((waiter.reply, Decision::Shed));
-        } else if self.holds.len() < self.size {
+        } else if self.holds.len() < self.size && !self.barriers.block(waiter.claim.flow, id) {
             self.grant(waiter.claim.flow, waiter, now);
         } else {
             self.decided.push((waiter.reply, Decision::TimedOut));
         }
+        self.unblock(now);
         false
     }
 }

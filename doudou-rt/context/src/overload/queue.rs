@@ -1,14 +1,18 @@
 //! A semaphore whose waiters are served as [`Order`] decides.
 
 use std::any::Any;
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
 use std::time::{Duration, Instant};
 use std::{fmt, mem};
 
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::order::{Claim, Decision, LONGEST, Order};
+use super::abandoned::{self, Barrier};
+use super::order::{Claim, Decision, LONGEST, Order, TARGET};
 use super::ticket::{Flow, Resource, Ticket, Verdict, harmless};
 use crate::current::Current;
 
@@ -57,7 +61,10 @@ pub struct Permit {
 }
 
 /// Removes a waiter whose future is dropped.
-struct Waiting<'a>(&'a Queue, Option<u64>);
+struct Waiting<'a>(&'a Arc<Queue>, Option<u64>);
+
+/// Lifts a barrier when it is dropped.
+struct Precedence(Arc<Queue>, Barrier);
 
 impl Queue {
     /// Creates a queue with `size` permits.
@@ -230,15 +237,37 @@ impl Queue {
             if flow.is_request() && (is_cut || backlog.is_some_and(|backlog| backlog.is_long)) {
                 report(Verdict::Delayed);
             }
+            let mut is_abandoned = false;
+            let mut precedence = None;
             let message = loop {
-                match timeout(patience, &mut receiver).await {
-                    Ok(message) => break message,
+                let listens = !is_abandoned && flow.writes();
+                let news = poll_fn(|context| match Pin::new(&mut receiver).poll(context) {
+                    Poll::Pending if listens && Ticket::get().is_abandoned => Poll::Ready(None),
+                    Poll::Pending if listens => {
+                        abandoned::WAITER.set(Some(context.waker().clone()));
+                        Poll::Pending
+                    }
+                    poll => poll.map(Some),
+                });
+                match timeout(patience, news).await {
+                    Ok(Some(message)) => break message,
+                    Ok(None) => {
+                        is_abandoned = true;
+                        let may_shed =
+                            ticket.sheds && Ticket::get().effects == u16::from(has_parcel);
+                        let barrier =
+                            self.change(|order| order.abandon(id, may_shed, Instant::now()));
+                        precedence = barrier.map(|barrier| Precedence(Arc::clone(self), barrier));
+                        let left = patience.saturating_sub(now.elapsed());
+                        patience = if may_shed { left.min(TARGET) } else { left };
+                    }
                     Err(_) if self.change(|order| order.expire(id, Instant::now())) => {
                         patience = limit;
                     }
                     Err(_) => break (&mut receiver).await,
                 }
             };
+            precedence.into_iter().for_each(abandoned::keep);
             waiting.1 = None;
             drop(waiting);
             let Ok(Message::Shed(returned)) = message else {
@@ -250,7 +279,7 @@ impl Queue {
                 Ticket::update(Ticket::remove_effect);
             }
             // The server drops this future, unless another branch of the handler has begun its work.
-            if !has_started() {
+            if !has_started() || is_abandoned && !Ticket::get().has_effect() {
                 report(Verdict::Refused);
                 tokio::task::yield_now().await;
                 report(Verdict::Delayed);
@@ -282,11 +311,17 @@ impl Drop for Permit {
     }
 }
 
+impl Drop for Precedence {
+    fn drop(&mut self) {
+        self.0.change(|order| order.lift(self.1, Instant::now()));
+    }
+}
+
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         Ticket::update(|ticket| ticket.waiters = ticket.waiters.saturating_sub(1));
         // A parcel is dropped outside the lock.
-        let _reply = self.1.and_then(|id| self.0.order().leave(id, Instant::now()));
+        let _reply = self.1.and_then(|id| self.0.change(|order| order.leave(id, Instant::now())));
     }
 }
 
@@ -320,7 +355,7 @@ mod tests {
         let queue = Queue::new(Resource::Writer, 1);
         let held = queue.try_acquire(Flow::OTHER, Instant::now()).unwrap();
         let started = Arc::default();
-        let mut ticket = Ticket::new(Some(0), true);
+        let mut ticket = Ticket::new(Some(0), true, true);
         let submit = |number| {
             let parcel = Box::new(Numbered(number, Arc::clone(&started)));
             let mut wait = Box::pin(queue.submit(Flow::current(None), Duration::MAX, parcel));

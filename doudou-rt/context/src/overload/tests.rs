@@ -228,11 +228,8 @@ fn a_slow_method_leaves_a_connection_to_the_others() {
 fn a_busy_tenant_leaves_a_share_to_the_others() {
     for (statements, methods) in [(&[200], 1), (&[3000], 1), (&[3000], 20)] {
         let busy = with(arrivals(3, 3000, SURGE, statements), |request| {
-            request.flow = Flow {
-                method: 3 + (request.arrival % methods) as u16,
-                tenant: 1,
-                is_nested: false,
-            };
+            request.flow =
+                Flow { method: 3 + (request.arrival % methods) as u16, tenant: 1, ..Flow::OTHER };
         });
         let quiet = with(arrivals(3, 100, SURGE, &[20]), |request| request.flow.tenant = 2);
         assert_served(&run(10, true, [busy, quiet])[1], 500, 100);
@@ -286,4 +283,75 @@ fn an_import_takes_turns_with_the_new_requests_of_its_method() {
         branch.effect = Some(0);
     });
     assert_served(&run(10, true, [import, arrivals(3, 150, SURGE, &[50])])[1], 500, 150);
+}
+
+#[test]
+fn no_write_overtakes_an_abandoned_one_and_none_is_stranded() {
+    for mut seed in 0..200_u64 {
+        let mut random = |below: usize| {
+            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (seed >> 33) as usize % below
+        };
+        let size = [1, 4][random(2)];
+        let mut order = Order::new(size, size >= 4);
+        let mut now = Instant::now();
+        // By the step of its arrival: a waiter's id, its flow, and whether it is abandoned.
+        let mut waiting = BTreeMap::<u32, (u64, Flow, bool)>::new();
+        let mut held = Vec::new();
+        // The steps at which unfinished requests arrived and were abandoned.
+        let mut barriers = Vec::new();
+        for step in 0..500 {
+            now += Duration::from_millis(random(60) as u64);
+            let drawn = waiting.keys().nth(random(waiting.len() + 1)).copied();
+            match (if step < 200 { random(9) } else { 8 }, drawn) {
+                (0..4, _) => {
+                    let method = [3, 4 | Flow::WRITES, 5 | Flow::WRITES][random(3)];
+                    let flow = Flow { method, tenant: random(2) as u32, ..Flow::OTHER };
+                    let is_started = random(2) == 0;
+                    let claim = Claim {
+                        flow,
+                        is_started,
+                        may_shed: !is_started,
+                        is_counted: true,
+                        is_bulk: false,
+                        is_first: true,
+                        deadline: None,
+                    };
+                    let taken = order.try_take(flow, now);
+                    order.decided.extend(taken.map(|id| (step, Decision::Granted(id))));
+                    let id = taken.unwrap_or_else(|| order.join(claim, step, now).0);
+                    waiting.insert(step, (id, flow, false));
+                }
+                (4 | 5, Some(at)) if waiting[&at].1.writes() && !waiting[&at].2 => {
+                    barriers.push((
+                        at,
+                        step,
+                        order.abandon(waiting[&at].0, random(2) == 0, now).unwrap(),
+                    ));
+                    waiting.get_mut(&at).unwrap().2 = true;
+                }
+                (6, Some(at)) if random(2) == 0 => _ = order.expire(waiting[&at].0, now),
+                (6, Some(at)) => _ = order.leave(waiting.remove(&at).unwrap().0, now),
+                _ if let Some(done) =
+                    barriers.iter().position(|it| !waiting.contains_key(&it.0)) =>
+                {
+                    order.lift(barriers.remove(done).2, now);
+                }
+                _ if held.is_empty() => {}
+                _ => order.release(held.swap_remove(random(held.len())), None, || now),
+            }
+            for (at, decision) in order.decided.drain(..) {
+                let (id, flow, is_abandoned) = waiting.remove(&at).unwrap();
+                if matches!(decision, Decision::Granted(_)) {
+                    let is_newer =
+                        barriers.iter().any(|it| it.1 < at && it.2.tenant == flow.tenant);
+                    assert!(!flow.writes() || is_abandoned || !is_newer);
+                    held.push(id);
+                }
+            }
+            let is_running = barriers.iter().any(|it| !waiting.contains_key(&it.0));
+            assert!(waiting.is_empty() || !held.is_empty() || is_running);
+        }
+        assert!(waiting.is_empty());
+    }
 }

@@ -6,6 +6,8 @@ use std::task::{Context, Poll};
 
 /// The bit of [`Ticket::admitted`] for a request that has kept a connection.
 const PINNED: u8 = 1 << 7;
+/// The bit of [`Ticket::admitted`] for a request whose handler has not begun.
+const AT_ENTRANCE: u8 = 1 << 6;
 
 thread_local! {
     static ACTIVE: Cell<Ticket> = const { Cell::new(Ticket::NONE) };
@@ -79,28 +81,36 @@ pub struct Flow {
     pub(super) tenant: u32,
     /// Whether the request may hold a connection while it waits for another.
     pub(super) is_nested: bool,
+    /// An abandoned request has a lane of its own, so that it passes the writes that wait for it.
+    pub(super) is_abandoned: bool,
 }
 
 impl Flow {
     /// Work outside of requests and jobs.
-    pub const OTHER: Self = Self { method: 0, tenant: 0, is_nested: false };
+    pub const OTHER: Self = Self { method: 0, tenant: 0, is_nested: false, is_abandoned: false };
     /// All background jobs.
     pub const JOBS: Self = Self { method: 1, ..Self::OTHER };
     /// The method of requests without a route. Those of the routes follow.
     const UNROUTED: u16 = 2;
+    /// The bit of a method that may write: any but GET, HEAD and OPTIONS.
+    pub(super) const WRITES: u16 = 1 << 15;
 
     /// Returns the flow of the code on this thread.
     #[inline]
     pub fn current(tenant: Option<&str>) -> Self {
         let fnv = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
         let tenant = tenant.map_or(0, |id| id.bytes().fold(0x811c_9dc5, fnv));
-        let Ticket { method, admitted, .. } = Ticket::get();
-        Self { method, tenant, is_nested: admitted & PINNED != 0 }
+        let Ticket { method, admitted, is_abandoned, .. } = Ticket::get();
+        Self { method, tenant, is_nested: admitted & PINNED != 0, is_abandoned }
     }
 
     /// Whether the work belongs to a request.
     pub fn is_request(self) -> bool {
         self.method >= Self::UNROUTED
+    }
+
+    pub(super) fn writes(self) -> bool {
+        self.method & Self::WRITES != 0
     }
 
     /// Returns a bit for [`Ticket::admitted`]. A request queues anew once its tenant is known, or
@@ -118,7 +128,9 @@ pub struct Ticket {
     /// Whether the server has load shedding on.
     pub sheds: bool,
     /// The number of side effects that the request may have had.
-    effects: u16,
+    pub(super) effects: u16,
+    /// Whether the request is a write whose client has disconnected.
+    pub is_abandoned: bool,
     /// The number of its futures that stand in a queue.
     pub(super) waiters: u8,
     /// The low bits of the id of its first parcel while that waits as a new request, or 0.
@@ -139,6 +151,7 @@ impl Ticket {
         method: Flow::OTHER.method,
         sheds: false,
         effects: 0,
+        is_abandoned: false,
         waiters: 0,
         parcel: 0,
         admitted: 0,
@@ -149,9 +162,9 @@ impl Ticket {
 
     /// Creates the ticket of a request for the route with this index.
     #[inline]
-    pub fn new(route: Option<usize>, sheds: bool) -> Self {
-        let method = route.map_or(0, |route| (route as u16 & 0x7fff) + 1) + Flow::UNROUTED;
-        Self { method, sheds, ..Self::NONE }
+    pub fn new(route: Option<usize>, writes: bool, sheds: bool) -> Self {
+        let method = route.map_or(0, |route| (route as u16 & 0x3fff) + 1) + Flow::UNROUTED;
+        Self { method: if writes { method | Flow::WRITES } else { method }, sheds, ..Self::NONE }
     }
 
     /// Returns the ticket of this thread.
@@ -192,12 +205,28 @@ impl Ticket {
     /// any number, so each counts as one of many waiters.
     pub fn fork(&mut self) -> Self {
         self.add_effect();
-        Self { waiters: u8::MAX / 2, parcel: 0, ..*self }
+        Self { waiters: u8::MAX / 2, parcel: 0, is_abandoned: false, ..*self }
     }
 
     /// Whether it belongs to a request.
     pub fn is_request(&self) -> bool {
         self.method >= Flow::UNROUTED
+    }
+
+    /// Whether the request is a write in a queue, which has yet to learn of a disconnect.
+    #[inline]
+    pub fn is_waiting_write(&self) -> bool {
+        self.waiters > 0 && self.method & Flow::WRITES != 0 && !self.is_abandoned
+    }
+
+    /// Whether the request's handler is known not to have begun.
+    pub fn is_at_entrance(&self) -> bool {
+        self.admitted & AT_ENTRANCE != 0
+    }
+
+    /// Sets the result of [`is_at_entrance`](Self::is_at_entrance).
+    pub fn set_at_entrance(&mut self, is_there: bool) {
+        self.admitted = self.admitted & !AT_ENTRANCE | if is_there { AT_ENTRANCE } else { 0 };
     }
 
     /// Records that the request keeps a connection. Withholding the next one could deadlock it.

@@ -12,13 +12,15 @@ use super::{PickRequest, Shared};
 
 /// The context of one pick. Reads the clock lazily and at most once.
 pub(super) struct PickContext<'a, E: Environment> {
-    request: &'a PickRequest<'a>,
+    pub(super) request: &'a PickRequest<'a>,
     shared: &'a Shared<E>,
     now: Cell<u64>,
     /// The mixed hash of the request's key.
     key: u64,
     /// Index of the route's latency estimates.
     pub(super) route: usize,
+    /// Whether the strategy has chosen a slow node for one of its rare probes.
+    pub(super) is_probe: Cell<bool>,
 }
 
 /// The availability of a node for a request.
@@ -51,6 +53,7 @@ impl<'a, E: Environment> PickContext<'a, E> {
             shared,
             now: Cell::new(now),
             key,
+            is_probe: Cell::new(false),
             route: shared.routes.index(request.route),
         }
     }

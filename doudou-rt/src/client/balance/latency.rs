@@ -3,6 +3,8 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU32, AtomicU64};
 
+use super::diversion::Tally;
+
 /// Number of estimates per node. Further routes share them.
 pub(super) const ROUTES: usize = 64;
 /// Weight of the old estimate when a faster sample arrives.
@@ -42,6 +44,7 @@ pub(super) struct Estimate {
     /// Number of times another node was preferred since the last probe.
     skips: AtomicU32,
     pub(super) in_flight: AtomicU32,
+    pub(super) tally: Tally,
 }
 
 impl Estimate {

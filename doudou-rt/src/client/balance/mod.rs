@@ -2,6 +2,7 @@
 
 mod bench;
 mod context;
+mod diversion;
 mod ejection;
 mod environment;
 mod latency;
@@ -32,13 +33,14 @@ use snapshot::Snapshot;
 
 /// The load-balancing strategy of a client.
 ///
-/// With every strategy, a suspect node gets a tenth of its share, draining and zero-weight nodes
-/// are only fallbacks, and failing nodes are ejected temporarily. New nodes have a
-/// [slow start](super::ClientBuilder::slow_start).
+/// With every strategy, a suspect node gets a tenth of its share, unready, draining and
+/// zero-weight nodes are only fallbacks, and failing nodes are ejected temporarily. New nodes have
+/// a [slow start](super::ClientBuilder::slow_start).
 ///
 /// A node is ejected after a failed connection, after five failures in a row, or when it fails much
 /// more often than the others. The ejection lasts 1 s and doubles up to 32 s. At most half of the
-/// nodes are ejected.
+/// nodes are ejected. A node also loses most calls of a method that keeps failing, timing out or
+/// being cancelled there, but not on the others.
 ///
 /// `LeastLatency` compares nodes per method, for up to 64 methods; further ones share their
 /// statistics. It avoids a node for 250 ms after a failure, or for its `Retry-After` up to 5 s. A
@@ -90,6 +92,8 @@ pub(crate) struct PickRequest<'a> {
     pub(crate) route: u64,
     /// Whether the request backs up an overdue one. It may then exceed the client's limit.
     pub(crate) is_backup: bool,
+    /// Whether an attempt has failed, so that an unready node is better than a tried one.
+    pub(crate) is_desperate: bool,
     /// Nodes already tried for this request. They are used only as a last resort.
     pub(crate) avoid: &'a [NodeId],
     /// The current time, if the caller has it. Reading the clock is a large part of a pick's cost.
@@ -224,7 +228,7 @@ impl<E: Environment> Shared<E> {
         const ATTEMPTS: usize = 4;
         let context = PickContext::new(request, self);
         for _ in 0..ATTEMPTS {
-            let chosen = snapshot.choose(&context)?;
+            let chosen = diversion::divert(snapshot.choose(&context)?, snapshot, &context);
             if chosen.node.enter(self.options.node_limit) {
                 let is_timed = self.options.balance == Balance::LeastLatency;
                 let since = if is_timed { context.now() } else { 0 };

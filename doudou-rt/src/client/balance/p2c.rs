@@ -84,7 +84,10 @@ pub(super) fn choose<'a, E: Environment>(
         }
         match context.availability(&entry.node) {
             Availability::Ready => {}
-            Availability::Trial { ejected_until } if entry.node.begin_trial(ejected_until) => {
+            // As the second sample too, it would get twice its share of rare calls.
+            Availability::Trial { ejected_until }
+                if first.is_none() && entry.node.begin_trial(ejected_until) =>
+            {
                 return Some(Chosen { node: &entry.node, is_trial: true });
             }
             Availability::SlowStart(share) if unit(context.random()) < share.max(min_share) => {}
@@ -96,7 +99,7 @@ pub(super) fn choose<'a, E: Environment>(
         }
         match first {
             None => first = Some((index, entry)),
-            Some((_, first)) => return chosen(better(first, entry, context.route, context.now())),
+            Some((_, first)) => return chosen(better(first, entry, context)),
         }
     }
     first.map(|(_, entry)| entry).or(spare).and_then(chosen)
@@ -106,14 +109,17 @@ pub(super) fn choose<'a, E: Environment>(
 fn better<'a, E: Environment>(
     first: &'a Entry<E>,
     second: &'a Entry<E>,
-    route: usize,
-    now: u64,
+    context: &PickContext<'_, E>,
 ) -> &'a Entry<E> {
+    let (route, now) = (context.route, context.now());
+    let estimates = (&first.node.estimates[route], &second.node.estimates[route]);
+    if estimates.1.tally.is_worse_than(&estimates.0.tally) {
+        return first;
+    }
     let penalties = (first.node.penalty(now), second.node.penalty(now));
     if penalties.0 != penalties.1 {
         return if penalties.0 < penalties.1 { first } else { second };
     }
-    let estimates = (&first.node.estimates[route], &second.node.estimates[route]);
     // Load is relative to the node's weight.
     let load = |entry: &Entry<E>| {
         let same = entry.node.estimates[route].in_flight.load(Ordering::Relaxed);
@@ -127,8 +133,9 @@ fn better<'a, E: Environment>(
         is_busier
     } else {
         // A busier node gets no probe, because its pending requests will update the estimate.
-        latencies.1 * loads.1 < latencies.0 * loads.0 * MARGIN
-            && (is_busier || !estimates.0.claim_probe(now))
+        let is_slower = latencies.1 * loads.1 < latencies.0 * loads.0 * MARGIN;
+        context.is_probe.set(is_slower && !is_busier && estimates.0.claim_probe(now));
+        is_slower && !context.is_probe.get()
     };
     if loses { second } else { first }
 }

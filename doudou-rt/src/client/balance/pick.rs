@@ -21,8 +21,10 @@ const FAILURES_IN_A_ROW: u32 = 5;
 /// The outcome of a request, as it affects the node's health.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// The node responded, possibly with a client error.
+    /// The node responded.
     Success,
+    /// The node responded with a client error.
+    Rejected,
     /// A server error, a broken response or a timeout.
     Failed {
         /// The `Retry-After` value of the response.
@@ -36,8 +38,8 @@ pub(crate) enum Outcome {
 
 /// A picked node. The request counts as in flight until this is dropped.
 ///
-/// Dropping it without [`finish`](Self::finish) counts as neither success nor failure. The elapsed
-/// time still raises the latency estimate, so that a hanging node is noticed when callers cancel.
+/// Dropping it without [`finish`](Self::finish) ejects no node. It still raises the latency
+/// estimate and may count as a miss, so that a hanging node is noticed when callers cancel.
 #[must_use]
 pub(crate) struct Pick<E: Environment = System> {
     node: Arc<Node<E>>,
@@ -50,6 +52,8 @@ pub(crate) struct Pick<E: Environment = System> {
     is_trial: bool,
     is_counted: bool,
     is_finished: bool,
+    /// Whether the node should have responded by the time that this is dropped.
+    pub(crate) is_expected: bool,
 }
 
 impl<E: Environment> Pick<E> {
@@ -64,7 +68,16 @@ impl<E: Environment> Pick<E> {
         if since != 0 {
             node.estimates[route].in_flight.fetch_add(1, Ordering::Relaxed);
         }
-        Self { epoch: node.epoch(), node, route, since, is_trial, is_counted, is_finished: false }
+        Self {
+            epoch: node.epoch(),
+            node,
+            route,
+            since,
+            is_trial,
+            is_counted,
+            is_finished: false,
+            is_expected: false,
+        }
     }
 
     /// Returns the node's base URL, without a trailing slash.
@@ -90,8 +103,16 @@ impl<E: Environment> Pick<E> {
     /// Records the outcome. The request stays in flight.
     pub(crate) fn report(&mut self, outcome: Outcome) {
         self.is_finished = true;
+        let tally = &self.node.estimates[self.route].tally;
         match outcome {
-            Outcome::Success => self.succeeded(),
+            Outcome::Success | Outcome::Rejected => {
+                tally.note_response(outcome == Outcome::Rejected);
+            }
+            _ if self.is_outdated() => {}
+            _ => tally.note_miss(),
+        }
+        match outcome {
+            Outcome::Success | Outcome::Rejected => self.succeeded(),
             Outcome::Failed { retry_after } => {
                 let retry_after = retry_after.map_or(0, |retry_after| {
                     u64::try_from(retry_after.min(LONGEST_RETRY_AFTER).as_nanos()).unwrap_or(0)
@@ -148,6 +169,9 @@ impl<E: Environment> Pick<E> {
 
 impl<E: Environment> Drop for Pick<E> {
     fn drop(&mut self) {
+        if self.is_expected && !self.is_finished && !self.is_outdated() {
+            self.node.estimates[self.route].tally.note_miss();
+        }
         if self.since != 0 {
             let estimate = &self.node.estimates[self.route];
             estimate.in_flight.fetch_sub(1, Ordering::Relaxed);

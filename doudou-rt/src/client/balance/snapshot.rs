@@ -4,6 +4,7 @@
 //! restarted node has a new id, so it doesn't inherit the old statistics.
 
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -23,6 +24,8 @@ const SUSPECT: f64 = 0.1;
 const INITIAL_DISCOVERY: u64 = 10_000_000_000;
 /// Fixed-point value of a 100 % probability.
 const ALL: u64 = 1 << 32;
+/// The ranks of nodes that aren't ready.
+const UNREADY: Range<u8> = 2..4;
 
 /// One version of the endpoint list. Only its statistics change.
 pub(super) struct Snapshot<E: Environment> {
@@ -56,9 +59,11 @@ pub(super) struct Entry<E: Environment> {
 
 /// Returns the fallback tier of an endpoint. Lower ranks are preferred.
 fn rank(endpoint: &Endpoint) -> u8 {
+    let spare = u8::from(endpoint.weight == 0);
     match endpoint.state {
-        EndpointState::Draining => 2,
-        _ => u8::from(endpoint.weight == 0),
+        EndpointState::Draining => UNREADY.end,
+        EndpointState::Unready => UNREADY.start + spare,
+        _ => spare,
     }
 }
 
@@ -148,7 +153,11 @@ impl<E: Environment> Snapshot<E> {
 
     /// Returns the regular nodes, without fallbacks.
     pub(super) fn nodes(&self) -> impl Iterator<Item = &Arc<Node<E>>> {
-        self.near.entries().iter().chain(self.far.entries()).map(|entry| &entry.node)
+        self.entries().map(|entry| &entry.node)
+    }
+
+    pub(super) fn entries(&self) -> impl Iterator<Item = &Entry<E>> + Clone {
+        self.near.entries().iter().chain(self.far.entries())
     }
 
     /// Returns all nodes with their ranks.
@@ -204,6 +213,7 @@ impl<E: Environment> Snapshot<E> {
             .all()
             .enumerate()
             .filter(|(_, (_, node))| context.has_capacity(node))
+            .filter(|(_, (rank, _))| context.request.is_desperate || !UNREADY.contains(rank))
             .min_by_key(|(index, (rank, node))| {
                 let ejected_until = node.ejected_until();
                 let from_start = (index + count - start) % count;
@@ -226,14 +236,17 @@ fn nodes<E: Environment>(
     shared: &Shared<E>,
     now: u64,
 ) -> Vec<Arc<Node<E>>> {
-    let known: HashMap<(&str, &str), &Arc<Node<E>>> =
-        before.all().map(|(_, node)| ((&*node.endpoint_id, &*node.base_url), node)).collect();
+    let known: HashMap<_, _> =
+        before.all().map(|it| ((&*it.1.endpoint_id, &*it.1.base_url), it)).collect();
     let kept = |endpoint: &Endpoint| known.get(&(&*endpoint.id, &*endpoint.base_url)).copied();
     let warm_up = before.since != 0 && now.saturating_sub(before.since) > INITIAL_DISCOVERY;
     listed
         .iter()
         .map(|endpoint| {
-            if let Some(node) = kept(endpoint) {
+            if let Some((rank, node)) = kept(endpoint) {
+                if warm_up && UNREADY.contains(&rank) {
+                    node.warm_up(now);
+                }
                 return node.clone();
             }
             let node = Node::new(endpoint, shared);

@@ -145,7 +145,7 @@ async fn deliver(client: Client, attempt: Attempt) -> Result<(), Failure> {
         stored.restore(&client).ok_or_else(|| Failure::permanent("the outbox call is damaged"))?;
     let has_key = idempotent == Some(true) && request.headers_mut().contains_key(IDEMPOTENCY_KEY);
     if !request.headers_mut().contains_key(IDEMPOTENCY_KEY) {
-        request = request.idempotency_key(attempt.id());
+        request = request.spare_key(attempt.id());
     }
     if attempt.failures() > 0 {
         request.headers_mut().insert(RERUN, HeaderValue::from(attempt.failures()));

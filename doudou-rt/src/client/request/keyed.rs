@@ -22,6 +22,13 @@ impl Request {
         self
     }
 
+    /// Adds a key that doesn't allow overlapping attempts, because the method declares none.
+    #[cfg(any(feature = "jobs", test))]
+    pub(in crate::client) fn spare_key(mut self, key: &str) -> Self {
+        self.inner.options.has_spare_key = true;
+        self.idempotency_key(key)
+    }
+
     /// Adds a random key and allows retries. For generated code.
     #[doc(hidden)]
     pub fn with_new_idempotency_key(self) -> Self {

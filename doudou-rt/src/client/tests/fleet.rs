@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::client::transport::Channel;
 use crate::client::{Balance, Call, Client, ClientBuilder};
-use crate::registry::{Discover, Endpoint, Endpoints};
+use crate::registry::{Discover, Endpoint, EndpointState, Endpoints};
 use crate::{Body, Error, EventStream};
 
 /// The reaction to a request. Times are in milliseconds.
@@ -23,6 +23,8 @@ pub(super) enum Act {
     After(u64, u16),
     /// Responds with a status and `Retry-After: 1`.
     Refuse(u16),
+    /// Responds with a 503 that has these values of `x-overloaded` and `x-handler-began`.
+    Shed(&'static str, Option<&'static str>),
     /// Sends two events, each after this time.
     Events(u64),
 }
@@ -71,7 +73,15 @@ impl Fleet {
     }
 
     pub(super) fn resize(&self, nodes: usize) {
-        let endpoints = (0..nodes).map(|node| Endpoint::new(&format!("http://n{node}")));
+        self.announce(&vec![EndpointState::Alive; nodes]);
+    }
+
+    pub(super) fn announce(&self, states: &[EndpointState]) {
+        let endpoints = states.iter().enumerate().map(|(node, state)| {
+            let mut endpoint = Endpoint::new(&format!("http://n{node}"));
+            endpoint.state = *state;
+            endpoint
+        });
         self.endpoints.send_replace(Endpoints::Known(endpoints.collect()));
     }
 
@@ -97,6 +107,11 @@ async fn respond(node: usize, act: Act) -> crate::Response {
             response.status(status).body(Body::from(node.to_string()))
         }
         Act::Refuse(status) => response.status(status).header("retry-after", 1).body(Body::empty()),
+        Act::Shed(place, began) => {
+            let response =
+                began.iter().fold(response, |it, began| it.header("x-handler-began", *began));
+            response.status(503).header("x-overloaded", place).body(Body::empty())
+        }
         Act::Events(millis) => {
             let events = stream::iter(0..2).then(move |_| async move {
                 sleep(Duration::from_millis(millis)).await;

@@ -1,6 +1,7 @@
 mod fleet;
 mod load;
 mod timeouts;
+mod unhealthy;
 
 use super::{AddressError, Client, ClientError, Request};
 use crate::{

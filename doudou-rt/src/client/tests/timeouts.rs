@@ -68,13 +68,61 @@ async fn failed_retries_and_hedges_do_not_abort_a_pending_attempt() {
 
 #[tokio::test(start_paused = true)]
 async fn the_request_decides_when_a_slow_attempt_is_backed_up() {
-    let put = |options| call(&[HANG, OK], identity, Method::PUT, options);
-    assert_eq!(put(|it| it.timeout(secs(4))).await, "n1, 1 s, 2 sent");
-    assert_eq!(put(|it| it.timeout(secs(400))).await, "n1, 100 s, 2 sent");
-    assert_eq!(put(|it| it.idempotent(false)).await, "timeout, 60 s, 1 sent");
-    assert_eq!(put(|it| it.bytes_body(vec![0; 2 << 20])).await, "timeout, 60 s, 1 sent");
-    let delete = call(&[SLOW, After(0, 404)], identity, Method::DELETE, identity);
+    let read = |options| call(&[HANG, OK], identity, Method::GET, options);
+    assert_eq!(read(|it| it.timeout(secs(4))).await, "n1, 1 s, 2 sent");
+    assert_eq!(read(|it| it.timeout(secs(400))).await, "n1, 100 s, 2 sent");
+    assert_eq!(read(|it| it.idempotent(false)).await, "timeout, 60 s, 1 sent");
+    assert_eq!(read(|it| it.bytes_body(vec![0; 2 << 20])).await, "timeout, 60 s, 1 sent");
+    let delete =
+        call(&[SLOW, After(0, 404)], identity, Method::DELETE, Request::with_new_idempotency_key);
     assert_eq!(delete.await, "n0, 32 s, 2 sent");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_write_is_repeated_only_under_a_key_or_by_choice() {
+    type Options = fn(Request) -> Request;
+    let cases: [(Configure, Options, bool); 9] = [
+        (identity, identity, false),
+        (identity, |it| it.spare_key("a").idempotent(true), false),
+        (identity, |it| it.idempotent(true), false),
+        (identity, |it| it.idempotency_key("a"), false),
+        (|it| it.hedge(HEDGE), identity, false),
+        (|it| it.attempt_timeout(secs(1)), identity, false),
+        (identity, Request::with_new_idempotency_key, true),
+        (|it| it.hedge(HEDGE), |it| it.idempotent(true), true),
+        (|it| it.attempt_timeout(secs(1)), |it| it.idempotent(true), true),
+    ];
+    for (row, (configure, options, overlaps)) in cases.into_iter().enumerate() {
+        for method in [Method::PUT, Method::DELETE, Method::POST, Method::PATCH] {
+            for slow in [SLOW, After(0, 504)] {
+                let result = call(&[slow, OK], configure, method.clone(), options).await;
+                assert_eq!(result.ends_with("2 sent"), overlaps, "row {row}, {method}: {result}");
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refused_post_is_repeated_only_if_its_handler_has_not_begun() {
+    // The response, and whether a PUT and a POST are repeated.
+    for (act, expected) in [
+        (Act::Shed("node", Some("false")), [true, true]),
+        (Act::Shed("started", Some("true")), [true, false]),
+        (Act::Shed("node", Some("true")), [true, false]),
+        // A server of 0.1.9, and one that relays a newer server's response.
+        (Act::Shed("node", None), [true, false]),
+        (Act::Shed("midway", Some("false")), [false, false]),
+        (After(0, 502), [true, false]),
+        (After(0, 503), [true, false]),
+    ] {
+        let is_repeated =
+            async |method| call(&[act, OK], identity, method, identity).await.starts_with("n1");
+        assert_eq!(
+            [is_repeated(Method::PUT).await, is_repeated(Method::POST).await],
+            expected,
+            "{act:?}"
+        );
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
+use super::departure::Departure;
 use super::ping::Pings;
 use crate::Config;
 
@@ -183,6 +184,8 @@ pub(crate) struct Activity {
     /// A request's body was left unread.
     unread: AtomicBool,
     close_requested: AtomicBool,
+    /// Asks the socket to look for a disconnect at its next flush, and holds its finding.
+    pub(super) departure: Departure,
     pub(super) pings: Pings,
     waker: Mutex<Option<Waker>>,
 }
@@ -207,6 +210,7 @@ impl Activity {
             taken: AtomicU32::new(0),
             unread: AtomicBool::new(false),
             close_requested: AtomicBool::new(false),
+            departure: Departure::default(),
             waker: Mutex::new(None),
         }
     }
@@ -380,6 +384,11 @@ impl Activity {
 
     pub(crate) fn is_multiplexed(&self) -> bool {
         self.multiplexed.load(Relaxed)
+    }
+
+    /// Whether an HTTP/1 client has disconnected. If not, the task and `waiter` are woken when it does.
+    pub(crate) fn has_client_left(&self, waiter: Option<Waker>) -> bool {
+        !self.is_multiplexed() && self.departure.ask(waiter)
     }
 
     /// Whether a request head is partly received.

@@ -1,6 +1,7 @@
 //! The state of ports and connections, and the streams below hyper.
 
 pub(super) mod activity;
+mod departure;
 mod framing;
 pub(super) mod head;
 mod http2;

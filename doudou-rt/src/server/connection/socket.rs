@@ -11,6 +11,7 @@ use std::task::{Context, Poll, ready};
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::time::Sleep;
 
 use super::Connection;
 use super::upgrade::granted;
@@ -27,11 +28,13 @@ pub(crate) struct Socket {
     is_at_end: bool,
     /// Whether bytes have been read since the last write.
     has_read: bool,
+    /// Wakes the task for its next check of a disconnect.
+    _recheck: Option<Pin<Box<Sleep>>>,
 }
 
 impl Socket {
     pub(crate) fn new(stream: TcpStream, connection: Arc<Connection>) -> Self {
-        Self { stream, connection, shut: false, is_at_end: false, has_read: false }
+        Self { stream, connection, shut: false, is_at_end: false, has_read: false, _recheck: None }
     }
 
     fn note(&self, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
@@ -125,6 +128,10 @@ impl AsyncWrite for Socket {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let departure = &self.connection.activity.departure;
+        if departure.is_asked() {
+            self._recheck = departure.check(&self.stream, context);
+        }
         Pin::new(&mut self.stream).poll_flush(context)
     }
 

@@ -187,12 +187,15 @@ impl Pipeline {
         has_layers: bool,
         work: BoxFuture<Response>,
     ) -> (Ticket, BoxFuture<Response>) {
+        let writes = !method.is_safe();
         match &self.entrance {
-            Some(entrance) => (Ticket::new(route, true), entrance.admit(route, has_layers, work)),
+            Some(entrance) => {
+                (Ticket::new(route, writes, true), entrance.admit(route, has_layers, work))
+            }
             None => {
-                let mut ticket = Ticket::new(route, false);
-                // These keep their order: one that ran late could undo a newer change.
-                if matches!(*method, Method::PUT | Method::PATCH | Method::DELETE) {
+                let mut ticket = Ticket::new(route, writes, false);
+                // Writes keep their order: one that ran late could undo a newer change.
+                if writes {
                     ticket.add_effect();
                 }
                 (ticket, work)

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
-use doudou_context::overload::{Backlog, Ticket};
+use doudou_context::overload::{Backlog, Ticket, finish_abandoned, take_waiter};
 use doudou_context::recording::{Outcome, Root};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::{Method, StatusCode, Version};
@@ -111,6 +111,12 @@ impl Future for Exchange {
                     entrance.note(state.arrival.route, backlog);
                 }
             }
+            if state.ticket.is_waiting_write()
+                && in_flight.connection.activity.has_client_left(take_waiter())
+            {
+                abandon(work, &mut state.ticket);
+                context.waker().wake_by_ref();
+            }
             return Poll::Pending;
         };
         let observers = state.finish(response, in_flight);
@@ -146,6 +152,9 @@ impl State {
         } else {
             let Some(response) = overload::shed(ticket) else { return };
             *poll = Poll::Ready(response);
+        }
+        if let (Poll::Ready(response), false) = (poll, self.method.is_idempotent()) {
+            overload::forbid_retry(ticket, response);
         }
         pipeline.observe_overload(arrival.route, *ticket);
     }
@@ -280,6 +289,14 @@ impl State {
         }
         observers
     }
+}
+
+/// Tells the queues that the client of a write has left.
+#[cold]
+fn abandon(work: &mut BoxFuture<Response>, ticket: &mut Ticket) {
+    ticket.is_abandoned = true;
+    let rest = mem::replace(work, Box::pin(std::future::pending()));
+    *work = Box::pin(finish_abandoned(rest));
 }
 
 /// Removes a body that must not be sent; hyper does this only for HTTP/1. HEAD keeps the length.

@@ -57,10 +57,11 @@ impl Future for Answer {
     type Output = Result<Response, Infallible>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        if Ticket::get().overload.is_some()
-            && let Some(response) = self.shed()
-        {
-            return Poll::Ready(Ok(response));
+        if Ticket::get().overload.is_some() {
+            if let Some(response) = self.shed() {
+                return Poll::Ready(Ok(response));
+            }
+            Ticket::update(|ticket| ticket.set_at_entrance(false));
         }
         let mut poll = catch_panic_now(|| self.0.as_mut().poll(context).map(Ok))
             .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic))));

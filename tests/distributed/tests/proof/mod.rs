@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a long run reports what it has done")]
 
 mod database;
+mod history;
 mod process;
 mod topics;
 

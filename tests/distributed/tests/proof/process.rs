@@ -60,6 +60,9 @@ async fn is_a_replica_if_a_proof_asks_for_one() {
         let _ = std::io::stdin().read_line(&mut String::new());
         std::process::exit(0);
     });
+    if let Some(sheds) = name.strip_prefix("board, shedding: ") {
+        return super::history::run_replica(sheds == "true", url, nodes).await;
+    }
     let db = Db::connect(url).await.unwrap();
     if ["press", "archive"].contains(&name) {
         return super::topics::run_replica(name, db, nodes).await;

@@ -67,7 +67,8 @@ fn ejection_time_doubles_up_to_a_maximum() {
         let early = count((0..10).map(|_| cluster.request(fails("n0"))));
         assert_eq!(early.get("n0"), None, "before {seconds} s");
         cluster.env.pass(Duration::from_millis(100));
-        let tried = count((0..10).map(|_| cluster.request(fails("n0"))));
+        // Most of its turns are diverted.
+        let tried = count((0..70).map(|_| cluster.request(fails("n0"))));
         assert_eq!(tried["n0"], 1, "after {seconds} s");
     }
 }
@@ -78,7 +79,7 @@ fn ejection_time_resets_after_a_healthy_period() {
     for _ in 0..2 {
         cluster.eject("n0");
         cluster.env.pass(Duration::from_secs(1));
-        cluster.shares(10);
+        cluster.shares(100);
         assert!(!cluster.is_ejected("n0"));
         cluster.env.pass(Duration::from_secs(40));
     }

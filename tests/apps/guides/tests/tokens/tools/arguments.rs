@@ -164,7 +164,7 @@ async fn a_shed_call_is_an_error_result_and_has_no_effect() {
     let late = site.call("post_mark", "{}").header("x-request-timeout", 0);
     let shed = result(late).await;
     assert_eq!(shed["isError"], true);
-    assert_has(&shed.to_string(), &["overloaded", "had no effect", "Retry-After: 1"]);
+    assert_has(&shed.to_string(), &["overloaded", "before it wrote", "Retry-After: 1"]);
     drop(held);
     assert_eq!(result(site.call("post_mark", "{}")).await["isError"], false);
     assert_eq!(db.query::<i64>("SELECT one FROM mark", ()).await.unwrap(), [1]);

@@ -1,6 +1,8 @@
 //! Load shedding on a running server. A deadline that has passed makes a queue shed at once, so
 //! most of these tests need no surge. doudou-context simulates those.
 
+mod order;
+
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -88,7 +90,9 @@ impl Node {
 #[track_caller]
 fn assert_shed(response: &Response, place: &str) {
     assert_eq!(response.status(), 503, "{}", response.url());
-    assert_eq!(["retry-after", "x-overloaded"].map(|name| &response.headers()[name]), ["1", place]);
+    let values =
+        ["retry-after", "x-overloaded", "x-handler-began"].map(|it| &response.headers()[it]);
+    assert_eq!(values, ["1", place, if place == "node" { "false" } else { "true" }]);
 }
 
 async fn a_shed_request_leaves_no_write_and_the_node_stays_ready(db: Db) {
@@ -96,7 +100,7 @@ async fn a_shed_request_leaves_no_write_and_the_node_stays_ready(db: Db) {
     let size = if db.backend() == db::Backend::Sqlite { 1 } else { db.options().pool_size };
     let held = join_all((0..size).map(|_| db.connection())).await;
     for steps in ["read", "write", "raw", "hold", "both", "ignore.write"] {
-        assert_shed(&node.late(steps).await.unwrap(), "node");
+        assert_shed(&node.late(steps).await.unwrap(), "started");
     }
     node.page("health/ready").await;
     let text = node.page("status.json").await;
@@ -116,7 +120,7 @@ async fn the_queue_of_writers_sheds_too() {
     let node = Node::start(db.clone(), true, &[]).await;
     let held = db.transaction(async |_| {
         for steps in ["write", "raw", "hold", "read.write"] {
-            assert_shed(&node.late(steps).await.unwrap(), "node");
+            assert_shed(&node.late(steps).await.unwrap(), "started");
         }
         let both = node.late("both");
         node.late("read").await.unwrap().error_for_status().unwrap();
@@ -130,7 +134,7 @@ async fn the_queue_of_writers_sheds_too() {
 #[tokio::test]
 async fn a_request_with_a_side_effect_runs_to_completion() {
     let node = Node::start(memory().await, true, &[]).await;
-    assert_shed(&node.after_block("read.block.tenant.write").await, "node");
+    assert_shed(&node.after_block("read.block.tenant.write").await, "started");
     for effect in ["write", "raw", "hold", "sqlx", "mail", "abandon.mail", "spawn", "complete"] {
         let response = node.after_block(&format!("{effect}.block.tenant.write")).await;
         assert!(response.status().is_success(), "{effect}");
@@ -156,18 +160,24 @@ async fn a_saturated_cpu_sheds_through_the_layers() {
     let node = Node { app, url, http: http.build().unwrap() };
     let count = std::thread::available_parallelism().unwrap().get() + 20;
     for steps in ["compute", "spin"] {
+        let before = node.calls();
         let responses = join_all((0..count).map(|_| node.late(steps))).await;
         let mut responses = responses.iter().flatten();
         assert!(responses.clone().any(|response| response.status().is_success()));
+        let unbegun = responses
+            .clone()
+            .filter(|it| it.headers().get("x-handler-began").is_some_and(|it| it == "false"));
+        assert_eq!(unbegun.count() + (node.calls() - before) as usize, count);
         let refusal = responses.find(|response| !response.status().is_success()).expect(steps);
-        assert_shed(refusal, "node");
+        let began = refusal.headers()["x-handler-began"] == "true";
+        assert_shed(refusal, if began { "started" } else { "node" });
         assert!(refusal.headers().contains_key("access-control-allow-origin"));
     }
     assert!(node.page("status.json").await.contains("overloads the CPU"));
 }
 
 #[tokio::test]
-async fn a_shed_call_moves_to_another_node_and_ejects_none() {
+async fn a_shed_put_moves_to_another_node_but_a_post_begins_once() {
     let nodes = [Node::full().await, Node::start(memory().await, true, &[]).await];
     let urls = doudou_rt::registry::StaticList::new(nodes.iter().map(|node| &node.url)).unwrap();
     let builder = doudou_rt::client::Client::builder("Busy").discover(urls);
@@ -176,10 +186,14 @@ async fn a_shed_call_moves_to_another_node_and_ejects_none() {
     let client = builder.retries(retries).slow_start(Duration::ZERO).build().unwrap();
     let client = doudou_distributed_tests::busy::api::BusyClient::from(client);
     for _ in 0..40 {
-        client.run("write".to_owned(), "a".to_owned()).await.unwrap();
+        client.put("write".to_owned(), "a".to_owned()).await.unwrap();
     }
-    assert!(nodes[0].calls() >= 20, "{}", nodes[0].calls());
+    assert!((6..20).contains(&nodes[0].calls()), "{}", nodes[0].calls());
     assert_eq!(nodes[1].app.db.count(entry::all()).await.unwrap(), 40);
+    let before = nodes.each_ref().map(Node::calls);
+    let results = join_all([(); 2].map(|()| client.run("write".to_owned(), "b".to_owned()))).await;
+    assert_eq!(results.iter().flatten().count(), 1);
+    assert_eq!(nodes.each_ref().map(Node::calls), before.map(|calls| calls + 1));
 }
 
 #[tokio::test]
@@ -191,11 +205,12 @@ async fn retries_add_at_most_a_fifth_in_a_chain() {
     let call =
         async |steps| first.http.post(format!("{}/run/{steps}/a", first.url)).send().await.unwrap();
     for _ in 0..100 {
-        assert_shed(&call("relay").await, "callee");
+        assert!(call("forward").await.headers().contains_key("x-overloaded"));
     }
     let calls = |nodes: &[Node]| nodes.iter().map(Node::calls).sum::<u32>();
     assert_eq!(calls(&middle), 100);
     assert!((101..=120).contains(&calls(&last)), "{}", calls(&last));
+    assert_shed(&call("relay").await, "callee");
     let written = call("write.relay").await;
     assert!(written.status() == 500 && written.headers()["x-overloaded"] == "midway");
 }
@@ -217,7 +232,7 @@ async fn one_method_cannot_take_the_last_connection() {
     for _ in 1..node.app.db.options().pool_size {
         node.late("block").await.unwrap().error_for_status().unwrap();
     }
-    assert_shed(&node.late("block").await.unwrap(), "node");
+    assert_shed(&node.late("block").await.unwrap(), "started");
     client(&node.url).count().await.unwrap();
     node.late("tenant.read").await.unwrap().error_for_status().unwrap();
     // A request that keeps a connection would wait for itself.
@@ -237,7 +252,7 @@ async fn a_shed_request_leaves_its_idempotency_key_unused() {
     tokio::spawn(bound.serve(std::future::pending()));
     let call = || client.order(crate::order("a")).idempotency_key("k");
     let held = db.connection().await.unwrap();
-    assert_eq!(call().await.unwrap_err().headers().unwrap()["x-overloaded"], "node");
+    assert_eq!(call().await.unwrap_err().headers().unwrap()["x-overloaded"], "started");
     drop(held);
     call().await.unwrap();
     assert_eq!(desk.rows().await, ["a"]);
@@ -253,7 +268,12 @@ async fn a_pile_of_started_requests_throttles_their_method() {
         sent.extend([(); 3].map(|()| node.late("mail.hold")));
         tokio::time::sleep(Duration::from_millis(20)).await;
         let ended = join_all(sent.extract_if(.., |call| call.is_finished())).await;
-        refusals += ended.iter().flatten().filter(|response| response.status() == 503).count();
+        refusals += ended
+            .iter()
+            .flatten()
+            .filter(|response| response.status() == 503)
+            .inspect(|response| assert_shed(response, "node"))
+            .count();
     }
     join_all(sent).await;
     assert_eq!(node.app.db.count(entry::all()).await.unwrap(), u64::from(node.calls()));
@@ -273,7 +293,7 @@ async fn stalled_logins_are_named_and_a_working_pool_stays_ready() {
     db.ready()().await.unwrap();
     assert!(futures_util::FutureExt::now_or_never(&mut waiting).is_none());
     let node = Node::start(db.clone(), true, &[]).await;
-    assert_shed(&node.late("read").await.unwrap(), "node");
+    assert_shed(&node.late("read").await.unwrap(), "started");
     assert!(node.page("prometheus").await.contains(r#"resource="login""#));
     *stalled = true;
     drop((stalled, waiting));

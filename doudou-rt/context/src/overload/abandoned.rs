@@ -1,0 +1,77 @@
+//! Lets an *abandoned* write, whose caller has left, finish before newer ones begin. A newer write
+//! may be that caller's next, which the older one would otherwise undo.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Waker;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::ticket::Flow;
+
+/// The time after its wait for which a request keeps its precedence. It may be stuck, or even wait
+/// for a newer write.
+const GRACE: Duration = Duration::from_secs(1);
+
+tokio::task_local! {
+    static KEPT: RefCell<Vec<Box<dyn Send>>>;
+}
+
+thread_local! {
+    pub(super) static WAITER: Cell<Option<Waker>> = const { Cell::new(None) };
+}
+
+/// Returns the waker of a write that has waited in the poll which has just ended on this thread.
+/// Inside a combinator such as `buffered`, waking its task wouldn't tell it of a disconnect.
+pub fn take_waiter() -> Option<Waker> {
+    WAITER.take()
+}
+
+/// Holds back the writes of a tenant that come after a waiter.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Barrier {
+    pub(super) tenant: u32,
+    /// The id of the last waiter that may pass.
+    pub(super) after: u64,
+    /// The id of the abandoned waiter.
+    pub(super) owner: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Barriers(pub(super) BTreeSet<Barrier>);
+
+impl Barriers {
+    /// Whether a waiter is held back. One that holds a connection isn't, because it might deadlock.
+    #[inline]
+    pub(super) fn block(&self, flow: Flow, id: u64) -> bool {
+        let at = |after| Barrier { tenant: flow.tenant, after, owner: 0 };
+        !self.0.is_empty()
+            && flow.writes()
+            && !(flow.is_nested || flow.is_abandoned)
+            && self.0.range(at(0)..at(id)).next().is_some()
+    }
+}
+
+/// Keeps the guard of a barrier for the request's further statements.
+pub(super) fn keep(guard: impl Send + 'static) {
+    let _ = KEPT.try_with(|kept| kept.borrow_mut().push(Box::new(guard)));
+}
+
+/// Runs the rest of a request whose ticket says that it is abandoned.
+pub async fn finish_abandoned<F: Future>(work: F) -> F::Output {
+    let mut work = pin!(work);
+    let mut grace = None;
+    let rest = poll_fn(|context| {
+        let poll = work.as_mut().poll(context);
+        if KEPT.with(|kept| !kept.borrow().is_empty())
+            && grace.get_or_insert_with(|| Box::pin(sleep(GRACE))).as_mut().poll(context).is_ready()
+        {
+            drop(KEPT.with(RefCell::take));
+        }
+        poll
+    });
+    KEPT.scope(RefCell::default(), rest).await
+}

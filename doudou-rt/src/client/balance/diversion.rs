@@ -1,0 +1,97 @@
+//! Diverts the calls of a method from a node on which they fail.
+//!
+//! Ejection concerns whole nodes, needs an error, and ends after a time. This rule counts calls per
+//! method instead, so it also holds for rare calls, short timeouts and callers that give up. It is
+//! relative: a failure that all nodes share moves no call.
+
+use std::sync::atomic::AtomicU8;
+use std::sync::atomic::Ordering::Relaxed;
+
+use doudou_cluster::hash::mix;
+
+use super::context::{Availability, Chosen, PickContext, unit};
+use super::environment::Environment;
+use super::snapshot::Snapshot;
+
+/// A node is failing if it has this many misses more than another.
+const GAP: u8 = 5;
+/// The most misses that are counted, so that one success restores the node.
+const MAX_MISSES: u8 = 8;
+/// A failing node keeps one turn in this many, at first and in the end.
+const TURNS: (u8, u8) = (4, 32);
+
+/// The recent results of one route on one node. Concurrent updates may overwrite each other.
+#[derive(Default)]
+pub(super) struct Tally {
+    /// Each call that fails or gets no response adds one, and each other call halves them.
+    misses: AtomicU8,
+    /// The number of consecutive 4xx responses.
+    rejections: AtomicU8,
+    /// The turns that it has had while failing, since its last success.
+    turns: AtomicU8,
+}
+
+impl Tally {
+    fn misses(&self) -> u8 {
+        self.misses.load(Relaxed)
+    }
+
+    pub(super) fn note_miss(&self) {
+        self.misses.store(MAX_MISSES.min(self.misses() + 1), Relaxed);
+    }
+
+    pub(super) fn note_response(&self, is_rejection: bool) {
+        let rejections = self.rejections.load(Relaxed);
+        if is_rejection || rejections != 0 || self.misses() != 0 {
+            self.rejections.store(if is_rejection { GAP.min(rejections + 1) } else { 0 }, Relaxed);
+            self.misses.store(self.misses() / 2, Relaxed);
+            self.turns.store(0, Relaxed);
+        }
+    }
+
+    /// Whether this node may look faster than another only because it doesn't do the work.
+    pub(super) fn is_worse_than(&self, other: &Self) -> bool {
+        self.misses() > other.misses()
+            || self.rejections.load(Relaxed) >= other.rejections.load(Relaxed) + GAP
+    }
+
+    fn keeps_turn(&self) -> bool {
+        let turn = self.turns.load(Relaxed) + 1;
+        self.turns.store(if turn == TURNS.1 * 2 { TURNS.1 } else { turn }, Relaxed);
+        turn >= TURNS.0 && turn.is_power_of_two()
+    }
+}
+
+/// Returns the chosen node, or a substitute for a failing one.
+#[inline]
+pub(super) fn divert<'a, E: Environment>(
+    chosen: Chosen<'a, E>,
+    snapshot: &'a Snapshot<E>,
+    context: &PickContext<'_, E>,
+) -> Chosen<'a, E> {
+    let tally = &chosen.node.estimates[context.route].tally;
+    if tally.misses() < GAP || context.is_probe.get() {
+        return chosen;
+    }
+    // Only one substitute is drawn, so the last healthy node doesn't get the load of all others.
+    let mut others = snapshot.entries().filter(|entry| {
+        entry.node.id != chosen.node.id
+            && matches!(
+                context.availability(&entry.node),
+                Availability::Ready | Availability::SlowStart(_)
+            )
+    });
+    let mut rest = unit(mix(context.draw())) * others.clone().map(|it| it.weight).sum::<f64>();
+    let drawn = others.find(|entry| {
+        rest -= entry.weight;
+        rest < 0.0
+    });
+    let Some(node) = drawn.map(|entry| &entry.node) else { return chosen };
+    if tally.misses() < node.estimates[context.route].tally.misses() + GAP || tally.keeps_turn() {
+        return chosen;
+    }
+    if chosen.is_trial {
+        chosen.node.end_trial();
+    }
+    Chosen { node, is_trial: false }
+}

@@ -18,9 +18,8 @@ pub use doudou_schema::mysql::database::{self, apply, inspect};
 pub use doudou_schema::mysql::diff::{diff, diff_understood};
 pub use doudou_schema::mysql::model::{self, Schema, Server};
 pub use doudou_schema::mysql::{normalise, sql};
-pub use doudou_schema::plan::{
-    Allow, AtStake, Change, Conflict, Estimate, Kept, Options, Plan, Risk, Sign, Statement,
-};
+pub use doudou_schema::plan::rendered::{AtStake, Change, Plan, Statement};
+pub use doudou_schema::plan::{Allow, Conflict, Estimate, Kept, Options, Risk, Sign};
 #[cfg(feature = "sqlite")]
 pub use doudou_schema::sqlite;
 pub use emit::emit;

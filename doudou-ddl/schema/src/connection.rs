@@ -392,9 +392,9 @@ impl Connection {
     }
 
     /// Returns a plan as a script for the database's own client, with the settings and transactions
-    /// that it needs. `show` formats a statement, including its semicolon.
+    /// that it needs. `show` formats a statement with the given form of its SQL, and a semicolon.
     #[must_use]
-    pub fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
+    pub fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
         each!(self, own => own.script(plan, show))
     }
 

@@ -27,9 +27,9 @@ pub struct Fill<'a> {
 pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     let mut added = BTreeSet::new();
     for statement in &plan.statements {
-        let changes = statement.changes.iter().filter(|change| change.sign == Sign::Add);
+        let changes = statement.changes.iter().filter(|change| change.sign() == Sign::Add);
         // A server may spell the table's name in lower case.
-        added.extend(changes.map(|change| (statement.table.to_lowercase(), Object::of(change))));
+        added.extend(changes.map(|change| (statement.table.to_lowercase(), change.object())));
     }
     let mut fills = Vec::new();
     for (table_at, table) in tables.iter().enumerate().filter(|_| !added.is_empty()) {

@@ -17,6 +17,21 @@ pub struct Syntax {
     pub marks: Marks,
 }
 
+impl Syntax {
+    /// The rules that all databases share, for SQL whose database isn't known.
+    pub const COMMON: Self = Self {
+        backslash_escapes: false,
+        has_hash_comments: false,
+        has_brackets: false,
+        has_dollar_quotes: false,
+        marks: Marks::Plain,
+    };
+
+    /// The rules of the databases that quote names with backticks.
+    pub const BACKTICKS: Self =
+        Self { backslash_escapes: true, has_hash_comments: true, ..Self::COMMON };
+}
+
 /// The spellings of placeholders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Marks {
@@ -98,6 +113,31 @@ impl Token<'_> {
 /// Returns whether the token at `at` exists and is in a list; see [`Token::is`].
 pub fn is_at(tokens: &[Token<'_>], at: usize, list: &str) -> bool {
     tokens.get(at).is_some_and(|token| token.is(list))
+}
+
+/// Returns the tokens other than comments and strings in single quotes.
+pub fn code(sql: &str, syntax: Syntax) -> impl Iterator<Item = Token<'_>> {
+    with_comments(sql, syntax)
+        .filter(|token| token.kind != Kind::Comment && !token.text.starts_with('\''))
+}
+
+/// Returns the tokens outside parentheses, with the outermost parentheses themselves.
+pub(crate) fn outermost(sql: &str, syntax: Syntax) -> impl Iterator<Item = Token<'_>> {
+    let mut depth = 0;
+    code(sql, syntax).filter(move |token| {
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+        depth == i32::from(token.is("("))
+    })
+}
+
+/// Splits a list at its commas, and trims the items.
+pub(crate) fn items(sql: &str, syntax: Syntax) -> Vec<&str> {
+    let commas = outermost(sql, syntax).filter(|token| token.is(",")).map(|comma| comma.start);
+    let mut start = 0;
+    commas
+        .chain([sql.len()])
+        .map(|end| sql[std::mem::replace(&mut start, end + 1)..end].trim())
+        .collect()
 }
 
 /// Returns all tokens with the comments. An unclosed quote or comment reaches to the end.

@@ -226,8 +226,9 @@ fn write_plan(
     let shown = match arguments.format {
         PlanFormat::Text => format!("{}{}\n", compared.text(), compared.summary()),
         PlanFormat::Sql => {
-            let statements =
-                connection.script(plan, &|it| script::statement(it, connection.cost(it)));
+            let statements = connection.script(plan, &|statement, sql| {
+                script::statement(statement, sql, connection.cost(statement))
+            });
             let body = script::body(&pass.survey, &compared.forecast, &statements);
             let jobs =
                 String::from_iter(compared.for_jobs.iter().map(|it| format!("\n{};\n", it.sql)));

@@ -50,7 +50,7 @@ pub(crate) fn plan(
         version: VERSION,
         database: Some(database),
         server,
-        content: plan,
+        content: &plan.render(),
         costs,
         work: survey.work(),
         later_statements,

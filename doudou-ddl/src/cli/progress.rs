@@ -1,10 +1,12 @@
 //! Progress display and Ctrl-C handling.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_schema::plan::{Plan, Progress, Stage, Statement};
+use doudou_schema::plan::rendered::Statement;
+use doudou_schema::plan::{Plan, Progress, Stage};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 
 use super::output::{DIM, tame, tell};
@@ -51,7 +53,8 @@ impl Interrupt {
 pub(crate) struct Watch {
     interrupt: Arc<Interrupt>,
     quiet: bool,
-    total: usize,
+    /// The summary of each statement of the running plan, with its SQL.
+    summaries: Vec<(String, String)>,
     spinner: Option<ProgressBar>,
     /// The time of the current statement's last progress line.
     logged: Option<Instant>,
@@ -59,11 +62,18 @@ pub(crate) struct Watch {
 
 impl Watch {
     pub(crate) fn new(interrupt: Arc<Interrupt>, quiet: bool) -> Self {
-        Self { interrupt, quiet, total: 0, spinner: None, logged: None }
+        Self { interrupt, quiet, summaries: Vec::new(), spinner: None, logged: None }
     }
 
-    fn line(&self, number: usize, statement: &Statement) -> String {
-        format!("[{}/{}] {}", number + 1, self.total, text::statement(statement))
+    fn line(&self, number: usize) -> String {
+        format!("[{}/{}] {}", number + 1, self.summaries.len(), self.summaries[number].0)
+    }
+
+    /// Ends the display, and returns the summaries of some statements of the last plan.
+    pub(crate) fn finish(self, statements: &[Statement]) -> Vec<String> {
+        let wanted = HashSet::<_>::from_iter(statements.iter().map(|statement| &statement.sql));
+        let found = self.summaries.iter().filter(|(_, sql)| wanted.contains(sql));
+        found.map(|(summary, _)| summary.clone()).collect()
     }
 }
 
@@ -76,12 +86,13 @@ impl Drop for Watch {
 }
 
 impl Progress for Watch {
-    fn planned(&mut self, plan: &Plan) {
-        self.total = plan.statements.len();
+    fn admitted(&mut self, plan: &Plan) {
+        let statements = plan.statements.iter();
+        self.summaries = statements.map(|one| (text::statement(one), one.sql.clone())).collect();
         self.interrupt.running.store(true, Ordering::Relaxed);
     }
 
-    fn started(&mut self, number: usize, statement: &Statement) {
+    fn started(&mut self, number: usize, _: &Statement) {
         if self.quiet {
             return;
         }
@@ -90,7 +101,7 @@ impl Progress for Watch {
         if let Ok(style) = ProgressStyle::with_template("{spinner} {msg} {elapsed}") {
             spinner.set_style(style);
         }
-        let line = self.line(number, statement);
+        let line = self.line(number);
         spinner.set_message(anstream::adapter::strip_str(&line).to_string());
         spinner.enable_steady_tick(Duration::from_millis(100));
         self.spinner = Some(spinner);
@@ -101,11 +112,11 @@ impl Progress for Watch {
         (!self.quiet).then_some(Duration::from_secs(1))
     }
 
-    fn advanced(&mut self, number: usize, statement: &Statement, stage: &Stage) {
+    fn advanced(&mut self, number: usize, _: &Statement, stage: &Stage) {
         let share = stage.fraction.map(|fraction| format!("{:.0}%", (fraction * 100.0).floor()));
         let left = stage.remaining.map(|time| format!("about {} left", HumanDuration(time)));
         let parts: Vec<_> = [Some(tame(&stage.name)), share, left].into_iter().flatten().collect();
-        let line = format!("{} ({})", self.line(number, statement), parts.join(", "));
+        let line = format!("{} ({})", self.line(number), parts.join(", "));
         let Some(spinner) = &self.spinner else { return };
         if !spinner.is_hidden() {
             return spinner.set_message(anstream::adapter::strip_str(&line).to_string());
@@ -121,14 +132,14 @@ impl Progress for Watch {
         }
     }
 
-    fn done(&mut self, number: usize, statement: &Statement, took: Duration) {
+    fn done(&mut self, number: usize, _: &Statement, took: Duration) {
         if self.quiet {
             return;
         }
         if let Some(spinner) = self.spinner.take() {
             spinner.finish_and_clear();
         }
-        tell(&format!("{} {DIM}{:.2} s{DIM:#}", self.line(number, statement), took.as_secs_f64()));
+        tell(&format!("{} {DIM}{:.2} s{DIM:#}", self.line(number), took.as_secs_f64()));
     }
 
     fn noted(&mut self, text: &str) {

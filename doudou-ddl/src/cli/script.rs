@@ -36,7 +36,7 @@ pub(crate) fn body(survey: &Survey, forecast: &[String], statements: &str) -> St
 }
 
 /// Formats a statement, with its changes, risks and cost as comments.
-pub(crate) fn statement(statement: &Statement, cost: Option<Cost>) -> String {
+pub(crate) fn statement(statement: &Statement, sql: &str, cost: Option<Cost>) -> String {
     let mut script = "\n".to_owned();
     for change in &statement.changes {
         let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
@@ -45,7 +45,7 @@ pub(crate) fn statement(statement: &Statement, cost: Option<Cost>) -> String {
     if let Some(cost) = cost {
         comment(&mut script, &cost.to_string());
     }
-    let _ = writeln!(script, "{};", super::wrap::wrap(&statement.sql));
+    let _ = writeln!(script, "{};", super::wrap::wrap(sql));
     script
 }
 
@@ -72,8 +72,8 @@ CREATE TABLE `biz_dept` (
 
 -- biz_user: column `age`: int(11) (loses data; rows that hold a value: 12)
 -- biz_user: column `name`: varchar(80) → varchar(40) (loses data; rows longer than 40 characters: 1,234,567)
--- biz_user: column `name`: behind `id` (may lock or rebuild the table)
--- biz_user: unique index `no_idx`: (`no`, `name`) (may fail on existing rows; rows with a duplicate value: 2)
+-- biz_user: column `name`: moved after `id` (may lock or rebuild the table)
+-- biz_user: index `no_idx`: (`no`, `name`) (may fail on existing rows; rows with a duplicate value: 2)
 ALTER TABLE `biz_user`
   DROP COLUMN `age`,
   MODIFY COLUMN `name` varchar(40) NOT NULL DEFAULT 'a,b',
@@ -81,7 +81,8 @@ ALTER TABLE `biz_user`
 ";
         let plan = text::tests::example();
         assert_eq!(
-            head(&plan) + &String::from_iter(plan.statements.iter().map(|it| statement(it, None))),
+            head(&plan)
+                + &String::from_iter(plan.statements.iter().map(|it| statement(it, &it.sql, None))),
             expected
         );
     }

@@ -49,7 +49,7 @@ pub(crate) fn require_drops(
 ) -> Result<(), Failure> {
     for name in names {
         let mut drops =
-            pass.plan.statements.iter().filter(|statement| Effect::of(statement) == Effect::Drop);
+            pass.plan.statements.iter().filter(|statement| statement.effect() == Effect::Drop);
         let mut differences = pass.survey.differences().iter();
         let problem = if declared.iter().any(|table| table.full_name().to_string() == *name) {
             "a struct declares it; remove the struct first"

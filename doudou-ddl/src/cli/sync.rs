@@ -5,7 +5,8 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::plan::{ApplyOptions, Error, Plan, RefusedChange, Report, Statement};
+use doudou_schema::plan::rendered::Plan;
+use doudou_schema::plan::{ApplyOptions, Error, RefusedChange, Report};
 use doudou_schema::release::{Locking, Pass, Release, Turn, Verdict};
 
 use super::arguments::Sync;
@@ -86,7 +87,7 @@ fn review(
         return Ok(Break(Outcome::Refused));
     }
     // The flag allows the loss in the rows that this plan has counted.
-    Ok(Continue((asks || arguments.allow_data_loss).then(|| pass.plan.clone())))
+    Ok(Continue((asks || arguments.allow_data_loss).then(|| pass.plan.render())))
 }
 
 fn refusals(pass: &Pass) -> Vec<String> {
@@ -124,12 +125,13 @@ async fn apply(
         release.run(connection, &turn, pass, options, &mut watch).await
     }
     .await;
-    drop(watch);
+    let skipped = watch.finish(applied.as_ref().map_or(&[], |(report, _)| &report.not_tried));
     let warnings = connection.take_warnings().into_iter();
     output::warn(warnings.filter(|warning| !shown.contains(warning)));
     match applied {
         Ok((report, rest)) => {
-            let outcome = print_report(&report, quiet || has_work && report.done.is_empty());
+            let outcome =
+                print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
             match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
                 Outcome::Done => verify(connection, &mut release).await,
                 outcome => Ok(outcome),
@@ -180,7 +182,7 @@ fn print_rest(rest: &Pass) -> Outcome {
 }
 
 /// Prints the result of a run.
-fn print_report(report: &Report, quiet: bool) -> Outcome {
+fn print_report(report: &Report, skipped: &[String], quiet: bool) -> Outcome {
     let done = report.done.len();
     let statements = if done == 1 { "1 statement" } else { &format!("{done} statements") };
     if let Some(failed) = &report.failed {
@@ -191,12 +193,12 @@ fn print_report(report: &Report, quiet: bool) -> Outcome {
             failed.message,
             indented(&wrap(&failed.statement.sql))
         ));
-        tell(&format!("{statements} done before it{}", not_tried(&report.not_tried)));
+        tell(&format!("{statements} done before it{}", not_tried(skipped)));
         tell("run again to continue");
         return Outcome::Failed;
     }
     if report.interrupted {
-        tell(&format!("stopped: {statements} done{}", not_tried(&report.not_tried)));
+        tell(&format!("stopped: {statements} done{}", not_tried(skipped)));
         tell("run again to continue");
         return Outcome::Interrupted;
     }
@@ -209,11 +211,11 @@ fn print_report(report: &Report, quiet: bool) -> Outcome {
     Outcome::Done
 }
 
-fn not_tried(statements: &[Statement]) -> String {
+fn not_tried(statements: &[String]) -> String {
     if statements.is_empty() {
         return String::new();
     }
-    let lines = statements.iter().map(|one| format!("\n  {}", text::statement(one)));
+    let lines = statements.iter().map(|one| format!("\n  {one}"));
     format!("; not tried:{}", lines.collect::<String>())
 }
 

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anstyle::Style;
-use doudou_ddl::{Allow, AtStake, Change, Estimate, Kept, Plan, Risk, Sign, Statement};
-use doudou_schema::plan::Cost;
-use doudou_schema::plan::{Effect, RefusedChange, refused};
+use doudou_schema::plan::{
+    Allow, Cause, Change, Cost, Effect, Estimate, Kept, Plan, RefusedChange, Risk, Sign, Statement,
+    rendered,
+};
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 use super::wrap::wrap;
@@ -50,9 +51,9 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: C
     for statement in group {
         for changes in statement
             .changes
-            .chunk_by(|one, next| one.sign == next.sign && title(one) == title(next))
+            .chunk_by(|one, next| one.sign() == next.sign() && title(one) == title(next))
         {
-            let (sign, style) = self::sign(changes[0].sign);
+            let (sign, style) = self::sign(changes[0].sign());
             let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&title(&changes[0])));
             changes.iter().for_each(|change| push_risk(text, change, allowed));
         }
@@ -77,10 +78,7 @@ fn push_risk(text: &mut String, change: &Change, allowed: &[Allow]) {
 
 /// Formats a change as `object: reason`, or as the object alone if there is no reason.
 pub(crate) fn title(change: &Change) -> String {
-    match &*change.reason {
-        "" => change.object.clone(),
-        reason => format!("{}: {reason}", change.object),
-    }
+    format!("{change}{}", change.hint)
 }
 
 /// Describes the risk of a change and the affected rows. `None` for a safe change.
@@ -91,42 +89,55 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
         Risk::MayFail => "may fail on existing rows",
         Risk::LosesData => "loses data",
     };
-    let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
-    Some(format!("{words}{}", stake.unwrap_or_default()))
+    Some(format!("{words}{}", rows(&change.render())))
 }
 
-fn rows(stake: &AtStake) -> String {
+fn rows(change: &rendered::Change) -> String {
+    let Some(stake) = &change.at_stake else { return String::new() };
     let number = stake.rows.map_or_else(|| "not counted".to_owned(), grouped);
     let (what, example) = stake.split_example();
-    format!("{what}: {number}{example}")
+    format!("; {what}: {number}{example}")
 }
 
 /// Describes a refusal and how to resolve it.
 fn remedy(change: &Change) -> String {
-    match change.allow {
+    match change.at_stake.as_ref().map(|stake| &stake.cause) {
+        Some(Cause::Mentions(_)) => format!("as it is: {}", change.advice()),
+        _ => flag_or_advice(change.allow, change.advice()),
+    }
+}
+
+fn flag_or_advice(allow: Option<Allow>, advice: &str) -> String {
+    match allow {
         Some(Allow::Drop) => "without --allow-drop".to_owned(),
         Some(Allow::DataLoss) => "without --allow-data-loss".to_owned(),
-        None if change.advice().contains("--ignore-mentions") => {
-            format!("as it is: {}", change.advice())
-        }
-        None => format!("regardless of flags: {}", change.advice()),
+        None => format!("regardless of flags: {advice}"),
     }
 }
 
 /// Returns one line per refused change.
 pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
-    refused(plan, allowed).iter().map(refusal).collect()
+    let refused = plan.changes_by_table().filter(|(_, change)| change.is_refused(allowed));
+    let line = |(table, change): (&str, &Change)| {
+        let shown = RefusedChange { table: table.to_owned(), change: change.render() };
+        format!("{}; refused {}", with_rows(&shown), remedy(change))
+    };
+    refused.map(line).collect()
 }
 
 /// Formats a refused change.
 pub(crate) fn refusal(refused: &RefusedChange) -> String {
-    format!("{}; refused {}", with_rows(refused), remedy(&refused.change))
+    format!(
+        "{}; refused {}",
+        with_rows(refused),
+        flag_or_advice(refused.change.allow, refused.change.advice())
+    )
 }
 
 /// Formats a change with its table and its rows.
 pub(crate) fn with_rows(RefusedChange { table, change }: &RefusedChange) -> String {
-    let stake = change.at_stake.as_ref().map(|stake| format!("; {}", rows(stake)));
-    tame(&format!("{table}: {}{}", title(change), stake.unwrap_or_default()))
+    let colon = if change.reason.is_empty() { "" } else { ": " };
+    tame(&format!("{table}: {}{colon}{}{}", change.object, change.reason, rows(change)))
 }
 
 /// Counts the tables to create, change and drop. `later` are changed after the plan's statements.
@@ -151,7 +162,8 @@ pub(crate) fn summary(plan: &Plan, more_to_create: usize, later: &[&str]) -> Str
 /// Summarises a statement: ``~ users: column `name`, index `i` and 3 more``.
 pub(crate) fn statement(statement: &Statement) -> String {
     const SHOWN: usize = 3;
-    let mut objects: Vec<&str> = statement.changes.iter().map(|change| &*change.object).collect();
+    let mut objects: Vec<_> =
+        statement.changes.iter().map(|change| change.object().to_string()).collect();
     objects.dedup();
     let more = objects.len().saturating_sub(SHOWN);
     objects.truncate(SHOWN);
@@ -163,7 +175,7 @@ pub(crate) fn statement(statement: &Statement) -> String {
 
 /// Returns whether the statements create, change or drop their table.
 fn table_sign(statements: &[Statement]) -> Sign {
-    let whole = statements.iter().find_map(|statement| match Effect::of(statement) {
+    let whole = statements.iter().find_map(|statement| match statement.effect() {
         Effect::Create => Some(Sign::Add),
         Effect::Drop => Some(Sign::Remove),
         Effect::Rename | Effect::Alter | Effect::Rebuild => None,
@@ -199,11 +211,12 @@ fn grouped(number: u64) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use doudou_schema::plan::{AtStake, Edit, Object};
+
     use super::*;
 
-    fn change(sign: Sign, object: &str, reason: &str, risk: Risk) -> Change {
-        let (object, reason) = (object.to_owned(), reason.to_owned());
-        Change { sign, object, reason, risk, allow: None, at_stake: None }
+    fn change(object: Object<&str>, edit: Edit, risk: Risk) -> Change {
+        Change { risk, ..Change::new(object, edit) }
     }
 
     fn statement_of(table: &str, sql: &str, changes: Vec<Change>) -> Statement {
@@ -212,14 +225,13 @@ pub(crate) mod tests {
             sql: sql.to_owned(),
             changes,
             alter: sql.starts_with("ALTER"),
-            instant: false,
-            estimate: None,
+            ..Statement::default()
         }
     }
 
     fn stake(what: &str, rows: u64) -> Option<AtStake> {
         let query = "SELECT COUNT(*) FROM `biz_user`".to_owned();
-        Some(AtStake { query, what: what.to_owned(), rows: Some(rows) })
+        Some(AtStake { rows: Some(rows), ..AtStake::new(query, what) })
     }
 
     /// Returns a plan that covers every risk.
@@ -230,25 +242,34 @@ pub(crate) mod tests {
         let age = Change {
             allow: Some(Allow::Drop),
             at_stake: stake("rows that hold a value", 12),
-            ..change(Sign::Remove, "column `age`", "int(11)", Risk::LosesData)
+            ..change(Object::Column("age"), Edit::Drop("int(11)".into()), Risk::LosesData)
         };
         let name = Change {
             allow: Some(Allow::DataLoss),
             at_stake: stake("rows longer than 40 characters", 1_234_567),
-            ..change(Sign::Change, "column `name`", "varchar(80) → varchar(40)", Risk::LosesData)
+            ..change(
+                Object::Column("name"),
+                Edit::Type { from: "varchar(80)".into(), to: "varchar(40)".into(), charsets: None },
+                Risk::LosesData,
+            )
         };
         let no = Change {
             at_stake: stake("rows with a duplicate value", 2),
-            ..change(Sign::Add, "unique index `no_idx`", "(`no`, `name`)", Risk::MayFail)
+            ..change(Object::Index("no_idx"), Edit::Add("(`no`, `name`)".into()), Risk::MayFail)
         };
-        let moved = change(Sign::Change, "column `name`", "behind `id`", Risk::Rebuild);
+        let moved =
+            change(Object::Column("name"), Edit::Move { after: Some("id".into()) }, Risk::Rebuild);
         let estimate = Some(Estimate { rows: 1_300_000, bytes: 36_700_160 });
         Plan {
             statements: vec![
                 statement_of(
                     "biz_dept",
                     create,
-                    vec![change(Sign::Add, "table", "1 column, 0 indexes", Risk::Safe)],
+                    vec![change(
+                        Object::Table,
+                        Edit::Add("1 column, 0 indexes".into()),
+                        Risk::Safe,
+                    )],
                 ),
                 Statement {
                     estimate,
@@ -281,9 +302,9 @@ pub(crate) mod tests {
         loses data; rows that hold a value: 12
     ~ column `name`: varchar(80) → varchar(40)
         loses data; rows longer than 40 characters: 1,234,567; refused without --allow-data-loss
-    ~ column `name`: behind `id`
+    ~ column `name`: moved after `id`
         may lock or rebuild the table
-    + unique index `no_idx`: (`no`, `name`)
+    + index `no_idx`: (`no`, `name`)
         may fail on existing rows; rows with a duplicate value: 2; refused regardless of flags: fix the rows first
       ALTER TABLE `biz_user`
         DROP COLUMN `age`,
@@ -303,10 +324,10 @@ kept as it is:
     fn the_summary_counts_tables() {
         let mut plan = example();
         assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 0 to drop");
-        let key = change(Sign::Add, "foreign key `k`", "", Risk::Safe);
+        let key = change(Object::ForeignKey("k"), Edit::Add("".into()), Risk::Safe);
         let alter = "ALTER TABLE `biz_dept` ADD CONSTRAINT `k` …";
         plan.statements.push(statement_of("biz_dept", alter, vec![key]));
-        let gone = change(Sign::Remove, "table", "", Risk::LosesData);
+        let gone = change(Object::Table, Edit::Drop("".into()), Risk::LosesData);
         plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", vec![gone]));
         assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 1 to drop");
         assert_eq!(summary(&Plan::default(), 0, &[]), "0 to create, 0 to change, 0 to drop");
@@ -321,7 +342,7 @@ kept as it is:
             [
                 "biz_user: column `age`: int(11); rows that hold a value: 12; refused without \
                  --allow-drop",
-                "biz_user: unique index `no_idx`: (`no`, `name`); rows with a duplicate value: 2; \
+                "biz_user: index `no_idx`: (`no`, `name`); rows with a duplicate value: 2; \
                  refused regardless of flags: fix the rows first",
             ]
         );
@@ -330,10 +351,10 @@ kept as it is:
     #[test]
     fn a_statement_is_summarised() {
         let mut one = example().statements.remove(1);
-        one.changes.push(change(Sign::Add, "column `x`", "", Risk::Safe));
+        one.changes.push(change(Object::Column("x"), Edit::Add("".into()), Risk::Safe));
         assert_eq!(
             plain(&statement(&one)),
-            "~ biz_user: column `age`, column `name`, unique index `no_idx` and 1 more"
+            "~ biz_user: column `age`, column `name`, index `no_idx` and 1 more"
         );
     }
 }

@@ -3,6 +3,7 @@
 //! The rules apply on every database, so that development shows what production would refuse.
 
 use doudou_schema::declared::{Action, Auto, Column, ForeignKey, Table, Type};
+use doudou_schema::lexer::{self, Syntax};
 
 use super::problem::Problem;
 use super::spans::Spans;
@@ -69,10 +70,8 @@ fn of_column(table: &Table, column: &Column) -> Obstacle {
         .fill
         .iter()
         .chain(column.down.iter().map(|(_, sql)| sql))
-        .flat_map(|sql| sql.split('\'').step_by(2));
-    let words =
-        code.flat_map(|code| code.split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
-    let words = Vec::from_iter(words.map(str::to_ascii_lowercase));
+        .flat_map(|sql| lexer::code(sql, Syntax::COMMON));
+    let words = Vec::from_iter(code.filter_map(|token| token.name()));
     let has = |list: &str| list.split(' ').any(|listed| words.iter().any(|word| word == listed));
     // The trigger of a shared table runs on each of its copies.
     if has(VOLATILE) || table.tenant().is_none() && has(CLOCKS) {

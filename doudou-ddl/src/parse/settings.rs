@@ -2,6 +2,7 @@
 
 use doudou_build::syntax::{ModuleId, docs};
 use doudou_schema::declared::{Check, Exclusion, IndexKind, Table};
+use doudou_schema::lexer::{self, Syntax};
 use syn::ItemStruct;
 
 use super::index::{self, IndexSyntax};
@@ -203,9 +204,7 @@ fn parent(
 /// Reads `options = "…"`, and warns about the start of a counter, which no migration sets.
 fn table_options(item: &Item, problems: &mut Vec<Problem>) -> Option<String> {
     let sql = item.string(problems)?;
-    let unquoted = sql.split('\'').step_by(2);
-    let mut words = unquoted.flat_map(|part| part.split([' ', ',', '=']));
-    if words.any(|word| word.eq_ignore_ascii_case("AUTO_INCREMENT")) {
+    if lexer::code(&sql, Syntax::BACKTICKS).any(|token| token.is("AUTO_INCREMENT")) {
         problems.push(
             Problem::warning(item.place, "`AUTO_INCREMENT` in `options` has no effect")
                 .help("remove it, and run `ALTER TABLE … AUTO_INCREMENT = …` once"),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sqlx::Connection as _;
 
 use super::database::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
-use super::database::zone::{self, SET_UTC};
+use super::database::zone::SET_UTC;
 use super::database::{self, ConnectOptions, STRICT};
 use super::describe::fresh;
 use super::dialect::MySql;
@@ -64,15 +64,16 @@ impl Connection {
         tables: &[Table],
         options: &Options,
     ) -> Result<Plan, Error> {
-        let mut planned = database::plan(&mut self.0, &model(tables)?, options).await?;
+        let (mut plan, mut inexpressible) =
+            database::typed_plan(&mut self.0, &model(tables)?, options).await?;
         let scope = Scope::new(options, [], []);
-        planned.inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
-        planned.plan.kept.extend(self.managed(planned.inexpressible, &options.prefix));
-        Ok(planned.plan)
+        inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
+        plan.kept.extend(self.managed(inexpressible, &options.prefix));
+        Ok(plan)
     }
 
     pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        self.0.cost(statement)
+        self.0.steps.of(statement).map(|step| step.cost)
     }
 
     pub(crate) async fn blocking_work(
@@ -155,7 +156,7 @@ impl Connection {
         database::lock_status(&mut self.0).await
     }
 
-    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
+    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
         let mut script = format!("SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n{SET_UTC};\n");
         let steps = &self.0.steps;
         for group in
@@ -164,21 +165,19 @@ impl Connection {
             let is_locked = steps.is_locked(&group[0]);
             script.extend(is_locked.then(|| format!("\n{};\n", steps.lock)));
             for statement in group {
-                let mut pinned = statement.clone();
+                let mut pinned = statement.sql.clone();
                 let step = steps.of(statement).filter(|step| {
                     !step.cost.is_estimate && !matches!(step.key_checks, KeyChecks::Afterwards(_))
                 });
-                pinned.sql.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
-                let shown = show(&pinned);
-                script.extend(
-                    statement.sql.starts_with("UPDATE").then_some("\nSET @doudou_backfill = 1;"),
-                );
+                pinned.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
+                let shown = show(statement, &pinned);
+                script.extend(statement.is_update().then_some("\nSET @doudou_backfill = 1;"));
                 script += &match steps.of(statement).map(|step| &step.key_checks) {
                     Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
                     Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),
                     Some(KeyChecks::On) | None => shown,
                 };
-                script.extend(zone::setting(statement).map(|_| format!("{SET_UTC};\n")));
+                script.extend(statement.setting.as_deref().map(|_| format!("{SET_UTC};\n")));
             }
             script.extend(is_locked.then_some("\nUNLOCK TABLES;\n"));
         }

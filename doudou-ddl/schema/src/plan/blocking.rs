@@ -38,12 +38,12 @@ fn causes(statement: &Statement) -> String {
     let least = statement.risk().min(Risk::Rebuild);
     let mut causes = Vec::new();
     for change in statement.changes.iter().filter(|change| change.risk >= least) {
-        let verb = match change.sign {
+        let verb = match change.sign() {
             Sign::Add => "adding",
             Sign::Change => "changing",
             Sign::Remove => "dropping",
         };
-        match Object::of(change) {
+        match change.object() {
             Object::Rows => {}
             Object::Column(name) => causes.push(format!("{verb} `{name}`")),
             object => causes.push(format!("{verb} the {object}")),

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::{Allow, Change, Conflict, Kept};
+use super::rendered::Change;
+use super::{Allow, Conflict, Kept};
 
 /// An error from reading or changing a database. Messages never contain the password.
 #[derive(Debug, thiserror::Error)]

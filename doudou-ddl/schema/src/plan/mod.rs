@@ -2,11 +2,13 @@
 
 #[cfg(feature = "connect")]
 pub(crate) mod blocking;
+mod change;
 mod clauses;
 mod cost;
 mod error;
 pub(crate) mod options;
 mod policy;
+pub mod rendered;
 mod run;
 pub(crate) mod wording;
 mod wrapper;
@@ -14,6 +16,7 @@ mod wrapper;
 pub use crate::declared::Kept;
 #[cfg(feature = "connect")]
 pub use blocking::Blocking;
+pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
@@ -22,12 +25,10 @@ pub use policy::{admit, refused};
 #[cfg(feature = "connect")]
 pub(crate) use run::AdvisoryLock;
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage, Waits};
-pub use wording::{Effect, Object};
 pub use wrapper::Wrapper;
 
 /// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Plan {
     /// The statements, in execution order.
     pub statements: Vec<Statement>,
@@ -46,11 +47,17 @@ impl Plan {
     pub fn changes(&self) -> impl Iterator<Item = &Change> {
         self.statements.iter().flat_map(|statement| &statement.changes)
     }
+
+    /// Every change, with the table of its statement.
+    pub fn changes_by_table(&self) -> impl Iterator<Item = (&str, &Change)> {
+        self.statements.iter().flat_map(|statement| {
+            statement.changes.iter().map(|change| (&*statement.table, change))
+        })
+    }
 }
 
 /// One statement.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Statement {
     /// The table's name at the time the statement runs.
     pub table: String,
@@ -64,6 +71,8 @@ pub struct Statement {
     pub instant: bool,
     /// The server's estimate of the table's current size.
     pub estimate: Option<Estimate>,
+    /// The session setting with which `sql` begins, if the statement needs one.
+    pub setting: Option<String>,
 }
 
 impl Statement {
@@ -72,6 +81,46 @@ impl Statement {
     pub fn risk(&self) -> Risk {
         self.changes.iter().map(|change| change.risk).max().unwrap_or(Risk::Safe)
     }
+
+    /// Returns the effect on the table.
+    #[must_use]
+    pub fn effect(&self) -> Effect {
+        let find = |object| self.changes.iter().find(|change| change.object() == object);
+        match find(Object::Table).map(Change::sign) {
+            Some(Sign::Add) => Effect::Create,
+            Some(Sign::Change) => Effect::Rename,
+            Some(Sign::Remove) => Effect::Drop,
+            None if find(Object::Rows).is_some() => Effect::Rebuild,
+            None => Effect::Alter,
+        }
+    }
+
+    /// Whether it is an `UPDATE`, which fires triggers.
+    #[must_use]
+    pub fn is_update(&self) -> bool {
+        self.effect() == Effect::Alter
+            && self.changes.iter().any(|change| {
+                matches!(
+                    (change.object(), &change.edit),
+                    (Object::Column(_), Edit::Relabel { .. } | Edit::FillNulls(_))
+                )
+            })
+    }
+}
+
+/// The effect of a statement on its table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// The table is created.
+    Create,
+    /// The table is renamed.
+    Rename,
+    /// Parts of the table are changed.
+    Alter,
+    /// The table is replaced by a changed copy.
+    Rebuild,
+    /// The table is dropped.
+    Drop,
 }
 
 /// The server's estimate of a table's size.
@@ -82,24 +131,6 @@ pub struct Estimate {
     pub rows: u64,
     /// Bytes of rows and indexes.
     pub bytes: u64,
-}
-
-/// One change to a table.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
-pub struct Change {
-    /// Whether the object is added, changed or removed.
-    pub sign: Sign,
-    /// The object: ``column `name` ``.
-    pub object: String,
-    /// A description of the change: `varchar(80) → varchar(40)`.
-    pub reason: String,
-    /// The worst possible consequence.
-    pub risk: Risk,
-    /// The permission that overrides a refusal. `None` if the rows must be fixed first.
-    pub allow: Option<Allow>,
-    /// The rows that block the change or lose data through it.
-    pub at_stake: Option<AtStake>,
 }
 
 /// The kind of a change.
@@ -136,19 +167,6 @@ pub enum Allow {
     Drop,
     /// `--allow-data-loss`: values may be truncated, rounded or replaced.
     DataLoss,
-}
-
-/// The rows that block a change or lose data through it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize))]
-pub struct AtStake {
-    /// A query that counts the rows. It runs before the first statement of the plan. With
-    /// [`Options::shows_values`], a second column may have one of their values.
-    pub query: String,
-    /// A description of the rows: `rows longer than 40 characters`.
-    pub what: String,
-    /// The number of rows. `None` if the query has not run or has failed.
-    pub rows: Option<u64>,
 }
 
 impl Kept {

@@ -15,14 +15,14 @@ pub struct Options {
     /// Whether to drop managed tables that no struct declares.
     pub prune: bool,
     /// Whether to leave indexes, checks and foreign keys that no struct declares. They are listed
-    /// in [`Plan::kept`](super::Plan::kept).
+    /// in [`Plan::kept`](super::rendered::Plan::kept).
     pub keep_undeclared: bool,
     /// Patterns for the tables without a struct that are neither reported nor dropped. `*` stands
     /// for any text, case is ignored, and the prefix may be left out.
     pub ignored_tables: Vec<String>,
     /// The full names of tables without a struct that are dropped even without `prune`.
     pub dropped_tables: Vec<String>,
-    /// Whether [`AtStake::what`](super::AtStake::what) ends with one of the affected values. Leave
+    /// Whether [`AtStake::what`](super::rendered::AtStake::what) ends with one of the affected values. Leave
     /// it off for plans that are logged.
     pub shows_values: bool,
     /// Whether the rows of dropped tables and columns stay uncounted, which saves a scan.

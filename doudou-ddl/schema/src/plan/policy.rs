@@ -1,53 +1,68 @@
 //! Decides whether a plan may run, by the same rules on every database.
 
-use super::wording::Cause;
-use super::{Allow, ApplyOptions, Change, Error, Plan, RefusedChange, Risk, Statement};
+use super::{
+    Allow, ApplyOptions, AtStake, Cause, Change, Error, Plan, RefusedChange, Risk, rendered,
+};
 
 impl Change {
     /// Whether the change is refused under the given permissions.
-    ///
-    /// A lossy change always needs its permission. A change that may fail is refused if rows block
-    /// it, or if those rows have not been counted.
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
-        let permitted = self.allow.is_some_and(|allow| allowed.contains(&allow));
-        let blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
-        match self.risk {
-            Risk::Safe | Risk::Rebuild => false,
-            Risk::MayFail => blocked && !permitted,
-            Risk::LosesData => !permitted,
-        }
+        let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
+        needs_permission(self.risk, is_blocked)
+            && !self.allow.is_some_and(|allow| allowed.contains(&allow))
+    }
+
+    /// Marks the change as refused whatever the flags, because of `count` rows or objects.
+    #[must_use]
+    pub fn forbidden(self, cause: Cause, count: usize) -> Self {
+        let stake =
+            AtStake { rows: Some(count as u64), ..AtStake::new(format!("SELECT {count}"), cause) };
+        Self { risk: Risk::MayFail, allow: None, at_stake: Some(stake), ..self }
     }
 
     /// Returns advice for a refused change that no permission overrides.
     #[must_use]
     pub fn advice(&self) -> &'static str {
-        match self.at_stake.as_ref().map(|stake| (stake.rows, Cause::of(stake))) {
-            Some((None, _)) => "the rows must be counted first; fix the cause and run again",
-            Some((_, Cause { is_computed: true, .. })) => {
-                "change the column's type or expression, or fix the rows"
-            }
-            Some((_, Cause { is_new_column: true, .. })) => {
-                "add the column as an `Option` without a default first, fill it, then add the rest"
-            }
-            Some((_, Cause { is_mentioned: true, .. })) => {
-                "drop these objects, run again, and create them anew; if they don't need it, pass \
-                 `--ignore-mentions`"
-            }
-            Some((_, Cause { is_needed: true, .. })) => {
-                "drop these objects, run again, and create them anew"
-            }
-            Some((_, Cause { is_unalterable: true, .. })) => {
-                "declare it under a new name, copy the values, then remove the old one"
-            }
-            Some((_, Cause { is_inconvertible: true, .. })) => {
-                "fix the rows first, or add a field with another name and a `fill` that converts them"
-            }
-            Some((_, Cause { lacks_value: true, .. })) => {
-                "say what they get with `#[dd(fill = \"…\")]`, or make the field an `Option`"
-            }
-            _ => "fix the rows first",
+        advice(self.at_stake.as_ref().map(|stake| (stake.rows, stake.cause.clone())))
+    }
+}
+
+/// `is_blocked` says that rows are at stake, or that they have not been counted.
+pub(super) fn needs_permission(risk: Risk, is_blocked: bool) -> bool {
+    match risk {
+        Risk::Safe | Risk::Rebuild => false,
+        Risk::MayFail => is_blocked,
+        Risk::LosesData => true,
+    }
+}
+
+/// Returns the advice for a number of rows and their cause.
+pub(super) fn advice(stake: Option<(Option<u64>, Cause)>) -> &'static str {
+    match stake {
+        Some((None, _)) => "the rows must be counted first; fix the cause and run again",
+        Some((_, Cause::Computed)) => "change the column's type or expression, or fix the rows",
+        Some((rows, Cause::NewColumn(inner, _))) if *inner == Cause::Computed => {
+            advice(Some((rows, *inner)))
         }
+        Some((_, Cause::NewColumn(..))) => {
+            "add the column as an `Option` without a default first, fill it, then add the rest"
+        }
+        Some((_, Cause::Mentions(_))) => {
+            "drop these objects, run again, and create them anew; if they don't need it, pass \
+             `--ignore-mentions`"
+        }
+        Some((_, Cause::Dependents(_))) => "drop these objects, run again, and create them anew",
+        Some((_, Cause::Unalterable)) => {
+            "declare it under a new name, copy the values, then remove the old one"
+        }
+        Some((_, Cause::Inconvertible)) => {
+            "fix the rows first, or add a field with another name and a `fill` that converts them"
+        }
+        Some((_, Cause::NoValue)) => {
+            "say what they get with `#[dd(fill = \"…\")]`, or make the field an `Option`"
+        }
+        Some((_, Cause::Values(_))) | None => "fix the rows first",
     }
 }
 
@@ -67,27 +82,24 @@ pub fn admit(plan: &Plan, apply: &ApplyOptions) -> Result<(), Error> {
         return Err(Error::Refused(refused));
     }
     let Some(confirmed) = &apply.confirmed else { return Ok(()) };
-    let riskier = changes(plan, |table, change| is_riskier(table, change, confirmed));
+    let riskier = changes(plan, |table, change| is_riskier(table, &change.render(), confirmed));
     if riskier.is_empty() { Ok(()) } else { Err(Error::Graver(riskier)) }
 }
 
 fn changes(plan: &Plan, is: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange> {
-    plan.statements
-        .iter()
-        .flat_map(|statement| statement.changes.iter().map(move |change| (statement, change)))
-        .filter(|(statement, change)| is(&statement.table, change))
-        .map(|(statement, change)| RefusedChange {
-            table: statement.table.clone(),
-            change: change.clone(),
-        })
+    plan.changes_by_table()
+        .filter(|(table, change)| is(table, change))
+        .map(|(table, change)| RefusedChange { table: table.to_owned(), change: change.render() })
         .collect()
 }
 
 /// Whether a change carries a risk that the confirmed plan did not have. A drop is
 /// confirmed with all its rows, and any other loss only with those that were counted.
-fn is_riskier(table: &str, change: &Change, confirmed: &Plan) -> bool {
-    let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0);
-    let known = |statement: &Statement| {
+fn is_riskier(table: &str, change: &rendered::Change, confirmed: &rendered::Plan) -> bool {
+    let rows = |change: &rendered::Change| {
+        change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0)
+    };
+    let known = |statement: &rendered::Statement| {
         statement.table == table
             && statement.changes.iter().any(|known| {
                 known.sign == change.sign

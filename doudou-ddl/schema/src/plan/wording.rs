@@ -1,155 +1,180 @@
-//! Writes and reads the texts of a change that code depends on.
-//!
-//! [`Change`] and [`AtStake`] are released as exhaustive structs of strings, so they can't carry
-//! these types. No other file may match on their wording.
+//! The texts of a typed change.
 
 use std::fmt;
 
-use super::{AtStake, Change, Sign, Statement};
+use super::{AtStake, Attribute, Cause, Change, Edit, Object};
 
-/// The object of a change. Its text is [`Change::object`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Object<'a> {
-    /// The whole table. A [`Sign::Change`] renames it.
-    Table,
-    /// A column.
-    Column(&'a str),
-    /// An index other than the primary key.
-    Index(&'a str),
-    /// A foreign key.
-    ForeignKey(&'a str),
-    /// The storage engine.
-    Engine,
-    /// The row format.
-    RowFormat,
-    /// Another option of the table.
-    Option,
-    /// The partitioning.
-    Partitions,
-    /// All rows, which are copied because the database can't alter the table.
-    Rows,
-    /// An object that no code looks for, with its text.
-    Other(&'a str),
-}
-
-impl<'a> Object<'a> {
-    /// Returns the object of a change.
+impl<'a> Object<&'a str> {
+    /// Returns the word for the kind of object, and its name if it has one.
     #[must_use]
-    pub fn of(change: &'a Change) -> Self {
-        let text = &*change.object;
-        let named = text.strip_suffix('`').and_then(|text| text.split_once(" `"));
-        let found = match named {
-            Some((kind, name)) => [Self::Column(name), Self::Index(name), Self::ForeignKey(name)]
-                .into_iter()
-                .find(|object| object.kind() == kind),
-            None => [
-                Self::Table,
-                Self::Engine,
-                Self::RowFormat,
-                Self::Option,
-                Self::Partitions,
-                Self::Rows,
-            ]
-            .into_iter()
-            .find(|object| object.kind() == text),
-        };
-        found.unwrap_or(Self::Other(text))
-    }
-
-    fn kind(self) -> &'a str {
+    pub fn kind_and_name(self) -> (&'a str, Option<&'a str>) {
         match self {
-            Self::Table => "table",
-            Self::Column(_) => "column",
-            Self::Index(_) => "index",
-            Self::ForeignKey(_) => "foreign key",
-            Self::Engine => "engine",
-            Self::RowFormat => "row format",
-            Self::Option => "option",
-            Self::Partitions => "partitions",
-            Self::Rows => "rows",
-            Self::Other(text) => text,
+            Self::Table => ("table", None),
+            Self::Column(name) => ("column", Some(name)),
+            Self::PrimaryKey => ("primary key", None),
+            Self::Index(name) => ("index", Some(name)),
+            Self::FullText => ("index", None),
+            Self::ForeignKey(name) => ("foreign key", Some(name)),
+            Self::Check(name) => ("check", name),
+            Self::Exclusion(name) => ("exclusion", Some(name)),
+            Self::Engine => ("engine", None),
+            Self::RowFormat => ("row format", None),
+            Self::Charset => ("default charset", None),
+            Self::Option => ("option", None),
+            Self::Comment(name) => (name.map_or("comment", |_| "comment of"), name),
+            Self::Partitions => ("partitions", None),
+            Self::Parent => ("parent", None),
+            Self::Placement => ("placement", None),
+            Self::Schema(name) => ("schema", Some(name)),
+            Self::Type(name) => ("type", Some(name)),
+            Self::Sequence(name) => ("sequence", Some(name)),
+            Self::Rows => ("rows", None),
+            Self::Columns => ("columns", None),
+            Self::Constraints => ("constraints", None),
+            Self::Attached(title) => (title, None),
         }
     }
 }
 
-impl fmt::Display for Object<'_> {
+impl fmt::Display for Object<&str> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind_and_name() {
+            (kind, Some(name)) => write!(f, "{kind} `{name}`"),
+            (kind, None) => f.write_str(kind),
+        }
+    }
+}
+
+impl fmt::Display for Change {
+    /// Writes `object: edit`, without the hint.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let edit = self.edit.to_string();
+        write!(f, "{}{}{edit}", self.object(), if edit.is_empty() { "" } else { ": " })
+    }
+}
+
+impl fmt::Display for Edit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let both = |states: [&Option<String>; 2]| {
+            states.map(|state| state.as_deref().unwrap_or("none")).join(" → ")
+        };
+        match self {
+            Self::Add(text)
+            | Self::Drop(text)
+            | Self::Restore(Some(text))
+            | Self::Set { from: None, to: text }
+            | Self::Verify(text)
+            | Self::Step(text) => f.write_str(text),
+            Self::Index { from, to } => {
+                let states = from.iter().chain(to).map(|state| &*state.summary);
+                f.write_str(&Vec::from_iter(states).join(" → "))
+            }
+            Self::Rename { from } => write!(f, "renamed from `{from}`"),
+            Self::Move { after: Some(column) } => write!(f, "moved after `{column}`"),
+            Self::Move { after: None } => f.write_str("moved to the front"),
+            Self::Type { from, to, charsets: None } | Self::Set { from: Some(from), to } => {
+                write!(f, "{from} → {to}")
+            }
+            Self::Type { from, to, charsets: Some([old, new]) } => {
+                if from != to {
+                    write!(f, "{from} → {to}, ")?;
+                }
+                write!(f, "charset {old} → {new}")
+            }
+            Self::Collation { from, to } => write!(f, "collation {}", both([from, to])),
+            Self::Default { from, to } => write!(f, "default {}", both([from, to])),
+            Self::Nullability { is_required: true } => f.write_str("NULL → NOT NULL"),
+            Self::Nullability { is_required: false } => f.write_str("NOT NULL → NULL"),
+            Self::NotNull { is_required: false, .. } => f.write_str("nullable"),
+            Self::NotNull { fill: None, .. } => f.write_str("NOT NULL"),
+            Self::NotNull { fill: Some(fill), .. } => write!(f, "NOT NULL; NULL becomes {fill}"),
+            Self::FillNulls(fill) => write!(f, "NULL → {fill}"),
+            Self::Expression { to: None, .. } => {
+                f.write_str("no longer generated; values are kept")
+            }
+            Self::Expression { from: None, to: Some(to) } => write!(f, "now generated: ({to})"),
+            Self::Expression { from: Some(from), to: Some(to) } => write!(f, "({from}) → ({to})"),
+            Self::Check { to: Some(to), .. } => write!(f, "CHECK ({to})"),
+            Self::Check { to: None, .. } => f.write_str("no CHECK"),
+            Self::Attribute(attribute) => attribute.fmt(f),
+            Self::Relabel { from, to } => write!(f, "the variant `{from}` becomes `{to}`"),
+            Self::Suspend(Some([from, to])) => write!(f, "{from}, to be replaced by {to}"),
+            Self::Suspend(None) => f.write_str("dropped temporarily while its columns change"),
+            Self::Restore(None) => f.write_str("added again"),
+            Self::Constraints { .. } => f.write_str("keys or checks differ"),
+        }
+    }
+}
+
+impl fmt::Display for Attribute {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let no = |is_on: &bool| if *is_on { "" } else { "no " };
+        match self {
+            Self::OnUpdate(is_on) => write!(f, "{}ON UPDATE CURRENT_TIMESTAMP", no(is_on)),
+            Self::Auto(is_on) => write!(f, "{}AUTO_INCREMENT", no(is_on)),
+            Self::Invisible(is_on) => write!(f, "{}INVISIBLE", no(is_on)),
+            Self::Stored(true) => f.write_str("VIRTUAL → STORED"),
+            Self::Stored(false) => f.write_str("STORED → VIRTUAL"),
+            Self::Srid(Some(srid)) => write!(f, "SRID {srid}"),
+            Self::Srid(None) => f.write_str("no SRID"),
+            Self::Comment(text) => write!(f, "comment {text}"),
+        }
+    }
+}
+
+impl fmt::Display for AtStake {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.cause, self.remark)
+    }
+}
+
+const AFTER_ADDING: &str = " after adding column ";
+
+impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Column(name) | Self::Index(name) | Self::ForeignKey(name) => {
-                write!(f, "{} `{name}`", self.kind())
+            Self::Values(description) => f.write_str(description),
+            Self::Computed => f.write_str("rows whose computed value doesn't fit"),
+            Self::Inconvertible => f.write_str("rows that can't be converted"),
+            Self::NoValue => f.write_str("rows that would get a value that the field may not read"),
+            Self::NewColumn(cause, column) => write!(f, "{cause}{AFTER_ADDING}`{column}`"),
+            Self::Unalterable => f.write_str("definitions that the database can't alter"),
+            Self::Dependents(names) => {
+                write!(f, "objects that depend on it ({})", names.join(", "))
             }
-            _ => f.write_str(self.kind()),
+            Self::Mentions(names) => {
+                write!(f, "objects that it would break or fire ({})", names.join(", "))
+            }
         }
     }
 }
 
-impl From<Object<'_>> for String {
-    fn from(object: Object<'_>) -> Self {
-        object.to_string()
-    }
-}
-
-/// The effect of a statement on its table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Effect {
-    /// The table is created.
-    Create,
-    /// The table is renamed.
-    Rename,
-    /// Parts of the table are changed.
-    Alter,
-    /// The table is replaced by a changed copy.
-    Rebuild,
-    /// The table is dropped.
-    Drop,
-}
-
-impl Effect {
-    /// Returns the effect of a statement.
-    #[must_use]
-    pub fn of(statement: &Statement) -> Self {
-        let find = |object| statement.changes.iter().find(|change| Object::of(change) == object);
-        match find(Object::Table).map(|change| change.sign) {
-            Some(Sign::Add) => Self::Create,
-            Some(Sign::Change) => Self::Rename,
-            Some(Sign::Remove) => Self::Drop,
-            None if find(Object::Rows).is_some() => Self::Rebuild,
-            None => Self::Alter,
+impl Cause {
+    /// Recovers the variant from its text, for the advice of the released change, which has no more.
+    pub(super) fn read(text: &str) -> Self {
+        if let Some((inner, column)) = text.split_once(AFTER_ADDING) {
+            return Self::after_adding(Self::read(inner), column);
         }
+        let plain = [Self::Computed, Self::Inconvertible, Self::NoValue, Self::Unalterable];
+        let mut all = plain.into_iter().chain([Self::Dependents(vec![]), Self::Mentions(vec![])]);
+        all.find(|cause| text.starts_with(cause.to_string().trim_end_matches(')')))
+            .unwrap_or_else(|| text.into())
     }
 }
 
-/// Starts [`AtStake::what`] when the database computes the column's values.
-pub(crate) const COMPUTED: &str = "rows whose computed value doesn't fit";
-
-/// Starts [`AtStake::what`] for the rows that a conversion changes in no more specific way.
+/// Describes the rows that a conversion changes in no more specific way.
 pub(crate) const CHANGED: &str = "rows whose value changes";
 
 /// Like [`CHANGED`], if only one of the two types follows the time zone of its reader.
 pub(crate) const CHANGED_IN_ZONE: &str =
     "rows whose value changes in UTC or in the server's time zone";
 
-/// Starts [`AtStake::what`] for the rows that block a conversion.
-pub(crate) const INCONVERTIBLE: &str = "rows that can't be converted";
-
-/// [`AtStake::what`] for the rows that would get a zero that their field can't read.
-pub(crate) const NO_VALUE: &str = "rows that would get a value that the field may not read";
-
 /// Separates a value before and after its change, in the second column of [`AtStake::query`].
 pub(crate) const ARROW: &str = "\u{1f}";
 
-const SUCH_AS: &str = ", such as ";
+pub(super) const SUCH_AS: &str = ", such as ";
 
-impl AtStake {
-    /// Splits [`what`](Self::what) before its example, if it has one.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn split_example(&self) -> (&str, &str) {
-        self.what.split_at(self.what.find(SUCH_AS).unwrap_or(self.what.len()))
-    }
-}
-
-/// Returns the end of [`AtStake::what`] for the second column of its query. Of a long value, it
+/// Returns [`AtStake::remark`] for the second column of its query. Of a long value, it
 /// shows the start and the end.
 #[cfg(feature = "connect")]
 pub(crate) fn example(values: &str) -> String {
@@ -163,106 +188,4 @@ pub(crate) fn example(values: &str) -> String {
         format!("{:?} ({} characters)", ends.join("…"), letters.len())
     };
     format!("{SUCH_AS}{}", Vec::from_iter(values.splitn(2, ARROW).map(show)).join(" → "))
-}
-
-/// Returns the name that a change takes from a table, a column or an index by renaming it.
-#[cfg(feature = "connect")]
-pub(crate) fn former_name(change: &Change) -> Option<&str> {
-    change.reason.strip_prefix("renamed from `")?.strip_suffix('`')
-}
-
-/// Whether a change gives a column another position.
-#[cfg(feature = "connect")]
-pub(crate) fn is_move(change: &Change) -> bool {
-    change.reason.starts_with("moved ")
-}
-
-/// Returns the name of the index or the constraint that a change concerns.
-#[cfg(feature = "connect")]
-pub(crate) fn rule_name(change: &Change) -> Option<&str> {
-    let (kind, name) = change.object.strip_suffix('`')?.split_once(" `")?;
-    ["index", "foreign key", "check", "exclusion"].contains(&kind).then_some(name)
-}
-
-/// Returns [`Change::reason`] for a renamed label of an enum.
-pub(crate) fn relabelled(old: &str, new: &str) -> String {
-    format!("the variant `{old}` becomes `{new}`")
-}
-
-const AFTER_ADDING: &str = " after adding column ";
-
-/// Returns [`AtStake::what`] for `rows` that are at stake because of a column that doesn't exist yet.
-pub(crate) fn after_adding(rows: &str, column: &str) -> String {
-    format!("{rows}{AFTER_ADDING}`{column}`")
-}
-
-/// [`AtStake::what`] for a change that the database has no statement for.
-pub(crate) const UNALTERABLE: &str = "definitions that the database can't alter";
-
-const DEPENDENTS: &str = "objects that depend on it";
-
-/// Returns [`AtStake::what`] for a change that views, triggers or other objects forbid.
-#[cfg(feature = "postgres")]
-pub(crate) fn dependents(names: &[&str]) -> String {
-    format!("{DEPENDENTS} ({})", names.join(", "))
-}
-
-const MENTIONS: &str = "objects that it would break or fire";
-
-/// Returns [`AtStake::what`] for a change that the code of unmanaged objects forbids.
-#[cfg(feature = "connect")]
-pub(crate) fn mentions(titles: &[String]) -> String {
-    format!("{MENTIONS} ({})", titles.join(", "))
-}
-
-/// The reason why rows are at stake.
-#[derive(Clone, Copy)]
-pub(crate) struct Cause {
-    /// Whether the database computes the values.
-    pub(crate) is_computed: bool,
-    /// Whether the values come from a column that doesn't exist yet.
-    pub(crate) is_new_column: bool,
-    /// Whether other objects forbid the change.
-    pub(crate) is_needed: bool,
-    /// Whether only the words in their code show that.
-    pub(crate) is_mentioned: bool,
-    /// Whether the database has no statement for the change.
-    pub(crate) is_unalterable: bool,
-    /// Whether the values have no counterpart in the new type.
-    pub(crate) is_inconvertible: bool,
-    /// Whether the field can't read the zero of its column.
-    pub(crate) lacks_value: bool,
-}
-
-impl Cause {
-    pub(crate) fn of(stake: &AtStake) -> Self {
-        Self {
-            is_computed: stake.what.starts_with(COMPUTED),
-            is_new_column: stake.what.contains(AFTER_ADDING),
-            is_needed: stake.what.starts_with(DEPENDENTS),
-            is_mentioned: stake.what.starts_with(MENTIONS),
-            is_unalterable: stake.what == UNALTERABLE,
-            is_inconvertible: stake.what.starts_with(INCONVERTIBLE),
-            lacks_value: stake.what == NO_VALUE,
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::Risk;
-
-    #[test]
-    fn an_object_is_read_as_it_was_written() {
-        use Object::*;
-        let named = ["a", "table", "a `b`", "`"].map(|it| [Column(it), Index(it), ForeignKey(it)]);
-        let others = [Table, Engine, RowFormat, Option, Partitions, Rows, Other("check `a`")];
-        for object in named.into_iter().flatten().chain(others) {
-            let (sign, reason, risk) = (Sign::Add, String::new(), Risk::Safe);
-            let change =
-                Change { sign, object: object.into(), reason, risk, allow: None, at_stake: None };
-            assert_eq!(Object::of(&change), object);
-        }
-    }
 }

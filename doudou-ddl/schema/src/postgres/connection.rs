@@ -188,7 +188,7 @@ impl Connection {
     /// Returns the latest plan as a script with its settings and transactions. `write` returns the
     /// text of one statement.
     #[must_use]
-    pub fn script(&self, plan: &Plan, write: &dyn Fn(&Statement) -> String) -> String {
+    pub fn script(&self, plan: &Plan, write: &dyn Fn(&Statement, &str) -> String) -> String {
         let mut script = String::new();
         let mut begin = "BEGIN;\n".to_owned();
         let timeout = format!("'{}ms'", self.lock_wait_timeout.as_millis().max(1));
@@ -199,7 +199,8 @@ impl Connection {
         }
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
-            let statements: String = group.iter().map(write).collect();
+            let statements: String =
+                group.iter().map(|statement| write(statement, &statement.sql)).collect();
             script += &match transaction(&group[0]) {
                 Some(_) => format!("\n{begin}{statements}\nCOMMIT;\n"),
                 None => statements,
@@ -394,7 +395,7 @@ impl Connection {
                     .into(),
             ));
         }
-        progress.planned(&plan);
+        progress.admitted(&plan);
         let is_single = run::groups(&steps).count() <= 1
             && steps.iter().all(|it| it.cost.transaction.is_some());
         // This session's transaction must stay open to hold the advisory lock.
@@ -411,7 +412,7 @@ impl Connection {
         if let Some(second) = second {
             let _ = second.connection.close().await;
         }
-        report
+        report.inspect(|report| progress.committed(&plan.statements[..report.done.len()]))
     }
 
     /// Opens the session for a plan of several transactions.

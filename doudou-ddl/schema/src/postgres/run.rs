@@ -13,8 +13,7 @@ use super::diff::Step;
 use super::session::{Fault, Session};
 use super::{connect, monitor};
 use crate::plan::{
-    Allow, AtStake, Change, Done, Error, Failed, Progress, RefusedChange, Report, Risk, TableLock,
-    wording,
+    Allow, AtStake, Cause, Change, Done, Error, Failed, Progress, RefusedChange, Report, TableLock,
 };
 
 /// The longest time for which a waiting statement blocks requests. It is below the default of
@@ -63,14 +62,14 @@ impl Run<'_> {
             let stop = match self.with_retries(group, first).await {
                 Ok(times) => {
                     for ((step, took), number) in group.iter().zip(times).zip(first..) {
-                        self.progress.done(number, &step.statement, took);
-                        report.done.push(Done { statement: step.statement.clone(), took });
+                        self.progress.done(number, &step.statement.render(), took);
+                        report.done.push(Done { statement: step.statement.render(), took });
                     }
                     continue;
                 }
                 Err(stop) => stop,
             };
-            report.not_tried.extend(steps[first..].iter().map(|step| step.statement.clone()));
+            report.not_tried.extend(steps[first..].iter().map(|step| step.statement.render()));
             let (at, mut message) = match stop {
                 Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
                 Stop::Outdated(change) => {
@@ -121,11 +120,11 @@ impl Run<'_> {
         if self.progress.interrupted() {
             return Err(Stop::Interrupted);
         }
-        self.progress.started(first + at, &step.statement);
+        self.progress.started(first + at, &step.statement.render());
         let start = Instant::now();
         let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
         let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
-            self.progress.advanced(first + at, &step.statement, stage);
+            self.progress.advanced(first + at, &step.statement.render(), stage);
         });
         let result = tokio::select! {
             result = self.session.query(&step.statement.sql) => result,
@@ -248,7 +247,7 @@ impl Run<'_> {
                     };
                     return Err(Stop::Outdated(Box::new(RefusedChange {
                         table: statement.table.clone(),
-                        change,
+                        change: change.render(),
                     })));
                 }
             }
@@ -260,11 +259,9 @@ impl Run<'_> {
 /// Describes a refusal that no count has foreseen.
 fn refused(step: &Step, fault: &Fault) -> RefusedChange {
     let what = match fault.is_about_rows() {
-        true => format!("rows that the server refuses ({}), at least", fault.message),
-        false => wording::dependents(&[&fault.message]),
+        true => format!("rows that the server refuses ({}), at least", fault.message).into(),
+        false => Cause::Dependents(vec![fault.message.clone()]),
     };
-    let at_stake = Some(AtStake { query: "SELECT 1".to_owned(), what, rows: Some(1) });
-    let change =
-        Change { risk: Risk::MayFail, allow: None, at_stake, ..step.statement.changes[0].clone() };
+    let change = step.statement.changes[0].clone().forbidden(what, 1).render();
     RefusedChange { table: step.statement.table.clone(), change }
 }

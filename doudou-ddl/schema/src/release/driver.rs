@@ -274,7 +274,7 @@ impl Release {
                 pass.plan.statements.iter().filter(|statement| statement.table == table);
             let changes = statements.flat_map(|statement| &statement.changes);
             for change in
-                changes.filter(|change| !matches!(Object::of(change), Object::Rows | Object::Table))
+                changes.filter(|change| !matches!(change.object(), Object::Rows | Object::Table))
             {
                 self.learn(&pass.survey, &table, change, message.clone());
             }
@@ -299,7 +299,7 @@ impl Release {
         }
         let mut apply = ApplyOptions { allow: pass.allow.clone(), ..given.clone() };
         if self.learned.has_changed || apply.allow != given.allow {
-            apply.confirmed = (!apply.allow.is_empty()).then(|| pass.plan.clone());
+            apply.confirmed = (!apply.allow.is_empty()).then(|| pass.plan.render());
         }
         let tables = &pass.survey.bridge.tables;
         let options = self.options(&pass.survey.bridge, &pass.survey.facts);

@@ -103,8 +103,7 @@ fn remainder(
     }
     let cost = connection.cost(later).filter(|cost| cost.work != Work::None);
     let mut cost = cost.map(|cost| format!("/* {cost} */ "));
-    let Some((head, clauses)) = split_alter(&later.sql).filter(|_| !later.sql.contains(";\n"))
-    else {
+    let Some((head, clauses)) = split_alter(&later.sql) else {
         return Some(cost.unwrap_or_default() + &later.sql);
     };
     let done = Vec::from_iter(

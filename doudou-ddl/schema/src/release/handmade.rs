@@ -12,7 +12,6 @@ use super::unmanaged::{TableStatements, describe};
 use super::{Pass, history};
 use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
-use crate::plan::wording::rule_name;
 use crate::plan::{Allow, Change, Error, Object, Risk, Sign};
 use crate::{Connection, Kind};
 
@@ -30,7 +29,7 @@ pub(super) async fn review(
         );
         let drops = changes
             .iter()
-            .any(|change| change.sign == Sign::Remove || Object::of(change) == Object::Partitions);
+            .any(|change| change.sign() == Sign::Remove || change.object() == Object::Partitions);
         dropping.extend(
             subject.planned.as_ref().filter(|_| drops).map(|planned| (subject, planned, changes)),
         );
@@ -57,7 +56,7 @@ pub(super) async fn review(
         for &at in &subject.statements {
             for change in &mut plan.statements[at].changes {
                 let mut handmade = None;
-                match (Object::of(change), change.sign, rule_name(change)) {
+                match (change.object(), change.sign(), rule_name(change)) {
                     (Object::Column(old), Sign::Remove, _) => {
                         let Some(new) = lookalike(kind, [actual, planned], old, &all) else {
                             continue;
@@ -66,7 +65,7 @@ pub(super) async fn review(
                             "if it is now `{new}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
                         );
                         if change.is_refused(allow) {
-                            change.reason += &format!(" ({advice})");
+                            change.hint = format!(" ({advice})");
                         } else if survey.facts.is_shallow {
                             survey.notes.push(format!(
                                 "{}: drop the column `{old}`; {advice}",
@@ -80,7 +79,7 @@ pub(super) async fn review(
                             .map(|names| format!("the partitions {names}"));
                     }
                     (_, Sign::Remove, None)
-                        if change.object == "primary key"
+                        if change.object() == Object::PrimaryKey
                             && planned.primary_key.is_none()
                             && !kind.checks_unmanaged() =>
                     {
@@ -89,16 +88,16 @@ pub(super) async fn review(
                     (_, Sign::Remove, Some(name)) if !kind.checks_unmanaged() => {
                         let rule = Rule::all(actual)
                             .find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
-                        let returns = all
-                            .iter()
-                            .any(|other| other.sign == Sign::Add && other.object == change.object);
+                        let returns = all.iter().any(|other| {
+                            other.sign() == Sign::Add && other.object == change.object
+                        });
                         // An unnamed index or check that was created with raw SQL gets the same
                         // default name as one from a struct. Only the recorded versions can tell
                         // the two apart.
                         let is_doubtful = records.declarations(planned).next().is_some()
                             && Rule::all(actual).any(|other| {
                                 let is_alike = match other {
-                                    Rule::Check(_) => change.object.starts_with("check"),
+                                    Rule::Check(_) => matches!(change.object, Object::Check(_)),
                                     Rule::Index(_) => name.ends_with("_key"),
                                     _ => false,
                                 };
@@ -122,7 +121,7 @@ pub(super) async fn review(
                 if let Some(what) = handmade.filter(|_| !change.is_refused(&[])) {
                     (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
                     if change.is_refused(allow) {
-                        change.reason += &format!(
+                        change.hint = format!(
                             "; no struct is known to have made {what}: to keep that, declare it as `inspect --format rust` shows"
                         );
                     }
@@ -142,8 +141,8 @@ fn lookalike<'a>(
     changes: &'a [Change],
 ) -> Option<&'a str> {
     let holds = kind.capacity(actual, actual.column(old)?);
-    changes.iter().filter(|change| change.sign == Sign::Add).find_map(|change| {
-        let Object::Column(name) = Object::of(change) else { return None };
+    changes.iter().filter(|change| change.sign() == Sign::Add).find_map(|change| {
+        let Object::Column(name) = change.object() else { return None };
         let new = planned.column(name).filter(|new| new.generated.is_none())?;
         (kind.capacity(planned, new) == holds).then_some(name)
     })
@@ -217,4 +216,13 @@ fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
             // postponed unique index.
             may_be(&text, known) || bare(known) == bare(&text) || *known == format!("unique {text}")
         })
+}
+
+/// Returns the name of the index or the constraint that a change concerns.
+fn rule_name(change: &Change) -> Option<&str> {
+    match change.object() {
+        Object::Index(name) | Object::ForeignKey(name) | Object::Exclusion(name) => Some(name),
+        Object::Check(name) => name,
+        _ => None,
+    }
 }

@@ -6,6 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use super::{Release, Role, Survey, store};
 use crate::Connection;
 use crate::declared::names::HISTORY;
+use crate::lexer::{self, Syntax};
 use crate::plan::{Error, Progress, Report};
 
 /// An entry of the migration history.
@@ -63,18 +64,23 @@ pub(super) async fn has_created(
         dialect.string(&name)
     );
     let rows = connection.query("reading the history", &query).await?;
-    let statements = rows.iter().flatten().flatten().flat_map(|all| all.split(";\n"));
-    // Only the first statement with this name counts. If that is a drop, the object was unmanaged,
+    let syntax = if name.starts_with('`') { Syntax::BACKTICKS } else { Syntax::COMMON };
+    let entries = Vec::from_iter(
+        rows.iter().flatten().flatten().map(|sql| Vec::from_iter(lexer::code(sql, syntax))),
+    );
+    let clauses = entries
+        .iter()
+        .flat_map(|tokens| tokens.split(|token| token.is(";")))
+        .filter(|statement| statement.iter().any(|token| token.text == table))
+        .flat_map(|statement| statement.split(|token| token.is(",")));
+    // Only the first clause with this name counts. If that is a drop, the object was unmanaged,
     // and a sync has merely dropped and recreated it.
-    let mut heads = statements.filter(|sql| sql.contains(&table)).flat_map(|sql| {
-        sql.match_indices(&name).filter_map(|(at, _)| sql[..at].rsplit(',').next())
+    let mut own = clauses.filter(|clause| {
+        clause.windows(2).any(|pair| {
+            pair[0].is("KEY INDEX CONSTRAINT CHECK CONCURRENTLY") && pair[1].text == name
+        })
     });
-    let first = heads.find(|head| {
-        ["KEY ", "INDEX ", "CONSTRAINT ", "CHECK ", "CONCURRENTLY "]
-            .iter()
-            .any(|word| head.ends_with(word))
-    });
-    Ok(first.is_some_and(|head| !head.contains("DROP ")))
+    Ok(own.next().is_some_and(|clause| !clause.iter().any(|token| token.is("DROP"))))
 }
 
 pub(super) async fn prepare(connection: &mut Connection) -> Result<(), Error> {

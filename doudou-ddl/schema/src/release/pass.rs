@@ -15,9 +15,8 @@ use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::fills::{Fill, fills};
-use crate::plan::wording::NO_VALUE;
 use crate::plan::{
-    Allow, AtStake, Change, Error, Object, Options, Plan, RefusedChange, Risk, Sign, refused,
+    Allow, AtStake, Cause, Change, Error, Object, Options, Plan, Risk, Sign, refused,
 };
 
 /// One planned round of a sync: its decisions and its SQL statements.
@@ -48,17 +47,19 @@ impl Pass {
 
     /// Permits dropping the old columns of finished renames, unless the same permission would also
     /// let the plan drop something else. Returns the refused changes other than those columns.
-    fn allow_stale_columns(&mut self) -> Vec<RefusedChange> {
-        let is_stale =
-            |RefusedChange { table, change }: &mut RefusedChange| match Object::of(change) {
-                Object::Column(name) if change.sign == Sign::Remove && change.allow.is_some() => {
-                    self.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
-                }
-                _ => false,
-            };
-        let mut refusals = refused(&self.plan, &self.allow);
+    fn allow_stale_columns(&mut self) -> Vec<(String, Change)> {
+        let is_stale = |(table, change): &mut (String, Change)| match change.object() {
+            Object::Column(name) if change.sign() == Sign::Remove && change.allow.is_some() => {
+                self.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
+            }
+            _ => false,
+        };
+        let refused =
+            self.plan.changes_by_table().filter(|(_, change)| change.is_refused(&self.allow));
+        let mut refusals =
+            Vec::from_iter(refused.map(|(table, change)| (table.to_owned(), change.clone())));
         let has_stale = refusals.extract_if(.., is_stale).count() > 0;
-        if has_stale && refusals.iter().all(|refusal| refusal.change.allow != Some(Allow::Drop)) {
+        if has_stale && refusals.iter().all(|(_, change)| change.allow != Some(Allow::Drop)) {
             self.allow.push(Allow::Drop);
         }
         refusals
@@ -128,7 +129,7 @@ impl Release {
             }
             Box::pin(self.refuse_breakage(connection, &mut pass, &subjects)).await?;
             let known = self.learned.obstacles.len();
-            for RefusedChange { table, change } in pass.allow_stale_columns() {
+            for (table, change) in pass.allow_stale_columns() {
                 self.learn(&pass.survey, &table, &change, obstacle(&change));
             }
             if self.learned.obstacles.len() == known {
@@ -140,7 +141,7 @@ impl Release {
     /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the
     /// sync may not continue without the change.
     pub(super) fn learn(&mut self, survey: &Survey, table: &str, change: &Change, reason: String) {
-        let column = match Object::of(change) {
+        let column = match change.object() {
             Object::Column(name) => Some(name.to_lowercase()),
             _ => None,
         };
@@ -228,11 +229,11 @@ async fn refuse_zeros(
         let statements = pass.plan.statements.iter_mut();
         let own = statements.filter(|statement| same_name(&statement.table, &table.name));
         let added = own.flat_map(|statement| &mut statement.changes).find(|change| {
-            change.sign == Sign::Add && Object::of(change) == Object::Column(&column.name)
+            change.sign() == Sign::Add && change.object() == Object::Column(&column.name)
         });
         if let Some(change) = added.filter(|change| rows != Some(0) && change.at_stake.is_none()) {
             change.risk = Risk::MayFail;
-            change.at_stake = Some(AtStake { query, what: NO_VALUE.to_owned(), rows });
+            change.at_stake = Some(AtStake { rows, ..AtStake::new(query, Cause::NoValue) });
         }
     }
     Ok(())
@@ -241,10 +242,8 @@ async fn refuse_zeros(
 /// Returns a message that says why a planned change was refused, and how an operator can resolve
 /// it.
 fn obstacle(change: &Change) -> String {
-    let rows = change
-        .at_stake
-        .as_ref()
-        .and_then(|stake| Some(format!(" ({}: {})", stake.what, stake.rows?)));
+    let rows =
+        change.at_stake.as_ref().and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
     let cure = match change.allow {
         Some(Allow::Drop) => "needs `doudou ddl sync --allow-drop`",
         Some(Allow::DataLoss) => {

@@ -2,6 +2,7 @@
 
 use crate::declared::names::same_name;
 use crate::declared::{Check, Exclusion, ForeignKey, Index, IndexKey, IndexKind, Table};
+use crate::lexer::{self, Syntax};
 
 /// An index or a constraint.
 #[derive(Debug, Clone, Copy)]
@@ -167,11 +168,9 @@ pub(super) fn remove_column(table: &mut Table, column: &str) {
 
 /// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
 pub(super) fn mentions(sql: &str, name: &str) -> bool {
-    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
-    sql.split('\'').step_by(2).any(|code| match name.chars().all(is_letter) {
-        true => code.split(|letter| !is_letter(letter)).any(|word| same_name(word, name)),
-        false => code.contains(name),
-    })
+    lexer::code(sql, Syntax::COMMON)
+        .filter_map(|token| token.name())
+        .any(|word| same_name(&word, name))
 }
 
 /// Whether a `fill` expression is a constant, such as a literal or a cast of one: it has no

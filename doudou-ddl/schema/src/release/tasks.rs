@@ -8,7 +8,7 @@ use super::{Replicas, Survey, store};
 use crate::Connection;
 use crate::declared::{Table, TableName};
 use crate::dialect::{Health, Right};
-use crate::plan::{Conflict, Error, Object, Options, Progress, RefusedChange, refused};
+use crate::plan::{Allow, Conflict, Error, Object, Options, Progress, refused};
 
 impl Task {
     fn conflict(&self, message: String) -> Error {
@@ -176,19 +176,18 @@ async fn check_drop(connection: &mut Connection, actual: &Table, old: &str) -> R
     remove_column(&mut table, old);
     let options = Options { ignore_order: true, keep_undeclared: true, ..Options::default() };
     let plan = connection.plan(&[table], &options).await?;
-    let mut refusals = refused(&plan, &[]);
-    refusals.retain(|RefusedChange { change, .. }| {
-        change.allow.is_none() || Object::of(change) != Object::Column(old)
-    });
+    let refusals = Vec::from_iter(plan.changes_by_table().filter(|(_, change)| {
+        change.is_refused(&[]) && (change.allow.is_none() || change.object() != Object::Column(old))
+    }));
     match refusals.first() {
         None => Ok(()),
-        Some(RefusedChange { change, table }) if change.allow.is_some() => {
+        Some(&(table, change)) if change.allow.is_some() => {
             let message = format!(
                 "`{old}` is used by the {}; move that to the new name, or drop it",
-                change.object
+                change.object()
             );
-            Err(Error::Conflicts(vec![Conflict { table: table.clone(), message }]))
+            Err(Error::Conflicts(vec![Conflict { table: table.to_owned(), message }]))
         }
-        Some(_) => Err(Error::Refused(refusals)),
+        Some(_) => Err(Error::Refused(refused(&plan, &[Allow::Drop]))),
     }
 }

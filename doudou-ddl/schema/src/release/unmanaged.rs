@@ -14,8 +14,7 @@ use super::{Pass, Release, Survey};
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
-use crate::plan::wording::{former_name, is_move, mentions};
-use crate::plan::{AtStake, Change, Effect, Error, Object, Risk, Sign, Statement};
+use crate::plan::{Cause, Change, Edit, Effect, Error, Object, Sign};
 use crate::{Connection, Kind, is_required};
 
 /// The statements of a plan for one existing table.
@@ -43,8 +42,7 @@ impl TableStatements {
             planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
         }
         let subject = |(label, statements): (&str, Vec<usize>)| {
-            let has =
-                |effect| statements.iter().any(|at| Effect::of(&plan.statements[*at]) == effect);
+            let has = |effect| statements.iter().any(|at| plan.statements[*at].effect() == effect);
             if has(Effect::Drop) {
                 let (namespace, name) = label
                     .split_once('.')
@@ -72,23 +70,25 @@ impl TableStatements {
         let table = &*self.stored.name;
         let columns = || self.planned.iter().flat_map(|table| &table.columns);
         let by_position = move |object: &Attachment| object.inserts(table).contains(&None);
-        Some(match (Object::of(change), change.sign, former_name(change)) {
+        Some(match (change.object(), &change.edit) {
             _ if kind.checks_unmanaged() => return None,
-            (Object::Table, Sign::Remove, _) => {
+            (Object::Table, Edit::Drop(_)) => {
                 Box::new(|object| object.tie == Tie::Code && !object.is_grant())
             }
-            (Object::Table, _, Some(_)) => {
+            (Object::Table, Edit::Rename { .. }) => {
                 Box::new(move |object| object.is_code() && object.uses(table))
             }
-            (Object::Column(new), _, Some(old)) if kind.case().key(new) != kind.case().key(old) => {
+            (Object::Column(new), Edit::Rename { from: old })
+                if kind.case().key(new) != kind.case().key(old) =>
+            {
                 Box::new(move |object| object.uses(old) && !object.follows_renames(kind))
             }
-            (Object::Column(name), Sign::Remove, _) => Box::new(move |object| {
+            (Object::Column(name), Edit::Drop(_)) => Box::new(move |object| {
                 object.is_code() && object.uses(name)
                     || by_position(object)
                     || object.copies_rows(table)
             }),
-            (Object::Column(name), Sign::Add, _) => Box::new(move |object| {
+            (Object::Column(name), Edit::Add(_)) => Box::new(move |object| {
                 let needs_value =
                     columns().any(|column| column.name == name && is_required(column));
                 let fails = |list: &Option<Vec<&str>>| match list {
@@ -97,12 +97,11 @@ impl TableStatements {
                 };
                 object.copies_rows(table) || object.inserts(table).iter().any(fails)
             }),
-            (Object::Column(_), ..) if is_move(change) => {
+            (Object::Column(_), Edit::Move { .. }) => {
                 Box::new(move |object| by_position(object) || object.copies_rows(table))
             }
-            (Object::Column(name), ..)
-                if change.reason.contains("NOT NULL")
-                    && columns().any(|column| column.name == name && is_required(column)) =>
+            (Object::Column(name), Edit::Nullability { .. } | Edit::NotNull { .. })
+                if columns().any(|column| column.name == name && is_required(column)) =>
             {
                 Box::new(move |object| {
                     let former = columns()
@@ -112,10 +111,35 @@ impl TableStatements {
                     object.inserts(table).iter().flatten().any(|list| !list.iter().any(is_set))
                 })
             }
-            (Object::Index(name), Sign::Remove, _) | (Object::Index(_), _, Some(name)) => {
+            (Object::Index(name), Edit::Index { to: None, .. }) => {
                 Box::new(move |object| object.hints(name))
             }
-            _ => return None,
+            (Object::Index(_), Edit::Rename { from }) => Box::new(move |object| object.hints(from)),
+            // These keep all names and positions that code can use. `quoting` finds lost labels.
+            (
+                _,
+                Edit::Add(_)
+                | Edit::Drop(_)
+                | Edit::Index { .. }
+                | Edit::Rename { .. }
+                | Edit::Move { .. }
+                | Edit::Type { .. }
+                | Edit::Collation { .. }
+                | Edit::Default { .. }
+                | Edit::Nullability { .. }
+                | Edit::NotNull { .. }
+                | Edit::FillNulls(_)
+                | Edit::Expression { .. }
+                | Edit::Check { .. }
+                | Edit::Attribute(_)
+                | Edit::Relabel { .. }
+                | Edit::Suspend(_)
+                | Edit::Restore(_)
+                | Edit::Constraints { .. }
+                | Edit::Set { .. }
+                | Edit::Verify(_)
+                | Edit::Step(_),
+            ) => return None,
         })
     }
 }
@@ -138,7 +162,7 @@ impl Release {
                 subject.statements.iter().flat_map(|at| &pass.plan.statements[*at].changes);
             let risky =
                 Vec::from_iter(changes.filter(|change| subject.breakage(change, kind).is_some()));
-            loses_names |= risky.iter().any(|change| change.sign != Sign::Add);
+            loses_names |= risky.iter().any(|change| change.sign() != Sign::Add);
             found.push(match risky.is_empty() {
                 true => Vec::new(),
                 false => self.attachments(connection, &pass.survey, subject).await?,
@@ -154,16 +178,17 @@ impl Release {
                 // account can't see would be lost with the old table.
                 let is_wrapped =
                     connection.cost(&pass.plan.statements[at]).is_some_and(|cost| cost.is_wrapped);
-                let Statement { sql, changes, .. } = &mut pass.plan.statements[at];
+                let is_update = pass.plan.statements[at].is_update();
+                let changes = &mut pass.plan.statements[at].changes;
                 for change in changes.clone() {
                     let mut titles =
                         Box::pin(self.quoting(connection, &pass.survey, subject, &change)).await?;
-                    if let Object::Column(name) = Object::of(&change)
-                        && sql.starts_with("UPDATE")
+                    if let Object::Column(name) = change.object()
+                        && is_update
                     {
                         titles.extend(self.fired(connection, &subject.stored, name).await?);
                     }
-                    if (is_wrapped || sql.starts_with("UPDATE"))
+                    if (is_wrapped || is_update)
                         && !self.ignores_mentions
                         && lacks(connection, "TRIGGER", &subject.stored.name).await
                     {
@@ -175,25 +200,15 @@ impl Release {
                             .filter(|object| breaks(object) && !gone.contains(&object.title));
                         titles.extend(broken.map(|object| object.title.clone()));
                     }
-                    if let count @ 1.. = titles.len() as u64 {
-                        let what = mentions(&Vec::from_iter(titles));
+                    if let count @ 1.. = titles.len() {
+                        let cause = Cause::Mentions(Vec::from_iter(titles));
                         if changes.iter().any(|other| {
                             other.object == change.object
-                                && other.at_stake.as_ref().is_some_and(|stake| stake.what == what)
+                                && other.at_stake.as_ref().is_some_and(|stake| stake.cause == cause)
                         }) {
                             continue;
                         }
-                        let at_stake = Some(AtStake {
-                            query: format!("SELECT {count}"),
-                            what,
-                            rows: Some(count),
-                        });
-                        changes.push(Change {
-                            risk: Risk::MayFail,
-                            allow: None,
-                            at_stake,
-                            ..change
-                        });
+                        changes.push(change.forbidden(cause, count));
                     }
                 }
             }
@@ -237,16 +252,18 @@ impl Release {
         change: &Change,
     ) -> Result<BTreeSet<String>, Error> {
         let (kind, mut titles) = (connection.kind(), BTreeSet::new());
-        let Some(planned) =
-            subject.planned.as_ref().filter(|_| change.sign != Sign::Add && !self.ignores_mentions)
+        let Some(planned) = subject
+            .planned
+            .as_ref()
+            .filter(|_| change.sign() != Sign::Add && !self.ignores_mentions)
         else {
             return Ok(titles);
         };
         for column in &planned.columns {
             let Capacity::Labels(kept) = kind.capacity(planned, column) else { continue };
-            match Object::of(change) {
+            match change.object() {
                 Object::Column(name) if name == column.name => {}
-                Object::Other(_) if kind.has_named_enums() => {}
+                Object::Type(_) if kind.has_named_enums() => {}
                 _ => continue,
             }
             let described = describe(connection, &[(subject, planned)]).await?;

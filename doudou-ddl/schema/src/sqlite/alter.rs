@@ -13,8 +13,7 @@ use super::violations::{Outlook, Parents};
 use super::{indexes, search, write};
 use crate::declared::reading::reads_zero;
 use crate::mysql::model::{Column, ColumnType, Table};
-use crate::plan::wording::relabelled;
-use crate::plan::{Allow, Change, Kept, Object, Options, Risk, Sign, Statement};
+use crate::plan::{Allow, Change, Edit, Kept, Object, Options, Risk, Statement};
 
 /// Name of a table while it is rebuilt.
 const SCRATCH: &str = "doudou_rebuild";
@@ -43,7 +42,7 @@ pub(super) fn alter(
         compare_columns(table, actual, &old, &new, options);
     let positions = table.columns.iter().filter_map(|column| actual.position(&column.name));
     if !options.ignore_order && !positions.is_sorted() {
-        changes.push(change(Sign::Change, "columns", "new order", Risk::Rebuild));
+        changes.push(change(Object::Columns, Edit::set("new order"), Risk::Rebuild));
     }
     let comparison = Comparison { table, old: &old, new: &new, converted: &converted, options };
     let mut notes = Vec::new();
@@ -90,7 +89,11 @@ pub(super) fn alter(
         steps.extend(
             actual.is_analyzed.then(|| format!("ANALYZE main.{}", identifier(&table.name))),
         );
-        changes.push(change(Sign::Change, Object::Rows, "copied into a new table", Risk::Rebuild));
+        changes.push(change(
+            Object::Rows,
+            Edit::Step("copied into a new table".into()),
+            Risk::Rebuild,
+        ));
     }
     kept.extend(notes.into_iter().map(|reason| Kept { table: table.name.clone(), reason }));
     Ok((!changes.is_empty()).then(|| statement(&table.name, &steps, changes)))
@@ -131,11 +134,11 @@ fn compare_columns<'a>(
         columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
-        let (object, reason) = (Object::Column(name).to_string(), "not in the struct");
+        let (object, reason) = (Object::Column(&**name), "not in the struct");
         let generated = old.rule(&name.to_ascii_lowercase(), Kind::Generated);
         columns.changes.push(match generated {
             Some(rule) if !rule.is_handwritten => {
-                change(Sign::Remove, object, reason, Risk::Rebuild)
+                change(object, Edit::Drop(reason.into()), Risk::Rebuild)
             }
             _ => discarding(actual, name, removal(object, reason)),
         });
@@ -162,10 +165,10 @@ impl<'a> Columns<'a> {
         options: &Options,
     ) -> Option<String> {
         let (name, ty) = (identifier(&column.name), &column.ty);
-        let object = Object::Column(&column.name).to_string();
+        let object = Object::Column(&*column.name);
         let is_stored = column.generated.is_none();
         let Some(stored) = old.column(&column.name) else {
-            self.changes.push(change(Sign::Add, object, ty.to_string(), Risk::Rebuild));
+            self.changes.push(change(object, Edit::Add(ty.to_string()), Risk::Rebuild));
             let is_filled = column.nullable || column.default.is_some() || column.auto_increment;
             return (is_stored && !is_filled).then(|| zero(ty));
         };
@@ -181,9 +184,8 @@ impl<'a> Columns<'a> {
             for (old, new) in renames.filter(|(old, _)| stored.own.contains(&&*string(old))) {
                 source = format!("iif({name} = {}, {}, {source})", string(old), string(new));
                 self.changes.push(change(
-                    Sign::Change,
-                    &object,
-                    relabelled(old, new),
+                    object,
+                    Edit::Relabel { from: old.clone(), to: new.clone() },
                     Risk::Rebuild,
                 ));
             }
@@ -203,7 +205,7 @@ impl<'a> Columns<'a> {
         if is_stored {
             let reason =
                 format!("redefined as {ty}{}", if column.nullable { "" } else { " NOT NULL" });
-            self.changes.push(change(Sign::Change, &object, &reason, Risk::Rebuild));
+            self.changes.push(change(object, Edit::set(&reason), Risk::Rebuild));
             let Conversion { invalid, lossy, .. } = &conversion;
             // A value that doesn't fit is not also reported as cut.
             let cut = format!("({lossy}) AND ({invalid}) IS NOT TRUE");
@@ -214,7 +216,7 @@ impl<'a> Columns<'a> {
                 {
                     ask_for_example(stake, values);
                 }
-                self.changes.push(Change { allow, ..guard(&object, &reason, at_stake) });
+                self.changes.push(Change { allow, ..guard(object, &reason, at_stake) });
             };
             count(invalid, "rows that do not fit the type", None, &[&name]);
             count(
@@ -232,8 +234,7 @@ impl<'a> Columns<'a> {
                 );
             }
         } else {
-            let changed =
-                change(Sign::Change, object, "generated from an expression", Risk::Rebuild);
+            let changed = change(object, Edit::set("generated from an expression"), Risk::Rebuild);
             self.changes.push(match old.rule(&stored.key, Kind::Generated) {
                 Some(_) => changed,
                 None => discarding(actual, &column.name, changed),

@@ -2,30 +2,28 @@
 
 use super::tokens::identifier;
 use crate::plan::wording::ARROW;
-use crate::plan::{Allow, AtStake, Change, Risk, Sign, Statement};
+use crate::plan::{Allow, AtStake, Change, Edit, Object, Risk, Statement};
 
-pub(super) fn change(
-    sign: Sign,
-    object: impl Into<String>,
-    reason: impl Into<String>,
-    risk: Risk,
-) -> Change {
-    Change { sign, object: object.into(), reason: reason.into(), risk, allow: None, at_stake: None }
+pub(super) fn change(object: Object<&str>, edit: Edit, risk: Risk) -> Change {
+    Change { risk, ..Change::new(object, edit) }
 }
 
 /// Returns a removal that needs [`Allow::Drop`].
-pub(super) fn removal(object: impl Into<String>, reason: impl Into<String>) -> Change {
-    Change { allow: Some(Allow::Drop), ..change(Sign::Remove, object, reason, Risk::LosesData) }
+pub(super) fn removal(object: Object<&str>, reason: impl Into<String>) -> Change {
+    Change {
+        allow: Some(Allow::Drop),
+        ..change(object, Edit::Drop(reason.into()), Risk::LosesData)
+    }
 }
 
 /// Returns a change that is refused if it finds rows, and otherwise left out of the plan.
-pub(super) fn guard(object: &str, reason: &str, at_stake: Option<AtStake>) -> Change {
-    Change { at_stake, ..change(Sign::Change, object, reason, Risk::MayFail) }
+pub(super) fn guard(object: Object<&str>, reason: &str, at_stake: Option<AtStake>) -> Change {
+    Change { at_stake, ..change(object, Edit::Verify(reason.into()), Risk::MayFail) }
 }
 
 pub(super) fn rows_where(table: &str, condition: &str, what: &str) -> Option<AtStake> {
     let query = format!("SELECT count(*) FROM {} WHERE {condition}", identifier(table));
-    Some(AtStake { query, what: what.to_owned(), rows: None })
+    Some(AtStake::new(query, what))
 }
 
 /// Makes a count also return one of its values, before the change and optionally after it.
@@ -42,5 +40,5 @@ pub(super) fn ask_for_example(stake: &mut AtStake, values: &[&str]) {
 
 pub(super) fn statement(table: &str, steps: &[String], changes: Vec<Change>) -> Statement {
     let (table, sql) = (table.to_owned(), steps.join(";\n"));
-    Statement { table, sql, changes, alter: false, instant: false, estimate: None }
+    Statement { table, sql, changes, ..Statement::default() }
 }

@@ -147,11 +147,11 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let desired = model(tables)?;
-        let plan = run::plan(self.driver()?, &desired, options).await?;
+        let plan = run::typed_plan(self.driver()?, &desired, options).await?;
         let former = |table: model::Table| Some((table.name, table.renamed_from?));
         let mut former = BTreeMap::from_iter(desired.tables.into_iter().filter_map(former));
         let renames =
-            plan.statements.iter().filter(|statement| Effect::of(statement) == Effect::Rename);
+            plan.statements.iter().filter(|statement| statement.effect() == Effect::Rename);
         self.renamed = renames.filter_map(|rename| former.remove_entry(&rename.table)).collect();
         Ok(plan)
     }
@@ -233,8 +233,9 @@ impl Connection {
         Err(Error::Unsupported("SQLite does not show which program holds its lock".to_owned()))
     }
 
-    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement) -> String) -> String {
-        let statements: String = plan.statements.iter().map(show).collect();
+    pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
+        let statements: String =
+            plan.statements.iter().map(|statement| show(statement, &statement.sql)).collect();
         // Without `.bail`, the shell would drop a table after failing to copy it.
         format!(".bail on\nPRAGMA foreign_keys = OFF;\nBEGIN IMMEDIATE;\n{statements}\nCOMMIT;\n")
     }

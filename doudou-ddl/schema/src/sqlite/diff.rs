@@ -12,7 +12,7 @@ use super::tokens::identifier;
 use super::violations::Parents;
 use super::{ambiguous, search, write};
 use crate::mysql::model::{IndexKind, Schema, Table};
-use crate::plan::{Change, Kept, Object, Options, Plan, Risk, Sign, Statement};
+use crate::plan::{Change, Edit, Kept, Object, Options, Plan, Risk, Statement};
 
 /// Plans everything but renames, which must have been applied.
 pub(super) fn diff(
@@ -103,5 +103,5 @@ fn create(table: &Table, catalog: &Catalog) -> Result<Statement, Error> {
     steps.extend(search::declared(table).flat_map(|index| search::create(table, index, catalog)));
     let count = table.columns.len();
     let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
-    Ok(statement(&table.name, &steps, vec![change(Sign::Add, Object::Table, reason, Risk::Safe)]))
+    Ok(statement(&table.name, &steps, vec![change(Object::Table, Edit::Add(reason), Risk::Safe)]))
 }

@@ -1,6 +1,7 @@
 //! Errors of planning and applying.
 
-use crate::plan::{Conflict, Plan};
+use crate::plan::Conflict;
+use crate::plan::rendered::Plan;
 
 /// The reason why a SQLite database was not planned or changed. It is unchanged after any error.
 #[derive(Debug, thiserror::Error)]

@@ -6,7 +6,7 @@ use super::definition::StoredColumn;
 use super::tokens::{column_at, has, identifier, is_null_test};
 use super::write::storage;
 use crate::mysql::model::ColumnType;
-use crate::plan::Change;
+use crate::plan::{Change, Object};
 
 /// A column that gets a new definition.
 pub(super) struct Converted<'a> {
@@ -36,7 +36,7 @@ impl Converted<'_> {
     /// Returns a change that is refused if values that `object` uses would be rewritten.
     ///
     /// A cut counts only if the object `copies` the values: others see what the user has allowed.
-    pub(super) fn guard(&self, object: &str, copies: bool) -> Option<Change> {
+    pub(super) fn guard(&self, object: Object<&str>, copies: bool) -> Option<Change> {
         let Conversion { value, lossy, .. } = &self.conversion;
         let name = identifier(&self.old.key);
         let mut condition =
@@ -63,7 +63,7 @@ fn affinity(type_name: &str) -> Option<&'static str> {
 /// Returns the guards that let an expression of the table stay, or the reason why it cannot.
 pub(super) fn on_expression(
     converted: &[Converted<'_>],
-    object: &str,
+    object: Object<&str>,
     tokens: &[&str],
 ) -> Result<Vec<Change>, String> {
     let read = (0..tokens.len()).filter(|at| !is_null_test(tokens, *at));

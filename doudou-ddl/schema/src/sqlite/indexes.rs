@@ -11,7 +11,7 @@ use super::violations::Outlook;
 use super::write;
 use crate::mysql::model::IndexKind;
 use crate::plan::options::KeyKind;
-use crate::plan::{Change, Kept, Object, Risk, Sign};
+use crate::plan::{Change, Edit, IndexState, Kept, Object, Risk};
 
 /// Records the changes of the indexes, and returns the statements for them.
 ///
@@ -36,7 +36,7 @@ pub(super) fn compare(
         if declared.iter().any(|(new, ..)| tokens(new) == tokens(old)) {
             continue;
         }
-        let (object, content) = (Object::Index(name).to_string(), content(old));
+        let (object, content) = (Object::Index(&**name), content(old));
         // This crate names an index `table.index`, and writes no partial ones.
         let is_own = comparison.old.is_own() && name.contains('.') && !has(&content.1, &["WHERE"]);
         // A redefined index has the same name; a renamed one has the same content.
@@ -60,17 +60,18 @@ pub(super) fn compare(
             || comparison.options.replaces(&table.name, kind, uses)
             || is_own && (dropped.is_some() || !comparison.options.keep_undeclared)
         {
-            changes.push(change(Sign::Remove, &object, "not in the struct", Risk::Safe));
+            let old = IndexState { is_constraint: content.0, summary: "not in the struct".into() };
+            changes.push(Change::new(object, Edit::Index { from: Some(old), to: None }));
             false
         } else {
             let fate = dropped.unwrap_or_else(|| {
-                on_expression(comparison.converted, &object, &computed)
+                on_expression(comparison.converted, object, &computed)
                     .map_or_else(Fate::Lost, Fate::Kept)
             });
-            comparison.record(fate, &object, changes)
+            comparison.record(fate, object, changes)
         };
         if stays {
-            notes.push(if is_own { Kept::undeclared("index", name) } else { note(&object) });
+            notes.push(if is_own { Kept::undeclared("index", name) } else { note(object) });
             // The line break ends a trailing comment.
             steps.extend(rebuilds.then(|| format!("{old}\n")));
         } else {
@@ -79,15 +80,17 @@ pub(super) fn compare(
         }
     }
     for (new, index, is_new) in declared {
-        let (object, is_unique) = (Object::Index(&index.name), index.kind == IndexKind::Unique);
+        let (object, is_unique) = (Object::Index(&*index.name), index.kind == IndexKind::Unique);
         let columns: Vec<_> = index.columns().map(identifier).collect();
         let reason = format!("({})", columns.join(", "));
         let at_stake = is_unique.then(|| outlook.duplicates(&index)).flatten();
         if is_new {
             let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
-            changes.push(Change { at_stake, ..change(Sign::Add, object, reason, risk) });
+            let to = Some(IndexState { is_constraint: is_unique, summary: reason });
+            changes
+                .push(Change { at_stake, ..change(object, Edit::Index { from: None, to }, risk) });
         } else if at_stake.is_some() && outlook.converts(index.columns()) {
-            changes.push(guard(&object.to_string(), &reason, at_stake));
+            changes.push(guard(object, &reason, at_stake));
         }
         steps.extend((is_new || rebuilds).then_some(new));
     }

@@ -9,7 +9,7 @@ use super::tokens::identifier;
 use super::write;
 use crate::matching::{Case, Columns, Name, Rename, Tables};
 use crate::mysql::model::{Schema, Table};
-use crate::plan::{Change, Kept, Object, Risk, Sign, Statement};
+use crate::plan::{Change, Edit, Kept, Object, Risk, Statement};
 
 /// Name of a column while it trades names with others.
 const SPARE: &str = "doudou_swap";
@@ -78,20 +78,20 @@ impl Step {
     /// steps.
     pub(super) fn statement(&self, catalog: &Catalog) -> Result<Statement, Error> {
         let dependents = Dependents::new(catalog);
-        let renamed = |object: String, from: &str| -> Vec<Change> {
-            vec![change(Sign::Change, object, format!("renamed from `{from}`"), Risk::Safe)]
+        let renamed = |object: Object<&str>, from: &str| -> Vec<Change> {
+            vec![change(object, Edit::Rename { from: from.to_owned() }, Risk::Safe)]
         };
         Ok(match self {
             Self::Table(Rename { from, to }) => {
                 dependents.check_rename(from, None)?;
                 let sql = format!("ALTER TABLE {} RENAME TO {}", identifier(from), identifier(to));
-                statement(to, &[sql], renamed(Object::Table.into(), from))
+                statement(to, &[sql], renamed(Object::Table, from))
             }
             Self::Column(table, Rename { from, to }) => {
                 dependents.check_rename(table, Some(from))?;
                 let [name, old, new] = [table, from, to].map(|name| identifier(name));
                 let sql = format!("ALTER TABLE {name} RENAME COLUMN {old} TO {new}");
-                statement(table, &[sql], renamed(Object::Column(to).to_string(), from))
+                statement(table, &[sql], renamed(Object::Column(to), from))
             }
         })
     }

@@ -10,7 +10,9 @@ use super::verify::Baseline;
 use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
 use crate::plan::wording::example;
-use crate::plan::{Allow, Done, Options, Plan, Progress, Report, Risk, Sign, Statement, refused};
+use crate::plan::{
+    Allow, Done, Options, Plan, Progress, Report, Risk, Sign, Statement, refused, rendered,
+};
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
 /// including their indexes and triggers.
@@ -47,7 +49,7 @@ pub(super) async fn foreign_tables(
 
 /// Compares the database with the declared tables and counts the rows at stake.
 ///
-/// A [`Statement`] holds all SQL statements for one table. Pending renames are tried and rolled
+/// A [`Statement`](rendered::Statement) holds all SQL statements for one table. Pending renames are tried and rolled
 /// back, so only they need write access.
 ///
 /// # Errors
@@ -110,6 +112,14 @@ pub async fn plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
+) -> Result<rendered::Plan, Error> {
+    Ok(typed_plan(connection, desired, options).await?.render())
+}
+
+pub(super) async fn typed_plan(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
 ) -> Result<Plan, Error> {
     let renames = !renames::pair(desired, &catalog::read(connection).await?)?.steps.is_empty();
     let mut transaction =
@@ -131,16 +141,17 @@ pub async fn apply(
     desired: &Schema,
     options: &Options,
     allow: &[Allow],
-    confirmed: Option<&Plan>,
-) -> Result<Plan, Error> {
+    confirmed: Option<&rendered::Plan>,
+) -> Result<rendered::Plan, Error> {
     let admit = |plan: &Plan| {
         if !refused(plan, allow).is_empty() {
-            return Err(Error::Refused(plan.clone()));
+            return Err(Error::Refused(plan.render()));
         }
-        let is_outdated = !plan.is_empty() && confirmed.is_some_and(|confirmed| confirmed != plan);
+        let is_outdated =
+            !plan.is_empty() && confirmed.is_some_and(|confirmed| *confirmed != plan.render());
         if is_outdated { Err(Error::Outdated) } else { Ok(()) }
     };
-    Ok(execute(connection, desired, options, admit, &mut ()).await??.0)
+    Ok(execute(connection, desired, options, admit, &mut ()).await??.0.render())
 }
 
 /// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
@@ -160,12 +171,13 @@ pub(super) async fn execute<E>(
         if let Err(refusal) = admit(&plan) {
             return Ok(Err(refusal));
         }
-        progress.planned(&plan);
+        progress.admitted(&plan);
         let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
         match report.interrupted {
             true => transaction.rollback().await?,
             false => transaction.commit().await?,
         }
+        progress.committed(&plan.statements[..report.done.len()]);
         Ok(Ok((plan, report)))
     }
     .await;
@@ -201,11 +213,11 @@ async fn rename_and_plan(
             let row = count.fetch_one(&mut *connection).await;
             let row = row.map_err(|error| rejected(&statement.table, error))?;
             stake.rows = Some(row.try_get(0)?);
-            stake.what.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
+            stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
         }
         // A redefined column is listed once, plus once for each check that found rows.
         statement.changes.retain(|change| {
-            (change.sign, change.risk) != (Sign::Change, Risk::MayFail) || change.is_refused(&[])
+            (change.sign(), change.risk) != (Sign::Change, Risk::MayFail) || change.is_refused(&[])
         });
         statements.push(statement);
     }
@@ -228,16 +240,17 @@ async fn run_checked(
     let mut report = Report::default();
     for (number, statement) in statements.iter().enumerate() {
         if progress.interrupted() {
-            let not_tried = statements.to_vec();
+            let not_tried = statements.iter().map(Statement::render).collect();
             return Ok(Report { interrupted: true, not_tried, ..Report::default() });
         }
-        progress.started(number, statement);
+        let shown = statement.render();
+        progress.started(number, &shown);
         let took = match renames.get(number) {
             Some(took) => *took,
             None => run(connection, statement).await?,
         };
-        progress.done(number, statement, took);
-        report.done.push(Done { statement: statement.clone(), took });
+        progress.done(number, &shown, took);
+        report.done.push(Done { statement: shown, took });
     }
     if let Some(baseline) = baseline {
         baseline.verify(connection, rest).await?;

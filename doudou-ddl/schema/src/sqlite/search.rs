@@ -14,7 +14,7 @@ use super::write::{collation, storage};
 use crate::declared::names::index_name;
 use crate::declared::words::{self, NGRAM};
 use crate::mysql::model::{Index, IndexKind, Table};
-use crate::plan::{Change, Kept, Object, Risk, Sign};
+use crate::plan::{Change, Edit, Kept, Object, Risk};
 
 /// The kind of each object of an index, and the end of its name.
 const OBJECTS: [(&str, &str); 6] = [
@@ -209,9 +209,8 @@ pub(super) fn compare(
                 wanted.push(old.clone());
             } else {
                 changes.push(change(
-                    Sign::Remove,
                     Object::Index(&old.name),
-                    "not in the struct",
+                    Edit::Drop("not in the struct".into()),
                     Risk::Safe,
                 ));
             }
@@ -223,7 +222,11 @@ pub(super) fn compare(
     }
     for index in wanted {
         if !rebuilds || !existing(actual).any(|(_, old)| is_like(&index, &old)) {
-            changes.push(change(Sign::Add, Object::Index(&index.name), "full-text", Risk::Rebuild));
+            changes.push(change(
+                Object::Index(&index.name),
+                Edit::Add("full-text".into()),
+                Risk::Rebuild,
+            ));
         }
         steps.extend(create(table, &index, catalog));
     }

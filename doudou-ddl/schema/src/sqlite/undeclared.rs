@@ -7,7 +7,7 @@ use super::tokens::{default_string, has, identifier, string};
 use super::write::indexes;
 use crate::mysql::model::{IndexKind, Table};
 use crate::plan::options::KeyKind;
-use crate::plan::{AtStake, Change, Kept, Options, Risk, Sign};
+use crate::plan::{AtStake, Change, Edit, Kept, Object, Options, Risk};
 
 /// The two states of a table, and the columns that differ.
 pub(super) struct Comparison<'a> {
@@ -42,9 +42,11 @@ impl Comparison<'_> {
         let added = || new.iter().filter(|new| !old.iter().any(|old| same(old, new)));
         let mut differs = added().next().is_some();
         let mut marked = None;
+        let mut dropped = Vec::new();
         for rule in &self.old.rules {
             let (kind, name) = title(rule);
-            let object = format!("{kind} {name}");
+            let title = format!("{kind} {name}");
+            let object = Object::Attached(&*title);
             if !rule.is_handwritten {
                 if rule.inline.is_some() || new.iter().any(|new| same(new, rule)) {
                     continue;
@@ -60,23 +62,24 @@ impl Comparison<'_> {
                     && self.dropped(&rule.columns).is_none()
                     && !added().any(|new| replaces(new, rule))
                 {
-                    let fate = self.restriction(rule, &object);
-                    if self.record(fate, &object, changes) {
+                    let fate = self.restriction(rule, object);
+                    if self.record(fate, object, changes) {
                         clauses.push(sql(rule));
                         notes.push(Kept::undeclared(kind, rule.name.as_ref().unwrap_or(&rule.sql)));
                     }
                 } else {
                     differs = true;
+                    dropped.extend((!added().any(|new| replaces(new, rule))).then_some(title));
                 }
                 continue;
             }
             let position = |key: &String| self.new.columns.iter().position(|it| it.key == *key);
             let inline = rule.inline.as_ref().map(position);
             // The rules of a dropped column go with it.
-            if inline == Some(None) || !self.record(self.fate(rule, &object), &object, changes) {
+            if inline == Some(None) || !self.record(self.fate(rule, object), object, changes) {
                 continue;
             }
-            notes.push(note(&object));
+            notes.push(note(object));
             match inline.flatten() {
                 _ if rule.kind == Kind::PrimaryKey => {
                     let columns: Vec<_> = rule.columns.iter().map(|it| identifier(it)).collect();
@@ -90,12 +93,7 @@ impl Comparison<'_> {
             }
         }
         if differs {
-            changes.push(change(
-                Sign::Change,
-                "constraints",
-                "keys or checks differ",
-                Risk::Rebuild,
-            ));
+            changes.push(change(Object::Constraints, Edit::Constraints { dropped }, Risk::Rebuild));
         }
     }
 
@@ -110,11 +108,16 @@ impl Comparison<'_> {
             true => Fate::Lost("it needs a primary key without `auto`".to_owned()),
             false => Fate::Kept(Vec::new()),
         };
-        !self.record(fate, "option `WITHOUT ROWID`", changes)
+        !self.record(fate, Object::Attached("option `WITHOUT ROWID`"), changes)
     }
 
     /// Adds the changes that a fate implies, and returns whether the object stays.
-    pub(super) fn record(&self, fate: Fate, object: &str, changes: &mut Vec<Change>) -> bool {
+    pub(super) fn record(
+        &self,
+        fate: Fate,
+        object: Object<&str>,
+        changes: &mut Vec<Change>,
+    ) -> bool {
         match fate {
             Fate::Declared => {}
             Fate::Kept(_) if self.options.prune && !self.options.keep_undeclared => {
@@ -136,7 +139,7 @@ impl Comparison<'_> {
         Some(Fate::Lost(format!("its column `{}` is dropped", names.iter().find(is_dropped)?)))
     }
 
-    fn fate(&self, rule: &Rule<'_>, object: &str) -> Fate {
+    fn fate(&self, rule: &Rule<'_>, object: Object<&str>) -> Fate {
         if let Some(lost) = self.dropped(&rule.columns) {
             return lost;
         }
@@ -184,7 +187,7 @@ impl Comparison<'_> {
     }
 
     /// Returns the fate of a rule that nothing replaces.
-    fn restriction(&self, rule: &Rule<'_>, object: &str) -> Fate {
+    fn restriction(&self, rule: &Rule<'_>, object: Object<&str>) -> Fate {
         if rule.kind != Kind::Check {
             return Fate::Kept(Vec::new());
         }
@@ -214,7 +217,7 @@ impl Comparison<'_> {
     }
 
     /// Returns a change that is refused unless a default has the stored form of the new type.
-    fn default_guard(&self, rule: &Rule<'_>, object: &str) -> Option<Change> {
+    fn default_guard(&self, rule: &Rule<'_>, object: Object<&str>) -> Option<Change> {
         let column = self.converted.iter().find(|it| Some(&it.old.key) == rule.inline.as_ref())?;
         let (name, conversion) = (identifier(&column.old.key), &column.conversion);
         let written = &rule.sql["DEFAULT".len()..];
@@ -224,8 +227,7 @@ impl Comparison<'_> {
             "SELECT count(*) FROM (SELECT {default} AS {name}) WHERE {invalid} \
              OR {value} <> {name} AND (typeof({value}) = 'blob' OR CAST({value} AS TEXT) <> CAST({name} AS TEXT))"
         );
-        let at_stake =
-            AtStake { query, what: "defaults that do not fit the type".into(), rows: None };
+        let at_stake = AtStake::new(query, "defaults that do not fit the type");
         Some(guard(object, "declare it with `#[dd(default = …)]`", Some(at_stake)))
     }
 
@@ -287,6 +289,6 @@ pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
 }
 
 /// Returns the note for a handwritten rule or index that stays.
-pub(super) fn note(object: &str) -> String {
+pub(super) fn note(object: Object<&str>) -> String {
     format!("no struct declares the {object}; `doudou-ddl sync --prune` would drop it")
 }

@@ -34,7 +34,7 @@ impl Baseline {
             sqlx::query_as(keys).persistent(false).fetch_all(&mut *connection).await?;
         let replaced: BTreeSet<_> = statements
             .iter()
-            .filter(|statement| Effect::of(statement) != Effect::Alter)
+            .filter(|statement| statement.effect() != Effect::Alter)
             .map(|statement| statement.table.to_ascii_lowercase())
             .collect();
         let counted: BTreeSet<_> = keys

@@ -83,14 +83,14 @@ impl<'a> Outlook<'a> {
             parts.join(" NOT NULL AND "),
             parts.join(", ")
         );
-        Some(AtStake { query, what: "duplicate rows".to_owned(), rows: None })
+        Some(AtStake::new(query, "duplicate rows"))
     }
 
     /// Returns guards for the declared primary key, checks and foreign keys that rows may violate.
     pub(super) fn guards(&self, parents: &Parents<'_>) -> Vec<Change> {
         let Comparison { table, old, new, .. } = self.comparison;
         let mut guards = Vec::new();
-        let mut push = |object: &str, reason: &str, at_stake: Option<AtStake>| {
+        let mut push = |object: Object<&str>, reason: &str, at_stake: Option<AtStake>| {
             guards.extend(at_stake.map(|at_stake| guard(object, reason, Some(at_stake))));
         };
         let had = |is: &dyn Fn(&Rule<'_>) -> bool| old.rules.iter().any(is);
@@ -104,22 +104,27 @@ impl<'a> Outlook<'a> {
             {
                 // The key ignores prefixes.
                 let whole = Index::new("", key.kind, key.columns());
-                push("primary key", &format!("({})", columns.join(", ")), self.duplicates(&whole));
+                push(
+                    Object::PrimaryKey,
+                    &format!("({})", columns.join(", ")),
+                    self.duplicates(&whole),
+                );
             }
         }
         for check in new.rules.iter().filter(|it| it.kind == Kind::Check && it.inline.is_none()) {
             let columns = || check.columns.iter().map(String::as_str);
             if self.converts(columns()) || !had(&|it| it.body == check.body) {
                 let (kind, name) = title(check);
-                let at_stake = self.rows(columns()).map(|rows| AtStake {
-                    query: format!(
-                        "SELECT count(*) FROM {rows} WHERE NOT {}",
-                        &check.sql["CHECK".len()..]
-                    ),
-                    what: "rows that violate it".to_owned(),
-                    rows: None,
+                let at_stake = self.rows(columns()).map(|rows| {
+                    AtStake::new(
+                        format!(
+                            "SELECT count(*) FROM {rows} WHERE NOT {}",
+                            &check.sql["CHECK".len()..]
+                        ),
+                        "rows that violate it",
+                    )
                 });
-                push(&format!("{kind} {name}"), "", at_stake);
+                push(Object::Attached(&format!("{kind} {name}")), "", at_stake);
             }
         }
         for key in &table.foreign_keys {
@@ -128,8 +133,8 @@ impl<'a> Outlook<'a> {
             let parent = Some(key.table.to_ascii_lowercase());
             if !had(&|it| it.columns == columns && it.parent() == parent) {
                 let (object, reason) =
-                    (Object::ForeignKey(&key.name), format!("to `{}`", key.table));
-                push(&object.to_string(), &reason, self.orphans(key, parents));
+                    (Object::ForeignKey(&*key.name), format!("to `{}`", key.table));
+                push(object, &reason, self.orphans(key, parents));
             }
         }
         guards
@@ -164,10 +169,6 @@ impl<'a> Outlook<'a> {
         }
         let rows = self.rows(key.columns.iter().map(String::as_str))?;
         let query = format!("SELECT count(*) FROM {rows} child WHERE {}", conditions.join(" AND "));
-        Some(AtStake {
-            query,
-            what: format!("rows that refer to no row of `{}`", key.table),
-            rows: None,
-        })
+        Some(AtStake::new(query, format!("rows that refer to no row of `{}`", key.table)))
     }
 }

@@ -4,8 +4,8 @@ use crate::plan::{Change, Effect, Object, Sign, Statement, Work};
 
 /// Returns the work of a statement. `ADD COLUMN` checks all rows of a `STRICT` table.
 pub(super) fn of(statement: &Statement) -> Work {
-    let adds = statement.changes.iter().any(|change| change.sign == Sign::Add);
-    match Effect::of(statement) {
+    let adds = statement.changes.iter().any(|change| change.sign() == Sign::Add);
+    match statement.effect() {
         Effect::Alter if adds => Work::Scan,
         _ => beyond_new_columns(statement),
     }
@@ -13,10 +13,9 @@ pub(super) fn of(statement: &Statement) -> Work {
 
 /// Returns the work of a statement without that of `ADD COLUMN`.
 pub(super) fn beyond_new_columns(statement: &Statement) -> Work {
-    let builds_index = |change: &Change| {
-        change.sign == Sign::Add && matches!(Object::of(change), Object::Index(_))
-    };
-    match Effect::of(statement) {
+    let builds_index =
+        |change: &Change| change.sign() == Sign::Add && matches!(change.object(), Object::Index(_));
+    match statement.effect() {
         Effect::Rebuild => Work::Rewrite,
         Effect::Drop => Work::Scan,
         Effect::Alter if statement.changes.iter().any(builds_index) => Work::Scan,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use doudou_schema::plan::{Change, Effect, Kept, Object, Progress, Report, Sign, Statement};
+use doudou_schema::plan::{Change, Effect, Kept, Object, Progress, Sign, Statement};
 use doudou_schema::release::{Difference, Mode, Pass, Release, Survey, Verdict};
 
 use crate::error::{Error, Result};
@@ -13,12 +13,11 @@ use crate::options::Options;
 pub(super) struct Log;
 
 impl Progress for Log {
-    fn applied(&mut self, report: &Report) {
-        let statements = || report.done.iter().map(|done| &done.statement);
-        let creates = |statement: &&Statement| Effect::of(statement) == Effect::Create;
+    fn committed(&mut self, statements: &[Statement]) {
+        let creates = |statement: &&Statement| statement.effect() == Effect::Create;
         // The types, indexes and comments of a new table are part of creating it.
-        let created: BTreeSet<_> = statements().filter(creates).map(|it| &it.table).collect();
-        statements().filter(|it| creates(it) || !created.contains(&it.table)).for_each(log);
+        let created: BTreeSet<_> = statements.iter().filter(creates).map(|it| &it.table).collect();
+        statements.iter().filter(|it| creates(it) || !created.contains(&it.table)).for_each(log);
     }
 
     fn warned(&mut self, text: &str) {
@@ -30,26 +29,25 @@ impl Progress for Log {
     }
 }
 
-fn title(object: &str, reason: &str) -> String {
-    if reason.is_empty() { object.to_owned() } else { format!("{object}: {reason}") }
+fn title(change: &Change) -> String {
+    format!("{change}{}", change.hint)
 }
 
 /// Logs a statement that has run.
 fn log(statement: &Statement) {
-    let verb = match Effect::of(statement) {
+    let verb = match statement.effect() {
         Effect::Create => "created",
         Effect::Rebuild => "rebuilt",
         Effect::Rename | Effect::Alter => "altered",
         Effect::Drop => "dropped",
     };
     let describe = |change: &Change| {
-        let Change { sign, object, reason, .. } = change;
-        Some(match (Object::of(change), sign) {
+        Some(match (change.object(), change.sign()) {
             (Object::Rows, _) => return None,
-            (Object::Table, _) => reason.clone(),
-            (_, Sign::Add) => format!("added {}", title(object, reason)),
-            (_, Sign::Change) => format!("changed {}", title(object, reason)),
-            (_, Sign::Remove) => format!("removed {}", title(object, reason)),
+            (Object::Table, _) => change.edit.to_string(),
+            (_, Sign::Add) => format!("added {}", title(change)),
+            (_, Sign::Change) => format!("changed {}", title(change)),
+            (_, Sign::Remove) => format!("removed {}", title(change)),
         })
     };
     let Statement { table, changes, .. } = statement;
@@ -108,22 +106,18 @@ pub(super) fn refuse_foreign(tables: &[String], options: &Options) -> Result<()>
 fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
     let mut lines = String::new();
     for Statement { table, changes, .. } in &pass.plan.statements {
-        for Change { sign, object, reason, at_stake, .. } in
-            changes.iter().filter(|it| is_listed(it))
-        {
-            let verb = match sign {
+        for change in changes.iter().filter(|it| is_listed(it)) {
+            let verb = match change.sign() {
                 Sign::Add => "add",
                 Sign::Change => "change",
                 Sign::Remove => "drop",
             };
-            let rows =
-                at_stake.as_ref().and_then(|it| Some(format!(" ({}: {})", it.what, it.rows?)));
-            let _ = writeln!(
-                lines,
-                "  {table}: {verb} {}{}",
-                title(object, reason),
-                rows.unwrap_or_default()
-            );
+            let rows = change
+                .at_stake
+                .as_ref()
+                .and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
+            let _ =
+                writeln!(lines, "  {table}: {verb} {}{}", title(change), rows.unwrap_or_default());
         }
     }
     lines

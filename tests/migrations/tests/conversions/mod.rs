@@ -203,7 +203,7 @@ impl Bench {
         rows: &Rows,
     ) -> Result<BTreeMap<i64, String>, BoxError> {
         let query = &stake.query;
-        let total = stake.rows.ok_or(&*stake.what)?;
+        let total = stake.rows.ok_or(stake.to_string())?;
         let mut found = BTreeMap::new();
         if query.to_lowercase().starts_with("select count(*), min(") {
             let each = format!("SELECT id,{} GROUP BY id", &query["SELECT count(*),".len()..]);
@@ -244,8 +244,8 @@ impl Bench {
             .flat_map(|change| &change.at_stake);
         let mut found = BTreeMap::new();
         for stake in stakes.filter(|stake| stake.rows != Some(0)) {
-            if allow.is_some() && !stake.split_example().1.contains(" → ") {
-                return Err(format!("no example: {}", stake.what).into());
+            if allow.is_some() && !stake.remark.contains(" → ") {
+                return Err(format!("no example: {stake}").into());
             }
             found.extend(self.counted(stake, rows).await?);
         }

@@ -5,7 +5,8 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage, Statement};
+use doudou_schema::plan::rendered::{self, Statement};
+use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage};
 use doudou_test_support::mysql_server::on_a_thread;
 use doudou_test_support::postgres_server::{Database, servers};
 use sqlx::{AssertSqlSafe, Executor as _};
@@ -168,7 +169,7 @@ async fn a_build_reports_what_it_waits_for() {
 struct Meanwhile<'a>(&'a Database, &'a str);
 
 impl Progress for Meanwhile<'_> {
-    fn planned(&mut self, _: &Plan) {
+    fn planned(&mut self, _: &rendered::Plan) {
         on_a_thread(self.0.run(self.1)).unwrap();
     }
 }

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use super::lease::{self, Lease};
 use super::monitor::Monitor;
-use super::{Connection, Planned, cluster, leftovers, lock, plan, rights, scratch, statement};
+use super::{Connection, cluster, leftovers, lock, rights, scratch, statement, typed_plan};
 use crate::mysql::model::Schema;
 use crate::plan::{
     ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
@@ -51,26 +51,26 @@ pub async fn apply_without_lock(
     apply: &ApplyOptions,
     progress: &mut dyn Progress,
 ) -> Result<Report, Error> {
-    let Planned { plan, .. } = plan(connection, desired, options).await?;
+    let (plan, _) = typed_plan(connection, desired, options).await?;
     admit(&plan, apply)?;
     cluster::admit(connection, &plan, desired)?;
     leftovers::clear(connection, &plan).await?;
     rights::check(connection, &plan, apply).await?;
     scratch::validate(connection, &plan, desired).await?;
     let adds_keys = plan.changes().any(|change| {
-        change.sign != Sign::Remove
+        change.sign() != Sign::Remove
             && matches!(
-                Object::of(change),
-                Object::ForeignKey(_) | Object::Index(_) | Object::Other(_)
+                change.object(),
+                Object::ForeignKey(_) | Object::Index(_) | Object::PrimaryKey
             )
     });
-    let mut report = run(connection, plan, desired, apply, progress).await;
+    let mut report = run(connection, &plan, desired, apply, progress).await;
     if adds_keys
         && report.failed.is_none()
         && !report.interrupted
         && let Some(repairs) = index_repairs(connection, desired, options).await
     {
-        let mut rest = run(connection, repairs, desired, apply, progress).await;
+        let mut rest = run(connection, &repairs, desired, apply, progress).await;
         report.done.append(&mut rest.done);
         report = Report { done: report.done, ..rest };
     }
@@ -80,12 +80,12 @@ pub async fn apply_without_lock(
 /// Runs the statements until one fails. An interruption waits until no foreign key is missing.
 async fn run(
     connection: &mut Connection,
-    plan: Plan,
+    plan: &Plan,
     desired: &Schema,
     apply: &ApplyOptions,
     progress: &mut dyn Progress,
 ) -> Report {
-    progress.planned(&plan);
+    progress.admitted(plan);
     connection.trials.findings.clear();
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
@@ -94,37 +94,41 @@ async fn run(
         .iter()
         .map(|table| (connection.server().table_key(&table.name), table))
         .collect();
-    let mut statements = plan.statements.into_iter().enumerate().peekable();
+    let mut statements = plan.statements.iter().enumerate().peekable();
     let mut is_locked = false;
     while let Some((number, statement)) = statements.next() {
-        if progress.interrupted() && !is_locked && missing_keys(&report).is_empty() {
+        let shown = statement.render();
+        if progress.interrupted()
+            && !is_locked
+            && missing_keys(&plan.statements[..number]).is_empty()
+        {
             report.interrupted = true;
-            report.not_tried.push(statement);
+            report.not_tried.push(shown);
             break;
         }
-        progress.started(number, &statement);
+        progress.started(number, &shown);
         let start = Instant::now();
-        let table = statement::is_lossy(&statement).then(|| unconverted.remove(&statement.table));
+        let table = statement::is_lossy(statement).then(|| unconverted.remove(&statement.table));
         // A wrapper prints its own progress.
-        let is_wrapped = connection.steps.of(&statement).is_some_and(|step| step.cost.is_wrapped);
+        let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
         let interval = progress.poll_interval().filter(|_| !is_wrapped);
-        let watch = monitor.watch(interval, |stage| progress.advanced(number, &statement, stage));
+        let watch = monitor.watch(interval, |stage| progress.advanced(number, &shown, stage));
         let work = async {
             if !is_locked {
                 Box::pin(lease::confirm(connection)).await?;
             }
-            if !is_locked && connection.steps.is_locked(&statement) {
+            if !is_locked && connection.steps.is_locked(statement) {
                 let sql = connection.steps.lock.clone();
                 is_locked = statement::lock(connection, &sql, UNGUARDED).await?;
             }
-            statement::run(connection, &statement, table.flatten(), apply, is_locked).await
+            statement::run(connection, statement, table.flatten(), apply, is_locked).await
         };
         let result = tokio::select! {
             result = work => result,
             never = watch => match never {},
         };
         if let Err(message) = result {
-            report.failed = Some(Failed { statement, message });
+            report.failed = Some(Failed { statement: shown, message });
             break;
         }
         if is_locked && !statements.peek().is_some_and(|(_, next)| connection.steps.is_locked(next))
@@ -133,24 +137,26 @@ async fn run(
             is_locked = false;
         }
         let took = start.elapsed();
-        progress.done(number, &statement, took);
-        report.done.push(Done { statement, took });
+        progress.done(number, &shown, took);
+        report.done.push(Done { statement: shown, took });
     }
-    report.not_tried.extend(statements.map(|(_, statement)| statement));
-    if report.failed.is_some() {
-        restore_keys(connection, &mut report, is_locked).await;
+    report.not_tried.extend(statements.map(|(_, statement)| statement.render()));
+    let (done, rest) = plan.statements.split_at(report.done.len());
+    progress.committed(done);
+    if let Some(failed) = &mut report.failed {
+        restore_keys(connection, done, &rest[1..], failed, is_locked).await;
         connection.query("UNLOCK TABLES".to_owned()).await;
     }
     report
 }
 
 /// Returns the table and the name of each foreign key that has been dropped to be added again.
-fn missing_keys(report: &Report) -> BTreeSet<(String, String)> {
+fn missing_keys(done: &[Statement]) -> BTreeSet<(String, String)> {
     let mut missing = BTreeSet::new();
-    for Done { statement, .. } in &report.done {
+    for statement in done {
         // Such a key has two changes: its drop, and its addition.
-        for change in statement.changes.iter().filter(|change| change.sign == Sign::Change) {
-            let Object::ForeignKey(name) = Object::of(change) else { continue };
+        for change in statement.changes.iter().filter(|change| change.sign() == Sign::Change) {
+            let Object::ForeignKey(name) = change.object() else { continue };
             let key = (statement.table.clone(), name.to_lowercase());
             if !missing.remove(&key) {
                 missing.insert(key);
@@ -161,30 +167,35 @@ fn missing_keys(report: &Report) -> BTreeSet<(String, String)> {
 }
 
 /// After a failure, adds the foreign keys again whose columns still match, and names the others.
-async fn restore_keys(connection: &mut Connection, report: &mut Report, is_locked: bool) {
-    let missing = missing_keys(report);
+async fn restore_keys(
+    connection: &mut Connection,
+    done: &[Statement],
+    pending: &[Statement],
+    failed: &mut Failed,
+    is_locked: bool,
+) {
+    let missing = missing_keys(done);
     let restores = |statement: &Statement| {
         missing.iter().any(|(table, _)| *table == statement.table)
             && statement
                 .changes
                 .iter()
-                .all(|change| matches!(Object::of(change), Object::ForeignKey(_)))
+                .all(|change| matches!(change.object(), Object::ForeignKey(_)))
     };
     let mut restored = BTreeSet::new();
-    let pending = report.not_tried.iter();
-    for statement in pending.filter(|statement| restores(statement)) {
+    for statement in pending.iter().filter(|statement| restores(statement)) {
         if statement::run(connection, statement, None, &ApplyOptions::default(), is_locked)
             .await
             .is_ok()
         {
-            let keys = statement.changes.iter().map(|change| change.object.to_lowercase());
-            restored.extend(keys.map(|key| (statement.table.clone(), key)));
+            let keys =
+                statement.changes.iter().filter_map(|change| change.object().kind_and_name().1);
+            restored.extend(keys.map(|key| (statement.table.clone(), key.to_lowercase())));
         }
     }
-    let Some(failed) = &mut report.failed else { return };
     for (table, name) in missing {
-        let key = Object::ForeignKey(&name).to_string();
-        let state = match restored.contains(&(table.clone(), key.clone())) {
+        let key = Object::ForeignKey(&*name);
+        let state = match restored.contains(&(table.clone(), name.clone())) {
             true => "was added again",
             false => "is missing until a sync succeeds",
         };
@@ -199,10 +210,9 @@ async fn index_repairs(
     desired: &Schema,
     options: &Options,
 ) -> Option<Plan> {
-    let mut rest = plan(connection, desired, options).await.ok()?.plan;
-    let is_repair = |change: &Change| {
-        matches!(Object::of(change), Object::Index(_)) && change.at_stake.is_none()
-    };
+    let mut rest = typed_plan(connection, desired, options).await.ok()?.0;
+    let is_repair =
+        |change: &Change| matches!(change.object(), Object::Index(_)) && change.at_stake.is_none();
     rest.statements.retain(|statement| statement.changes.iter().all(is_repair));
     (!rest.is_empty()).then_some(rest)
 }

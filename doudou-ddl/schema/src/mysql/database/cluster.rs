@@ -69,9 +69,9 @@ pub(super) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), 
 /// Whether a plan creates a table, changes its engine, or may take a key away from it.
 fn is_reshaped(table: &str, plan: &Plan) -> bool {
     let statements = plan.statements.iter().filter(|statement| statement.table == table);
-    statements.flat_map(|statement| &statement.changes).any(|change| match Object::of(change) {
+    statements.flat_map(|statement| &statement.changes).any(|change| match change.object() {
         Object::Table | Object::Engine => true,
-        Object::Index(_) | Object::Other(_) => change.sign == Sign::Remove,
+        Object::Index(_) | Object::PrimaryKey => change.sign() == Sign::Remove,
         _ => false,
     })
 }

@@ -5,11 +5,9 @@
 
 use super::leftovers::is_of_tool;
 use super::steps::{Altered, Step};
-use super::zone;
 use crate::mysql::model::{Column, ColumnType, Server, Table};
 use crate::mysql::sql;
-use crate::plan::wording::{former_name, rule_name};
-use crate::plan::{Allow, Change, Object, Risk, Sign, Statement, Wrapper};
+use crate::plan::{Allow, Change, Edit, Object, Risk, Sign, Statement, Wrapper};
 
 /// Returns the reason why a statement can't be handed to the wrapper.
 pub(super) fn find(
@@ -27,9 +25,9 @@ pub(super) fn find(
         wrapper.mentions("-preserve-triggers") || wrapper.mentions("-include-triggers");
     Some(if step.is_locked {
         "a foreign key is dropped and added again under a lock".to_owned()
-    } else if statement.sql.starts_with("UPDATE") {
+    } else if statement.is_update() {
         "a variant is renamed".to_owned()
-    } else if zone::setting(statement).is_some() || may_shift && !wrapper.mentions("time_zone") {
+    } else if statement.setting.is_some() || may_shift && !wrapper.mentions("time_zone") {
         "the tool's `time_zone` could change generated values".to_owned()
     } else if statement.table.contains([',', '=']) {
         "the tool could misread the table's name".to_owned()
@@ -48,7 +46,7 @@ pub(super) fn find(
         )
     } else {
         let describe =
-            |change: &Change| Some(format!("{}: {}", change.object, of_change(change, table)?));
+            |change: &Change| Some(format!("{}: {}", change.object(), of_change(change, table)?));
         statement.changes.iter().find_map(describe)?
     })
 }
@@ -72,15 +70,15 @@ fn of_change(change: &Change, table: &Altered) -> Option<&'static str> {
         old.generated.is_some() != new.generated.is_some()
             || matches!(old.ty, ColumnType::Set(_)) && old.ty != new.ty
     };
-    Some(match Object::of(change) {
+    Some(match change.object() {
         _ if change.risk >= Risk::MayFail && change.allow != Some(Allow::Drop) => {
             "the tool would skip or cut a row that doesn't fit, instead of failing"
         }
-        Object::Column(_) if former_name(change).is_some() => {
+        Object::Column(_) if matches!(change.edit, Edit::Rename { .. }) => {
             "the tool could lose the values of a renamed column"
         }
         Object::Column(name)
-            if change.sign == Sign::Add && table.new.column(name).is_some_and(needs_value) =>
+            if change.sign() == Sign::Add && table.new.column(name).is_some_and(needs_value) =>
         {
             "without a default, all writes would fail during the copy"
         }
@@ -89,7 +87,9 @@ fn of_change(change: &Change, table: &Altered) -> Option<&'static str> {
         {
             "the tool could lose the values of a generated column or a set"
         }
-        Object::Index(_) => return None,
-        _ => rule_name(change).map(|_| "constraints have other names in the tool's copy")?,
+        Object::ForeignKey(_) | Object::Check(Some(_)) => {
+            "constraints have other names in the tool's copy"
+        }
+        _ => return None,
     })
 }

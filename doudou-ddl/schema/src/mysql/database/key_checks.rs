@@ -26,9 +26,9 @@ pub(crate) enum KeyChecks {
 impl KeyChecks {
     /// Chooses the proof. `is_locked` says that no row has changed since the old keys were dropped.
     pub(super) fn choose(statement: &Statement, [old, new]: [&Table; 2], is_locked: bool) -> Self {
-        let changes = |sign, object: Object<'_>| {
+        let changes = |sign, object: Object<&str>| {
             let mut changes = statement.changes.iter();
-            changes.any(|change| change.sign == sign && Object::of(change) == object)
+            changes.any(|change| change.sign() == sign && change.object() == object)
         };
         let mut keys = Vec::from_iter(added_keys(statement, new).cloned());
         if keys.is_empty() {
@@ -42,8 +42,8 @@ impl KeyChecks {
             return if columns.any(becomes_required) { Self::Needless } else { Self::On };
         }
         // Without its checks, the server also accepts a missing parent. A count has read the parent.
-        let is_counted = statement.changes.iter().all(|change| match Object::of(change) {
-            Object::ForeignKey(_) => change.sign == Sign::Remove || change.at_stake.is_some(),
+        let is_counted = statement.changes.iter().all(|change| match change.object() {
+            Object::ForeignKey(_) => change.sign() == Sign::Remove || change.at_stake.is_some(),
             _ => true,
         });
         let is_null = |name: &String| {
@@ -95,7 +95,7 @@ pub(super) async fn validate(
             None => "the statement's other changes were made".to_owned(),
             Some(_) => format!("the key exists, but is not validated, so first run: {undo}"),
         };
-        return Err(format!("{}: {cause}; {state}", Object::ForeignKey(&key.name)));
+        return Err(format!("{}: {cause}; {state}", Object::ForeignKey(&*key.name)));
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use super::{Connection, Error};
+use crate::lexer::{self, Syntax};
 use crate::mysql::sql::string;
 
 /// A string literal in a definition.
@@ -33,22 +34,19 @@ impl Literal<'_> {
 }
 
 fn literals(sql: &[u8]) -> impl Iterator<Item = Literal<'_>> {
-    let mut end = 0;
-    std::iter::from_fn(move || {
-        loop {
-            let quote = end + sql[end..].iter().position(|byte| matches!(byte, b'\'' | b'`'))?;
-            let (bytes, length) = read_quoted(&sql[quote..]);
-            let word = sql[end..quote]
-                .rsplit(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
-                .next()?;
-            end = quote + length;
-            if sql[quote] == b'\'' {
-                let charset = str::from_utf8(word).ok().and_then(|word| word.strip_prefix('_'));
-                let start = quote - charset.map_or(0, |_| word.len());
-                return Some(Literal { place: start..end, charset, bytes });
-            }
-        }
-    })
+    // The lexer needs UTF-8, so it gets a letter in place of each byte beyond ASCII.
+    let ascii =
+        String::from_iter(sql.iter().map(|&byte| if byte.is_ascii() { byte.into() } else { 'x' }));
+    let tokens = Vec::from_iter(lexer::with_comments(&ascii, Syntax::BACKTICKS));
+    let strings = tokens.windows(2).filter(|pair| pair[1].text.starts_with('\''));
+    let literals = strings.map(|pair| {
+        let [before, quoted] = [pair[0].range(), pair[1].range()];
+        let word = str::from_utf8(&sql[before.clone()]).ok().filter(|_| before.end == quoted.start);
+        let charset = word.and_then(|word| word.strip_prefix('_'));
+        let start = charset.map_or(quoted.start, |_| before.start);
+        Literal { place: start..quoted.end, charset, bytes: unescape(&sql[quoted]) }
+    });
+    Vec::from_iter(literals).into_iter()
 }
 
 /// Returns the charset of the first literal that can't be taken as UTF-8.
@@ -106,37 +104,21 @@ pub(super) fn to_text(sql: &[u8]) -> String {
     text + &String::from_utf8_lossy(&sql[copied..])
 }
 
-/// Unescapes the quoted token at the start of `text`. Returns its content and its source length.
-fn read_quoted(text: &[u8]) -> (Vec<u8>, usize) {
-    let mut bytes = Vec::new();
-    let Some((&quote, _)) = text.split_first() else { return (bytes, 0) };
-    let mut at = 1;
-    while let Some(&byte) = text.get(at) {
-        let next = text.get(at + 1).copied();
-        match (byte, next) {
-            (b'\\', Some(next)) if quote == b'\'' => {
-                bytes.push(match next {
-                    b'0' => 0,
-                    b'n' => b'\n',
-                    b'r' => b'\r',
-                    b't' => b'\t',
-                    b'Z' => 26,
-                    other => other,
-                });
-                at += 2;
-            }
-            (byte, Some(next)) if byte == quote && next == quote => {
-                bytes.push(byte);
-                at += 2;
-            }
-            (byte, _) if byte == quote => return (bytes, at + 1),
-            (byte, _) => {
-                bytes.push(byte);
-                at += 1;
-            }
-        }
-    }
-    (bytes, text.len())
+/// Returns the content of a string in single quotes.
+fn unescape(quoted: &[u8]) -> Vec<u8> {
+    let mut rest = quoted.iter().copied().skip(1);
+    Vec::from_iter(std::iter::from_fn(|| match rest.next()? {
+        b'\'' => rest.next(),
+        b'\\' => rest.next().map(|escaped| match escaped {
+            b'0' => 0,
+            b'n' => b'\n',
+            b'r' => b'\r',
+            b't' => b'\t',
+            b'Z' => 26,
+            other => other,
+        }),
+        byte => Some(byte),
+    }))
 }
 
 #[cfg(test)]

@@ -153,6 +153,7 @@ pub use login::connect_with_keepalives;
 #[doc(hidden)]
 pub use node::{Galera, Node};
 pub use options::{ConnectOptions, Tls};
+pub(super) use plan::typed_plan;
 pub use plan::{Planned, plan};
 pub(super) use reverse::view_columns;
 pub use reverse::{describe_declared, inspect_for_structs, server_spelling};

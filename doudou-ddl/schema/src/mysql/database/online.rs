@@ -8,12 +8,12 @@ use std::collections::HashMap;
 use super::scratch::{self, SCRATCH};
 use super::steps::Altered;
 use super::{Connection, Error, error, wrapper, zone};
+use crate::lexer::{self, Syntax};
 use crate::mysql::diff::Method;
 use crate::mysql::model::{ColumnType, DefaultValue, Server, same_name};
 use crate::mysql::sql::{identifier, string};
 use crate::plan::blocking::{COUNTING, row_beyond};
-use crate::plan::wording::former_name;
-use crate::plan::{Cost, Object, Sign, Statement, Work, Wrapper, split_alter};
+use crate::plan::{Cost, Edit, Object, Sign, Statement, Work, Wrapper, rendered, split_alter};
 
 const INSTANT: &str = "ALGORITHM=INSTANT";
 const NO_COPY: &str = "ALGORITHM=NOCOPY, LOCK=NONE";
@@ -50,8 +50,8 @@ impl Connection {
     /// See [`crate::Connection::cost`].
     #[doc(hidden)]
     #[must_use]
-    pub fn cost(&self, statement: &Statement) -> Option<Cost> {
-        self.steps.of(statement).map(|step| step.cost)
+    pub fn cost(&self, statement: &rendered::Statement) -> Option<Cost> {
+        self.steps.by_sql.get(&statement.sql).map(|step| step.cost)
     }
 
     /// Returns the work for which a statement blocks writes, if its table has more than `rows` rows.
@@ -142,7 +142,7 @@ impl Connection {
         if self.query_briefly(&create).await.error.is_none() {
             self.repeat_past(table).await;
             for statement in &table.statements {
-                if statement.sql.starts_with("UPDATE") {
+                if statement.is_update() {
                     found.push(None);
                 } else if let Some(finding) = self.try_statement(table, statement).await {
                     found.push(Some(finding));
@@ -184,7 +184,10 @@ impl Connection {
         let (_, all) = split_alter(zone::without_setting(statement)).filter(|_| statement.alter)?;
         let clauses =
             Vec::from_iter(all.iter().filter_map(|clause| for_copy(clause, table, is_mariadb)));
-        let mut renamed = statement.changes.iter().filter_map(former_name);
+        let mut renamed = statement.changes.iter().filter_map(|change| match &change.edit {
+            Edit::Rename { from } => Some(from),
+            _ => None,
+        });
         let mut may_be_instant = clauses.len() == all.len()
             && !renamed.any(|old| table.key_columns.iter().any(|name| same_name(name, old)));
         let mut is_estimate = false;
@@ -215,10 +218,13 @@ impl Connection {
             }
             let builds = clauses
                 .iter()
-                .any(|clause| clause.starts_with("ADD ") && !clause.starts_with("ADD COLUMN"));
+                .any(|clause| has_word(clause, 0, "ADD") && !has_word(clause, 1, "COLUMN"));
             // MariaDB builds a column's indexes anew for another collation.
             let sorts = algorithm == NO_COPY
-                && statement.changes.iter().any(|change| change.reason.contains("collation"));
+                && statement
+                    .changes
+                    .iter()
+                    .any(|change| matches!(change.edit, Edit::Collation { .. }));
             let in_place = if builds || sorts { Method::Scan } else { Method::Definition };
             // InnoDB gives a rebuilt table a new id.
             let is_rebuilt =
@@ -271,9 +277,10 @@ fn predicted_algorithm(
 
 /// Whether a statement adds or drops a column.
 fn changes_layout(statement: &Statement) -> bool {
-    statement.changes.iter().any(|change| {
-        change.sign != Sign::Change && matches!(Object::of(change), Object::Column(_))
-    })
+    statement
+        .changes
+        .iter()
+        .any(|change| change.sign() != Sign::Change && matches!(change.object(), Object::Column(_)))
 }
 
 fn adds_computed_default(Altered { old, new, .. }: &Altered) -> bool {
@@ -283,9 +290,7 @@ fn adds_computed_default(Altered { old, new, .. }: &Altered) -> bool {
 
 /// Returns a clause as the copy needs it, or `None` for one about a foreign key.
 fn for_copy(clause: &str, table: &Altered, is_mariadb: bool) -> Option<String> {
-    if clause.starts_with("DROP FOREIGN KEY")
-        || clause.starts_with("ADD CONSTRAINT") && clause.contains("` FOREIGN KEY (`")
-    {
+    if has_word(clause, 1, "FOREIGN") || has_word(clause, 3, "FOREIGN") {
         return None;
     }
     // On MySQL, the checks of the copy are numbered, and the original's names are taken.
@@ -298,4 +303,8 @@ fn for_copy(clause: &str, table: &Altered, is_mariadb: bool) -> Option<String> {
         }
     }
     Some(clause.to_owned())
+}
+
+fn has_word(clause: &str, position: usize, word: &str) -> bool {
+    lexer::code(clause, Syntax::BACKTICKS).nth(position).is_some_and(|token| token.is(word))
 }

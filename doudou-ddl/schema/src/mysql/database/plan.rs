@@ -9,15 +9,17 @@ use crate::mysql::diff::{complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::sql;
-use crate::plan::wording::{Cause, example};
-use crate::plan::{Allow, AtStake, Change, Effect, Estimate, Kept, Options, Plan, Risk};
+use crate::plan::wording::example;
+use crate::plan::{
+    Allow, AtStake, Cause, Change, Effect, Estimate, Kept, Options, Plan, Risk, rendered,
+};
 
 /// A plan and the tables that it can't cover.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize))]
 pub struct Planned {
     /// The plan, with row counts and table size estimates.
-    pub plan: Plan,
+    pub plan: rendered::Plan,
     /// Tables that are unreadable or use unsupported features. They are never changed.
     pub inexpressible: Vec<Kept>,
 }
@@ -36,6 +38,16 @@ pub async fn plan(
     desired: &Schema,
     options: &Options,
 ) -> Result<Planned, Error> {
+    let (plan, inexpressible) = typed_plan(connection, desired, options).await?;
+    Ok(Planned { plan: plan.render(), inexpressible })
+}
+
+/// Returns the parts of [`plan()`] before they are rendered.
+pub(crate) async fn typed_plan(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+) -> Result<(Plan, Vec<Kept>), Error> {
     let inspected = inspect::read(connection, desired).await?;
     let server = connection.server().clone();
     let unreadable = declared_among(&inspected.inexpressible, desired, &server);
@@ -52,7 +64,7 @@ pub async fn plan(
     };
     let mut plan = compare(&[])?;
     if plan.is_empty() {
-        return Ok(Planned { plan, inexpressible: inspected.inexpressible });
+        return Ok((plan, inspected.inexpressible));
     }
 
     let tables = completed.tables.iter().cloned().map(Cow::into_owned).collect();
@@ -88,7 +100,7 @@ pub async fn plan(
         connection.steps.block_cluster();
     }
     connection.measure_plan().await?;
-    Ok(Planned { plan, inexpressible: inspected.inexpressible })
+    Ok((plan, inspected.inexpressible))
 }
 
 /// Returns the entries for which a struct exists.
@@ -123,8 +135,7 @@ fn is_invalid_value(warning: &Row) -> bool {
 /// Whether a warning of the count would be an error when the value is stored. Counts that use new
 /// columns are exempt: the stand-ins for those columns can cause warnings themselves.
 fn heeds_warnings(stake: &AtStake) -> bool {
-    let cause = Cause::of(stake);
-    cause.is_computed && !cause.is_new_column
+    stake.cause == Cause::Computed
 }
 
 /// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
@@ -152,7 +163,7 @@ async fn count_rows(
     let existing: BTreeSet<String> = plan
         .statements
         .iter()
-        .filter(|statement| Effect::of(statement) != Effect::Create)
+        .filter(|statement| statement.effect() != Effect::Create)
         .map(|statement| sql::string(&statement.table))
         .collect();
     if !existing.is_empty() {
@@ -189,9 +200,9 @@ async fn count_rows(
             match counts.next().map(Result::as_deref) {
                 Some(Ok([row, ..])) => {
                     stake.rows = row.number(0);
-                    stake.what.extend(row.bytes(1).map(|_| example(&row.text(1))));
+                    stake.remark.extend(row.bytes(1).map(|_| example(&row.text(1))));
                 }
-                Some(Err(error)) => stake.what += &format!(" ({})", error::describe(error)),
+                Some(Err(error)) => stake.remark += &format!(" ({})", error::describe(error)),
                 _ => {}
             }
             match (change.allow, stake.rows) {
@@ -206,7 +217,7 @@ async fn count_rows(
                 && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))
             {
                 stake.rows = None;
-                stake.what += &format!(" ({})", warning.text(2));
+                stake.remark += &format!(" ({})", warning.text(2));
             }
         }
     }

@@ -13,7 +13,7 @@ use super::session::Policy;
 use crate::mysql::model::{Column, DefaultValue, IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::{canonical, partitioning_problems};
 use crate::mysql::sql::create_table;
-use crate::plan::{Conflict, Effect, Object, Plan, Sign};
+use crate::plan::{Change, Conflict, Effect, Object, Plan, Sign};
 
 /// Returns the reasons why the server would reject a statement of the plan.
 pub(super) fn check(
@@ -25,12 +25,12 @@ pub(super) fn check(
 ) -> Vec<Conflict> {
     let tables = resulting_tables(plan, declared, &inspected.schema, server);
     // The tables that the plan changes, with the objects that it adds or modifies in each.
-    let mut changed: HashMap<String, BTreeSet<Object<'_>>> = HashMap::new();
+    let mut changed: HashMap<String, BTreeSet<Object<&str>>> = HashMap::new();
     for statement in &plan.statements {
         let objects = changed.entry(server.table_key(&statement.table)).or_default();
-        let renames = Effect::of(statement) == Effect::Rename;
-        let changes = statement.changes.iter().filter(|it| it.sign != Sign::Remove && !renames);
-        objects.extend(changes.map(Object::of));
+        let renames = statement.effect() == Effect::Rename;
+        let changes = statement.changes.iter().filter(|it| it.sign() != Sign::Remove && !renames);
+        objects.extend(changes.map(Change::object));
     }
     let changes = |table: &str, object| changed.get(table).is_some_and(|it| it.contains(&object));
     let changes_storage =
@@ -78,7 +78,7 @@ pub(super) fn check(
             }
         }
         for key in &table.foreign_keys {
-            let object = Object::ForeignKey(&key.name);
+            let object = Object::ForeignKey(&*key.name);
             let is_added = is_new || changes(name, object);
             let problem = match tables.get(&key.table) {
                 _ if !is_added && !changes_storage(&key.table) => None,
@@ -145,7 +145,7 @@ fn resulting_tables(
 ) -> BTreeMap<String, Table> {
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, server));
     let mut tables: BTreeMap<_, _> = actual.tables.iter().map(by_name).collect();
-    for statement in plan.statements.iter().filter(|it| Effect::of(it) == Effect::Drop) {
+    for statement in plan.statements.iter().filter(|it| it.effect() == Effect::Drop) {
         tables.remove(&statement.table);
     }
     let mut declared: Vec<_> = declared.tables.iter().map(by_name).collect();

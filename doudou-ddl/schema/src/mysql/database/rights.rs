@@ -4,7 +4,8 @@
 //! each statement with a mistake that it finds only after it has checked the rights.
 
 use super::{Connection, Error, Refusal, error, zone};
-use crate::plan::{Algorithm, ApplyOptions, Lock, Object, Plan, Sign, Statement};
+use crate::lexer::{self, Syntax};
+use crate::plan::{Algorithm, ApplyOptions, Effect, Lock, Object, Plan, Sign, Statement};
 
 /// The errors for a missing right on a database, a table, a column or the server.
 const DENIED: [u16; 4] = [1044, 1142, 1143, 1227];
@@ -17,8 +18,8 @@ pub(super) async fn check(
     apply: &ApplyOptions,
 ) -> Result<(), Error> {
     let has_key = |statement: &Statement, except: Sign| {
-        let mut changes = statement.changes.iter().filter(|change| change.sign != except);
-        changes.any(|change| matches!(Object::of(change), Object::ForeignKey(_)))
+        let mut changes = statement.changes.iter().filter(|change| change.sign() != except);
+        changes.any(|change| matches!(change.object(), Object::ForeignKey(_)))
     };
     let first = plan.statements.iter().position(|statement| has_key(statement, Sign::Add));
     let last = plan.statements.iter().rposition(|statement| has_key(statement, Sign::Remove));
@@ -62,6 +63,7 @@ fn probe(statement: &Statement) -> Option<String> {
     if statement.alter {
         return Some(format!("{sql}, ADD ({TWICE})"));
     }
-    let (head, columns) = sql.split_once("` (\n").filter(|_| sql.starts_with("CREATE TABLE"))?;
-    Some(format!("{head}` ({TWICE}, {columns}"))
+    let open = lexer::code(sql, Syntax::BACKTICKS).find(|token| token.is("("))?;
+    let (head, columns) = sql.split_at(open.range().end);
+    (statement.effect() == Effect::Create).then(|| format!("{head}{TWICE}, {columns}"))
 }

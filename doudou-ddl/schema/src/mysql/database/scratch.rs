@@ -72,7 +72,7 @@ pub(super) async fn validate(
 }
 
 fn is_relevant(change: &Change, table: &Table) -> bool {
-    match Object::of(change) {
+    match change.object() {
         Object::Table
         | Object::Partitions
         | Object::Engine
@@ -80,7 +80,7 @@ fn is_relevant(change: &Change, table: &Table) -> bool {
         | Object::Option => true,
         Object::Index(name) => (table.index(name))
             .is_some_and(|index| matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)),
-        Object::Column(_) | Object::ForeignKey(_) | Object::Rows | Object::Other(_) => false,
+        _ => false,
     }
 }
 

@@ -27,8 +27,8 @@ pub(super) async fn run(
     if connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped) {
         return wrapper::run(connection, statement).await;
     }
-    let mut resets = Vec::from_iter(zone::setting(statement).map(|_| zone::SET_UTC.to_owned()));
-    if statement.sql.starts_with("UPDATE") {
+    let mut resets = Vec::from_iter(statement.setting.as_deref().map(|_| zone::SET_UTC.to_owned()));
+    if statement.is_update() {
         execute(connection, "SET @doudou_backfill = 1".to_owned()).await?;
     }
     // A step that relies on the lock proves nothing without it.
@@ -119,10 +119,10 @@ async fn count_again(
     // The table has its new name by now.
     let former =
         from(&connection.server().table_key(table.renamed_from.as_ref().unwrap_or(&table.name)));
-    let set_zone = zone::setting(statement).unwrap_or(zone::SET_UTC);
+    let set_zone = statement.setting.as_deref().unwrap_or(zone::SET_UTC);
     for change in &statement.changes {
         let (Object::Column(_), Sign::Change, Some(stake)) =
-            (Object::of(change), change.sign, &change.at_stake)
+            (change.object(), change.sign(), &change.at_stake)
         else {
             continue;
         };
@@ -135,10 +135,9 @@ async fn count_again(
         let rows = sets.iter().flatten().next().and_then(|row| row.number(0));
         if let Some(rows) = rows.filter(|_| rows > stake.rows) {
             return Err(format!(
-                "{}: the plan counted {} {}, but there are {rows} now; review the new plan",
-                change.object,
+                "{}: the plan counted {} {stake}, but there are {rows} now; review the new plan",
+                change.object(),
                 stake.rows.unwrap_or_default(),
-                stake.what
             ));
         }
     }

@@ -10,7 +10,7 @@ use crate::mysql::diff::Method;
 use crate::mysql::model::{ColumnType, ForeignKey, Schema, Server, Table, same_name};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql::identifier;
-use crate::plan::{Change, Cost, Effect, Object, Plan, Sign, Statement, TableLock, Work};
+use crate::plan::{Change, Cost, Edit, Effect, Object, Plan, Statement, TableLock, Work};
 
 /// The way in which a statement runs.
 #[derive(Debug, Clone)]
@@ -82,8 +82,7 @@ impl Steps {
                 let keys = table.into_iter().flat_map(|(_, new)| added_keys(statement, new));
                 locked.extend(keys.map(key_checks::parent));
             }
-            if let Some((Some(old), new)) = table.filter(|_| Effect::of(statement) == Effect::Alter)
-            {
+            if let Some((Some(old), new)) = table.filter(|_| statement.effect() == Effect::Alter) {
                 step.alter(statement, [old, new], server, has_copied);
                 has_copied |= step.is_locked
                     && step.method == Method::Copy
@@ -126,10 +125,7 @@ impl Steps {
     }
 
     pub(crate) fn of(&self, statement: &Statement) -> Option<&Step> {
-        // A script has the statement with its algorithm.
-        self.by_sql
-            .get(&statement.sql)
-            .or_else(|| self.by_sql.get(statement.sql.rsplit_once(", ALGORITHM=")?.0))
+        self.by_sql.get(&statement.sql)
     }
 
     pub(crate) fn is_locked(&self, statement: &Statement) -> bool {
@@ -192,7 +188,7 @@ impl Step {
 
 /// Whether a change leaves every number in a column as it is.
 fn widens_integer(change: &Change, tables: [&Table; 2]) -> bool {
-    let Object::Column(name) = Object::of(change) else { return false };
+    let Object::Column(name) = change.object() else { return false };
     let [Some(old), Some(new)] = tables.map(|table| table.column(name)) else { return false };
     change.at_stake.is_none()
         && old.auto_increment == new.auto_increment
@@ -209,9 +205,8 @@ pub(super) fn lock_tables(names: BTreeSet<String>) -> String {
 /// Returns the name of each foreign key that a statement changes, and whether it drops that key.
 fn changed_keys(statement: &Statement) -> impl Iterator<Item = (&str, bool)> {
     statement.changes.iter().filter_map(|change| {
-        let Object::ForeignKey(name) = Object::of(change) else { return None };
-        let drop = format!("DROP FOREIGN KEY {}", identifier(name));
-        Some((name, change.sign != Sign::Add && statement.sql.contains(&drop)))
+        let Object::ForeignKey(name) = change.object() else { return None };
+        Some((name, matches!(change.edit, Edit::Drop(_) | Edit::Suspend(_))))
     })
 }
 

@@ -10,21 +10,18 @@ use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Schema, Ta
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql::identifier;
 use crate::plan::wording::{ARROW, example};
-use crate::plan::{Allow, AtStake, Change, Conflict, Object, Options, Plan, Risk, Sign, Statement};
+use crate::plan::{
+    Allow, AtStake, Change, Conflict, Edit, Effect, Object, Options, Plan, Risk, Statement,
+};
 
 const DOING: &str = "comparing generated values in both time zones";
 const SET: &str = "SET time_zone = ";
 /// Restores the zone of our sessions.
 pub(crate) const SET_UTC: &str = "SET time_zone = '+00:00'";
 
-/// Returns the `SET` with which a statement begins if it runs in another zone than UTC.
-pub(crate) fn setting(statement: &Statement) -> Option<&str> {
-    statement.sql.split(";\n").next().filter(|first| first.starts_with(SET))
-}
-
-/// Returns a statement without its [`setting`].
+/// Returns a statement without its setting of the zone.
 pub(super) fn without_setting(statement: &Statement) -> &str {
-    statement.sql[setting(statement).map_or(0, |set| set.len() + 1)..].trim_start()
+    statement.sql[statement.setting.as_ref().map_or(0, |set| set.len() + 1)..].trim_start()
 }
 
 /// The effect of copying a table in one time zone.
@@ -66,7 +63,7 @@ pub(super) async fn check(
             let message = format!(
                 "a `fill` or a rename updates its rows in UTC, but the {} was computed in another \
                  time zone; make this change in SQL, in a session of that zone",
-                change.object
+                change.object()
             );
             return Err(Error::Conflicts(vec![Conflict { table: name.clone(), message }]));
         }
@@ -91,7 +88,7 @@ pub(super) async fn choose(
         return Ok(());
     }
     let alters = |statement: &&mut Statement| {
-        statement.table == new.name && statement.sql.starts_with("ALTER")
+        statement.table == new.name && statement.effect() == Effect::Alter && !statement.is_update()
     };
     let mut statements = Vec::from_iter(plan.statements.iter_mut().filter(alters));
     if statements.is_empty() {
@@ -123,6 +120,7 @@ pub(super) async fn choose(
             )));
         }
         statement.sql = format!("{set_local};\n{}", statement.sql);
+        statement.setting = Some(set_local.clone());
     }
     statements[0].changes.extend(if is_local { local.changes } else { utc.changes });
     Ok(())
@@ -178,7 +176,7 @@ fn needs_utc(column: &Column, old: &Table, statement: &Statement) -> bool {
     let mut own = statement
         .changes
         .iter()
-        .filter(|change| Object::of(change) == Object::Column(&column.name))
+        .filter(|change| change.object() == Object::Column(&column.name))
         .peekable();
     own.peek().is_some()
         && (own.any(|change| change.allow.is_some())
@@ -218,17 +216,16 @@ async fn outcome(
     let mut outcome = Outcome { changes: Vec::new(), changed: 0, hidden };
     for ((column, query), row) in stored.iter().zip(counts).zip(answers.iter().flatten()) {
         let Some(rows) = row.number(0).filter(|rows| *rows > 0) else { continue };
-        let mut what = "rows that were computed in another time zone".to_owned();
-        what.extend(options.shows_values.then(|| example(&row.text(1))));
+        let mut stake = AtStake::new(query, "rows that were computed in another time zone");
+        stake.rows = Some(rows);
+        stake.remark.extend(options.shows_values.then(|| example(&row.text(1))));
         outcome.changed += rows;
+        let reason = "computed again if the table is copied; `--time-zone` sets the zone for that";
         outcome.changes.push(Change {
-            sign: Sign::Change,
-            object: Object::Column(&column.name).into(),
-            reason: "computed again if the table is copied; `--time-zone` sets the zone for that"
-                .to_owned(),
             risk: Risk::LosesData,
             allow: Some(Allow::DataLoss),
-            at_stake: Some(AtStake { query, what, rows: Some(rows) }),
+            at_stake: Some(stake),
+            ..Change::new(Object::Column(&column.name), Edit::Verify(reason.into()))
         });
     }
     Ok(outcome)

@@ -8,8 +8,7 @@ use crate::mysql::model::{
     Check, Column, ColumnType, DefaultValue, GENERATED_KEY, Table, same_name,
 };
 use crate::mysql::sql::{identifier, string};
-use crate::plan::wording::NO_VALUE;
-use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
+use crate::plan::{Allow, AtStake, Attribute, Cause, Change, Edit, Object, Risk};
 
 /// The differences of a column that exists on both sides.
 pub(super) struct Difference {
@@ -70,7 +69,7 @@ pub(super) fn own_check<'a>(table: &'a Table, column: &str) -> Option<&'a Check>
 /// Compares the desired and the actual definition of a column.
 pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> Difference {
     let mut collected =
-        Changes { pair, object: Object::Column(&desired.name).to_string(), changes: Vec::new() };
+        Changes { pair, object: Object::Column(&desired.name), changes: Vec::new() };
     let c = identifier(pair.old_name(&actual.name));
     let recoded = desired.charset != actual.charset;
     let reads_less =
@@ -88,31 +87,32 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
     let restored = effect != Effect::Unchanged || is_held && desired.ty != actual.ty;
     let recollated = !recoded && desired.collation != actual.collation;
     if recollated {
-        let (before, after) = (or_none(&actual.collation), or_none(&desired.collation));
-        collected.note(format!("collation {before} → {after}"), Risk::Rebuild);
+        let edit =
+            Edit::Collation { from: actual.collation.clone(), to: desired.collation.clone() };
+        collected.note(edit, Risk::Rebuild);
     }
     if desired.nullable != actual.nullable {
         collected.nullability(desired, actual, &c);
     }
     if desired.default != actual.default {
-        let (before, after) = (show(actual.default.as_ref()), show(desired.default.as_ref()));
-        collected.note(format!("default {before} → {after}"), Risk::Safe);
+        let [from, to] = [actual, desired].map(|column| column.default.as_ref().map(show));
+        collected.note(Edit::Default { from, to }, Risk::Safe);
     }
     if desired.on_update != actual.on_update {
-        collected.switch("ON UPDATE CURRENT_TIMESTAMP", desired.on_update.is_some());
+        collected.set(Attribute::OnUpdate(desired.on_update.is_some()));
     }
     if desired.auto_increment != actual.auto_increment {
-        collected.switch("AUTO_INCREMENT", desired.auto_increment);
+        collected.set(Attribute::Auto(desired.auto_increment));
     }
     let recreated = collected.generated(desired, actual, &c) || effect == Effect::Replaces;
     if desired.srid != actual.srid {
         collected.srid(desired.srid, &c);
     }
     if desired.comment != actual.comment {
-        collected.note(format!("comment {}", string(&desired.comment)), Risk::Safe);
+        collected.set(Attribute::Comment(string(&desired.comment)));
     }
     if desired.invisible != actual.invisible {
-        collected.switch("INVISIBLE", desired.invisible);
+        collected.set(Attribute::Invisible(desired.invisible));
     }
     collected.check(own_check(&pair.desired, &desired.name), own_check(&pair.actual, &actual.name));
     let counts = desired.auto_increment != actual.auto_increment;
@@ -120,67 +120,56 @@ pub(super) fn difference(pair: &Pair<'_>, desired: &Column, actual: &Column) -> 
     Difference { changes: collected.changes, recreated, touches_keys }
 }
 
-fn or_none(name: &Option<String>) -> &str {
-    name.as_deref().unwrap_or("none")
-}
-
 /// Formats a default for display.
-fn show(default: Option<&DefaultValue>) -> String {
+fn show(default: &DefaultValue) -> String {
     match default {
-        None => "none".to_owned(),
-        Some(DefaultValue::Literal(text)) => string(text),
-        Some(DefaultValue::Bits(bits)) => format!("b'{bits:b}'"),
-        Some(DefaultValue::Bytes(bytes)) => {
+        DefaultValue::Literal(text) => string(text),
+        DefaultValue::Bits(bits) => format!("b'{bits:b}'"),
+        DefaultValue::Bytes(bytes) => {
             let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("x'{digits}'")
         }
-        Some(DefaultValue::CurrentTimestamp(0)) => "CURRENT_TIMESTAMP".to_owned(),
-        Some(DefaultValue::CurrentTimestamp(digits)) => format!("CURRENT_TIMESTAMP({digits})"),
-        Some(DefaultValue::Expression(sql)) => format!("({sql})"),
+        DefaultValue::CurrentTimestamp(0) => "CURRENT_TIMESTAMP".to_owned(),
+        DefaultValue::CurrentTimestamp(digits) => format!("CURRENT_TIMESTAMP({digits})"),
+        DefaultValue::Expression(sql) => format!("({sql})"),
     }
 }
 
 /// Collects the changes of one column.
 struct Changes<'a> {
     pair: &'a Pair<'a>,
-    object: String,
+    object: Object<&'a str>,
     changes: Vec<Change>,
 }
 
 impl Changes<'_> {
-    fn push(&mut self, reason: String, risk: Risk, allow: Option<Allow>, rows: Option<Rows>) {
+    fn push(&mut self, edit: Edit, risk: Risk, allow: Option<Allow>, rows: Option<Rows>) {
         let at_stake = rows.map(|rows| self.pair.count(&rows));
-        let (object, sign) = (self.object.clone(), Sign::Change);
-        self.changes.push(Change { sign, object, reason, risk, allow, at_stake });
+        self.changes.push(Change { risk, allow, at_stake, ..Change::new(self.object, edit) });
     }
 
-    fn note(&mut self, reason: String, risk: Risk) {
-        self.push(reason, risk, None, None);
+    fn note(&mut self, edit: Edit, risk: Risk) {
+        self.push(edit, risk, None, None);
     }
 
-    fn switch(&mut self, what: &str, on: bool) {
-        self.note(if on { what.to_owned() } else { format!("no {what}") }, Risk::Safe);
+    fn set(&mut self, attribute: Attribute) {
+        self.note(Edit::Attribute(attribute), Risk::Safe);
     }
 
     /// Reports a new type or charset, with the rows that block it and those that it changes.
     fn conversion(&mut self, desired: &Column, actual: &Column, effect: Effect) {
-        let mut parts = Vec::new();
-        if desired.ty != actual.ty {
-            parts.push(format!("{} → {}", actual.ty, desired.ty));
+        let charsets = actual.charset.clone().zip(desired.charset.clone());
+        let charsets = charsets.filter(|(old, new)| old != new).map(<[_; 2]>::from);
+        if desired.ty == actual.ty && charsets.is_none() {
+            return;
         }
-        if let (Some(old), Some(new)) = (&actual.charset, &desired.charset)
-            && old != new
-        {
-            parts.push(format!("charset {old} → {new}"));
-        }
-        let reason = parts.join(", ");
+        let edit = Edit::Type { from: actual.ty.to_string(), to: desired.ty.to_string(), charsets };
         // A service's start must not undo a widening that was made with SQL.
         let is_asked = !self.pair.options.keep_undeclared
             || self.pair.field(desired).is_some_and(|field| !field.renamed_labels.is_empty());
         let risk = match effect {
-            _ if parts.is_empty() => return,
-            Effect::Unchanged => return self.note(reason, Risk::Safe),
-            Effect::Fits => return self.note(reason, Risk::Rebuild),
+            Effect::Unchanged => return self.note(edit, Risk::Safe),
+            Effect::Fits => return self.note(edit, Risk::Rebuild),
             Effect::Inexact => Risk::MayFail,
             Effect::Narrows if is_asked && conversion::rejects_losses(actual, desired) => {
                 Risk::MayFail
@@ -191,7 +180,7 @@ impl Changes<'_> {
         let name = identifier(pair.old_name(&actual.name));
         let conversion = conversion::convert(pair, actual, desired);
         let values = [shown(pair, &name, &actual.ty), shown(pair, &conversion.value, &desired.ty)];
-        let change = Change::safe(Sign::Change, self.object.clone(), reason);
+        let change = Change::new(self.object, edit);
         if conversion.may_reject() {
             let condition = conversion.choose(&name, "FALSE", "TRUE");
             let rows = Rows { condition, what: conversion.why.clone() };
@@ -206,7 +195,7 @@ impl Changes<'_> {
                     Effect::Replaces if desired.default.is_some() => "TRUE".to_owned(),
                     _ => conversion.choose(&name, changed, "FALSE"),
                 },
-                what: conversion.what,
+                what: conversion.what.into(),
             };
             let at_stake = Some(pair.count_with(&rows, &values));
             self.changes.push(Change { risk, allow: Some(Allow::DataLoss), at_stake, ..change });
@@ -214,11 +203,11 @@ impl Changes<'_> {
     }
 
     fn nullability(&mut self, desired: &Column, actual: &Column, c: &str) {
+        let edit = Edit::Nullability { is_required: !desired.nullable };
         if desired.nullable {
-            return self.note("NOT NULL → NULL".to_owned(), Risk::Rebuild);
+            return self.note(edit, Risk::Rebuild);
         }
         let rows = Rows { condition: format!("{c} IS NULL"), what: "rows that are NULL".into() };
-        let reason = "NULL → NOT NULL".to_owned();
         // Replacing NULL in a foreign key column would create orphans.
         let refers = self.pair.desired.foreign_keys.iter().flat_map(|key| &key.columns);
         let refers = refers.into_iter().any(|name| same_name(name, &desired.name));
@@ -228,66 +217,64 @@ impl Changes<'_> {
                 (ColumnType::Timestamp(_), Some(DefaultValue::CurrentTimestamp(_)))
             );
         match desired.generated.is_some() || refers {
-            true => self.push(reason, Risk::MayFail, None, Some(rows)),
+            true => self.push(edit, Risk::MayFail, None, Some(rows)),
             false if !gets_now && !conversion::reads_zero(self.pair, desired) => {
-                self.push(
-                    reason,
-                    Risk::MayFail,
-                    None,
-                    Some(Rows { what: NO_VALUE.into(), ..rows }),
-                );
+                self.push(edit, Risk::MayFail, None, Some(Rows { what: Cause::NoValue, ..rows }));
             }
-            false => self.push(reason, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
+            false => self.push(edit, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
         }
     }
 
     fn srid(&mut self, desired: Option<u32>, c: &str) {
+        let edit = Edit::Attribute(Attribute::Srid(desired));
         let Some(srid) = desired else {
-            return self.note("no SRID".to_owned(), Risk::Rebuild);
+            return self.note(edit, Risk::Rebuild);
         };
         let (condition, what) = (format!("ST_SRID({c}) <> {srid}"), "rows of another SRID".into());
-        self.push(format!("SRID {srid}"), Risk::MayFail, None, Some(Rows { condition, what }));
+        self.push(edit, Risk::MayFail, None, Some(Rows { condition, what }));
     }
 
     /// Compares the generation expressions. Returns whether the column must be recreated.
     fn generated(&mut self, desired: &Column, actual: &Column, c: &str) -> bool {
-        let word = |stored: bool| if stored { "STORED" } else { "VIRTUAL" };
+        let [from, to] =
+            [actual, desired].map(|column| Some(column.generated.as_ref()?.expression.clone()));
+        let edit = Edit::Expression { from, to };
         match (&desired.generated, &actual.generated) {
             (None, None) => false,
             (Some(new), Some(old)) if new.stored != old.stored => {
-                self.note(format!("{} → {}", word(old.stored), word(new.stored)), Risk::Rebuild);
+                self.note(Edit::Attribute(Attribute::Stored(new.stored)), Risk::Rebuild);
                 true
             }
             (Some(new), Some(old)) => {
                 if new.expression != old.expression {
-                    let reason = format!("({}) → ({})", old.expression, new.expression);
-                    self.note(reason, Risk::Rebuild);
+                    self.note(edit, Risk::Rebuild);
                 }
                 false
             }
             (None, Some(_)) => {
-                self.note("no longer generated; values are kept".to_owned(), Risk::Rebuild);
+                self.note(edit, Risk::Rebuild);
                 false
             }
-            (Some(new), None) => {
-                let reason = format!("now generated: ({})", new.expression);
-                let what = "rows whose value is replaced".to_owned();
+            (Some(_), None) => {
+                let what = "rows whose value is replaced".into();
                 let rows = Rows { condition: format!("{c} IS NOT NULL"), what };
-                self.push(reason, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
+                self.push(edit, Risk::LosesData, Some(Allow::DataLoss), Some(rows));
                 true
             }
         }
     }
 
     fn check(&mut self, desired: Option<&Check>, actual: Option<&Check>) {
-        if desired.map(|check| &check.expression) == actual.map(|check| &check.expression) {
+        let [from, to] = [actual, desired].map(|check| Some(check?.expression.clone()));
+        if from == to {
             return;
         }
+        let edit = Edit::Check { from, to };
         match desired {
-            None => self.note("no CHECK".to_owned(), Risk::Safe),
+            None => self.note(edit, Risk::Safe),
             Some(check) => {
                 let rows = counts::violating(self.pair, &check.expression);
-                self.push(format!("CHECK ({})", check.expression), Risk::MayFail, None, rows);
+                self.push(edit, Risk::MayFail, None, rows);
             }
         }
     }
@@ -295,20 +282,18 @@ impl Changes<'_> {
 
 /// Describes dropping a column.
 pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
-    let object = Object::Column(&actual.name).to_string();
-    let (sign, reason) = (Sign::Remove, actual.ty.to_string());
+    let drop = |summary| Change::new(Object::Column(&actual.name), Edit::Drop(summary));
     if actual.generated.is_some() {
-        let reason = format!("{reason}, generated");
-        return Change { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None };
+        return drop(format!("{}, generated", actual.ty));
     }
     if actual.name == GENERATED_KEY && pair.actual.has_generated_key(pair.server) {
         let reason = "the invisible primary key that the server generated".to_owned();
-        return Change { risk: Risk::Rebuild, ..Change::safe(sign, object, reason) };
+        return Change { risk: Risk::Rebuild, ..drop(reason) };
     }
     let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&actual.name)));
     let at_stake: AtStake = pair.count(&Rows { condition, what: "rows that hold a value".into() });
     let (risk, allow) = (Risk::LosesData, Some(Allow::Drop));
-    Change { sign, object, reason, risk, allow, at_stake: Some(at_stake) }
+    Change { risk, allow, at_stake: Some(at_stake), ..drop(actual.ty.to_string()) }
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@ use super::counts::{self, Rows};
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, same_name};
 use crate::mysql::sql::{identifier, string};
-use crate::plan::wording::{CHANGED, COMPUTED};
-use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign};
+use crate::plan::wording::CHANGED;
+use crate::plan::{Allow, AtStake, Cause, Change, Edit, Object, Risk};
 
 /// Returns the change that fills a column from its expression or counter, if rows can block it.
 /// `actual` is `None` for a new column.
@@ -24,11 +24,11 @@ pub(super) fn change(pair: &Pair<'_>, desired: &Column, actual: Option<&Column>)
             if !desired.nullable {
                 condition = format!("{value} IS NULL OR {condition}");
             }
-            pair.count(&counts::matching(pair, &condition, COMPUTED)?)
+            pair.count(&counts::matching(pair, &condition, Cause::Computed)?)
         }
     };
-    let object = Object::Column(&desired.name).to_string();
-    let change = Change::safe(Sign::Change, object, "computed for every row".to_owned());
+    let object = Object::Column(&*desired.name);
+    let change = Change::new(object, Edit::Verify("computed for every row".to_owned()));
     Some(Change { risk: Risk::MayFail, at_stake: Some(rows), ..change })
 }
 
@@ -54,14 +54,14 @@ pub(super) fn recomputed(
         let original = pair.original.column(pair.old_name(&actual.name))?.generated.as_ref()?;
         present = rounded(&format!("({})", original.expression), &actual.ty);
     }
-    let rows = Rows { condition: differ(&present, &value, &desired.ty), what: CHANGED.to_owned() };
+    let rows = Rows { condition: differ(&present, &value, &desired.ty), what: CHANGED.into() };
     let values = [shown(pair, &present, &actual.ty), shown(pair, &value, &desired.ty)];
-    let object = Object::Column(&desired.name).to_string();
+    let object = Object::Column(&*desired.name);
     Some(Change {
         risk: Risk::MayFail,
         allow: Some(Allow::DataLoss),
         at_stake: Some(pair.count_with(&rows, &values)),
-        ..Change::safe(Sign::Change, object, "computed again".to_owned())
+        ..Change::new(object, Edit::Verify("computed again".to_owned()))
     })
 }
 
@@ -121,9 +121,7 @@ fn beyond_counter(pair: &Pair<'_>, ty: &ColumnType) -> Option<AtStake> {
     let ColumnType::Integer { kind, unsigned, .. } = ty else { return None };
     let (_, max) = kind.range(*unsigned);
     let table = identifier(&pair.original.name);
-    (max <= u32::MAX.into()).then(|| AtStake {
-        query: format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}"),
-        what: COMPUTED.to_owned(),
-        rows: None,
+    (max <= u32::MAX.into()).then(|| {
+        AtStake::new(format!("SELECT GREATEST(COUNT(*) - {max}, 0) FROM {table}"), Cause::Computed)
     })
 }

@@ -9,8 +9,7 @@ use crate::mysql::model::{
     Column, ColumnType, DefaultValue, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table,
 };
 use crate::mysql::sql::{self, identifier, string};
-use crate::plan::AtStake;
-use crate::plan::wording::after_adding;
+use crate::plan::{AtStake, Cause};
 
 /// A subset of a table's rows, selected by a condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,7 +17,7 @@ pub(super) struct Rows {
     /// The SQL condition that selects the rows.
     pub(super) condition: String,
     /// A description of the rows.
-    pub(super) what: String,
+    pub(super) what: Cause,
 }
 
 /// Predicts the values of a table's columns after the plan has run.
@@ -177,10 +176,10 @@ impl<'a> Projection<'a> {
         )
     }
 
-    fn describe(&self, rows: &str) -> String {
+    fn describe(&self, rows: impl Into<Cause>) -> Cause {
         match self.new_column {
-            Some(name) => after_adding(rows, name),
-            None => rows.to_owned(),
+            Some(name) => Cause::after_adding(rows, name),
+            None => rows.into(),
         }
     }
 }
@@ -267,7 +266,7 @@ pub(super) fn duplicates(pair: &Pair<'_>, index: &Index) -> Option<AtStake> {
         for_keys(keys.len(), " AND ", |n| format!("k{n} IS NOT NULL")),
         for_keys(keys.len(), ", ", |n| format!("k{n}")),
     );
-    Some(AtStake { query, what: projection.describe("rows with a duplicate value"), rows: None })
+    Some(AtStake::new(query, projection.describe("rows with a duplicate value")))
 }
 
 /// Selects the rows that will violate a check.
@@ -276,7 +275,7 @@ pub(super) fn violating(pair: &Pair<'_>, expression: &str) -> Option<Rows> {
 }
 
 /// Selects the rows that will meet a condition whose column names are in backticks.
-pub(super) fn matching(pair: &Pair<'_>, condition: &str, what: &str) -> Option<Rows> {
+pub(super) fn matching(pair: &Pair<'_>, condition: &str, what: impl Into<Cause>) -> Option<Rows> {
     let mut projection = Projection::new(pair);
     let condition = projection.expression(condition)?;
     Some(Rows { condition, what: projection.describe(what) })
@@ -356,5 +355,5 @@ pub(super) fn orphans(pair: &Pair<'_>, key: &ForeignKey, parent: Parent<'_>) -> 
         ),
     };
     let what = projection.describe(&what);
-    Some(AtStake { query, what, rows: None })
+    Some(AtStake::new(query, what))
 }

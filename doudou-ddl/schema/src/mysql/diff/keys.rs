@@ -6,7 +6,7 @@ use crate::mysql::model::{Check, ForeignKey, Index, IndexKey, IndexKind, IndexPa
 use crate::mysql::sql::search::{words_column, words_definition, words_name};
 use crate::mysql::sql::{self, identifier};
 use crate::plan::options::KeyKind;
-use crate::plan::{Change, Kept, Object, Risk, Sign};
+use crate::plan::{Change, Edit, IndexState, Kept, Object, Risk};
 
 /// Compares the primary key and the indexes. Indexes on `recreated` columns are recreated too.
 ///
@@ -36,13 +36,12 @@ pub(super) fn indexes(
     if !same {
         clauses.extend(old.as_ref().map(|_| Clause::new(Group::DropIndex, "DROP PRIMARY KEY")));
         clauses.extend(new.as_ref().map(|new| add(pair, new)));
-        let sign = match (new, old) {
-            (Some(_), Some(_)) => Sign::Change,
-            (Some(_), None) => Sign::Add,
-            (None, _) => Sign::Remove,
+        let edit = match (new, old) {
+            (Some(new), Some(_)) => Edit::set(parts(new)),
+            (Some(new), None) => Edit::Add(parts(new)),
+            (None, _) => Edit::Drop("none".to_owned()),
         };
-        let reason = new.as_ref().map_or_else(|| "none".to_owned(), parts);
-        let change = index_change(pair, sign, new.as_ref(), "primary key".to_owned(), reason);
+        let change = index_change(pair, new.as_ref(), Object::PrimaryKey, edit);
         clauses.push(Clause::of(change));
     } else if let Some(key) = new.as_ref().filter(|key| remade(key)) {
         clauses.push(Clause::new(Group::DropIndex, "DROP PRIMARY KEY"));
@@ -50,16 +49,16 @@ pub(super) fn indexes(
     }
 
     if let Some(key) = new.as_ref().filter(|_| same) {
-        clauses.extend(revalidated(pair, key, "primary key"));
+        clauses.extend(revalidated(pair, key, Object::PrimaryKey));
     }
 
     let mut gone: Vec<&Index> = pair.actual.indexes.iter().collect();
     gone.retain(|index| pair.desired.index(&index.name).is_none());
     for new in &pair.desired.indexes {
-        let object = Object::Index(&new.name).to_string();
+        let object = Object::Index(&*new.name);
         match pair.actual.index(&new.name) {
             Some(old) if same_index(new, old) => {
-                clauses.extend(revalidated(pair, new, &object));
+                clauses.extend(revalidated(pair, new, object));
                 if remade(new) {
                     clauses.push(drop(pair, old));
                     clauses.push(add(pair, new));
@@ -77,13 +76,11 @@ pub(super) fn indexes(
                     Some(at) => rename(gone.remove(at), new),
                     None => add_again(pair, new, old),
                 });
-                let reason = format!("{} → {}", parts(old), parts(new));
                 clauses.push(Clause::of(index_change(
                     pair,
-                    Sign::Change,
                     Some(new),
                     object,
-                    reason,
+                    edit(Some(old), Some(new)),
                 )));
             }
             None => {
@@ -94,15 +91,18 @@ pub(super) fn indexes(
                 let has_column = sql::condition_column(new, pair.server).is_some();
                 if let Some(twin) = twin.filter(|_| pair.renames_indexes() && !has_column) {
                     let old = gone.remove(twin);
-                    clauses.extend(revalidated(pair, new, &object));
-                    let reason = format!("renamed from `{}`", old.name);
-                    let change = Change::safe(Sign::Change, object, reason);
+                    clauses.extend(revalidated(pair, new, object));
+                    let change = Change::new(object, Edit::Rename { from: old.name.clone() });
                     clauses.push(rename(old, new).with(change));
                     continue;
                 }
                 clauses.push(add(pair, new));
-                let reason = parts(new);
-                clauses.push(Clause::of(index_change(pair, Sign::Add, Some(new), object, reason)));
+                clauses.push(Clause::of(index_change(
+                    pair,
+                    Some(new),
+                    object,
+                    edit(None, Some(new)),
+                )));
             }
         }
     }
@@ -124,13 +124,13 @@ pub(super) fn indexes(
             && old.columns().all(|name| pair.desired.column(name).is_some())
         {
             kept.push(Kept::undeclared("index", &old.name));
-            clauses.extend(revalidated(pair, old, &Object::Index(&old.name).to_string()));
+            clauses.extend(revalidated(pair, old, Object::Index(&old.name)));
             if remade(old) {
                 clauses.extend([drop(pair, old), add(pair, old)]);
             }
             continue;
         }
-        let change = Change::safe(Sign::Remove, Object::Index(&old.name).to_string(), parts(old));
+        let change = Change::new(Object::Index(&old.name), edit(Some(old), None));
         clauses.push(drop(pair, old).with(change));
     }
     clauses
@@ -155,10 +155,10 @@ fn same_index(one: &Index, other: &Index) -> bool {
 }
 
 /// Reports an unchanged unique index whose values change, so that new duplicates are counted.
-fn revalidated(pair: &Pair<'_>, index: &Index, object: &str) -> Option<Clause> {
+fn revalidated(pair: &Pair<'_>, index: &Index, object: Object<&str>) -> Option<Clause> {
     counts::affects_index(pair, index).then(|| {
         let reason = format!("{}, on the converted values", parts(index));
-        Clause::of(index_change(pair, Sign::Change, Some(index), object.to_owned(), reason))
+        Clause::of(index_change(pair, Some(index), object, Edit::Verify(reason)))
     })
 }
 
@@ -207,7 +207,7 @@ fn add_again(pair: &Pair<'_>, new: &Index, old: &Index) -> Clause {
     }
 }
 
-fn visibility(pair: &Pair<'_>, index: &Index, object: String) -> Clause {
+fn visibility(pair: &Pair<'_>, index: &Index, object: Object<&str>) -> Clause {
     let word = match (pair.server.is_mariadb(), index.invisible) {
         (true, true) => "IGNORED",
         (true, false) => "NOT IGNORED",
@@ -215,7 +215,7 @@ fn visibility(pair: &Pair<'_>, index: &Index, object: String) -> Clause {
         (false, false) => "VISIBLE",
     };
     let sql = format!("ALTER INDEX {} {word}", identifier(&index.name));
-    let change = Change::safe(Sign::Change, object, word.to_lowercase());
+    let change = Change::new(object, Edit::set(word.to_lowercase()));
     Clause::new(Group::DropIndex, sql).quick().with(change)
 }
 
@@ -239,20 +239,27 @@ fn parts(index: &Index) -> String {
     format!("{kind}({})", index.parts.iter().map(part).collect::<Vec<_>>().join(", "))
 }
 
+fn edit(old: Option<&Index>, new: Option<&Index>) -> Edit {
+    let state = |index: &Index| IndexState {
+        is_constraint: index.kind == IndexKind::Unique,
+        summary: parts(index),
+    };
+    Edit::Index { from: old.map(state), to: new.map(state) }
+}
+
 fn index_change(
     pair: &Pair<'_>,
-    sign: Sign,
     index: Option<&Index>,
-    object: String,
-    reason: String,
+    object: Object<&str>,
+    edit: Edit,
 ) -> Change {
     let unique = index.filter(|index| matches!(index.kind, IndexKind::Primary | IndexKind::Unique));
     let Some(index) = unique else {
-        let risk = if sign == Sign::Remove { Risk::Safe } else { Risk::Rebuild };
-        return Change { risk, ..Change::safe(sign, object, reason) };
+        let risk = if index.is_none() { Risk::Safe } else { Risk::Rebuild };
+        return Change { risk, ..Change::new(object, edit) };
     };
     let at_stake = duplicates(pair, index);
-    Change { risk: Risk::MayFail, at_stake, ..Change::safe(sign, object, reason) }
+    Change { risk: Risk::MayFail, at_stake, ..Change::new(object, edit) }
 }
 
 /// Compares the table-level checks. Checks on `recreated` columns are recreated too.
@@ -267,7 +274,7 @@ pub(super) fn checks(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
         let exists =
             pair.actual.checks.iter().any(|old| old.enforced && old.expression == check.expression);
         if exists && counts::affects_check(pair, &check.expression) {
-            clauses.push(Clause::of(check_change(pair, Sign::Change, check)));
+            clauses.push(Clause::of(check_change(pair, Edit::Verify, check)));
         }
     }
     for new in of_table(&pair.desired.checks) {
@@ -285,24 +292,24 @@ pub(super) fn checks(pair: &Pair<'_>, recreated: &[String]) -> Vec<Clause> {
             old.iter().position(|check| new.name.is_none() && check.expression == new.expression);
         match twin {
             Some(at) => clauses.extend(changed_check(pair, &new, &old.remove(at), recreated)),
-            None => clauses.push(add_check(pair, &new).with(check_change(pair, Sign::Add, &new))),
+            None => clauses.push(add_check(pair, &new).with(check_change(pair, Edit::Add, &new))),
         }
     }
     for check in old {
-        let change = Change::safe(Sign::Remove, object(&check), format!("({})", check.expression));
+        let change = Change::new(object(&check), Edit::Drop(format!("({})", check.expression)));
         clauses.extend(drop_check(pair, &check).map(|clause| clause.with(change)));
     }
     clauses
 }
 
-fn object(check: &Check) -> String {
-    check.name.as_ref().map_or_else(|| "check".to_owned(), |name| format!("check `{name}`"))
+fn object(check: &Check) -> Object<&str> {
+    Object::Check(check.name.as_deref())
 }
 
 fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]) -> Vec<Clause> {
     if new.expression != old.expression {
         let mut clauses: Vec<_> = drop_check(pair, old).into_iter().collect();
-        clauses.push(add_check(pair, new).with(check_change(pair, Sign::Change, new)));
+        clauses.push(add_check(pair, new).with(check_change(pair, Edit::set, new)));
         return clauses;
     }
     // MySQL can't rename a column that a check uses, so the check is recreated.
@@ -310,22 +317,22 @@ fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]
     if remade || !pair.server.is_mariadb() && pair.names_renamed(&new.expression) {
         let mut add = add_check(pair, &Check { enforced: new.enforced, ..old.clone() });
         if new.enforced != old.enforced {
-            add = add.with(check_change(pair, Sign::Change, new));
+            add = add.with(check_change(pair, Edit::set, new));
         }
         return drop_check(pair, old).into_iter().chain([add]).collect();
     }
     let (true, Some(name)) = (new.enforced != old.enforced, &old.name) else { return Vec::new() };
     let not = if new.enforced { "" } else { "NOT " };
     let sql = format!("ALTER CHECK {} {not}ENFORCED", identifier(name));
-    vec![Clause::new(Group::AddCheck, sql).with(check_change(pair, Sign::Change, new))]
+    vec![Clause::new(Group::AddCheck, sql).with(check_change(pair, Edit::set, new))]
 }
 
 /// Describes a check that the server validates against all rows.
-pub(super) fn check_change(pair: &Pair<'_>, sign: Sign, check: &Check) -> Change {
+pub(super) fn check_change(pair: &Pair<'_>, edit: fn(String) -> Edit, check: &Check) -> Change {
     let rows = counts::violating(pair, &check.expression).filter(|_| check.enforced);
     let at_stake = rows.map(|rows| pair.count(&rows));
     let reason = format!("({})", check.expression);
-    Change { risk: Risk::MayFail, at_stake, ..Change::safe(sign, object(check), reason) }
+    Change { risk: Risk::MayFail, at_stake, ..Change::new(object(check), edit(reason)) }
 }
 
 fn drop_check(pair: &Pair<'_>, check: &Check) -> Option<Clause> {

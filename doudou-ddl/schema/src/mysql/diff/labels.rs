@@ -7,8 +7,7 @@ use super::columns::own_check;
 use super::table::{Clause, Group, Pair, alter};
 use crate::mysql::model::{Column, ColumnType, same_name};
 use crate::mysql::sql::{self, identifier, string};
-use crate::plan::wording::relabelled;
-use crate::plan::{Change, Object, Risk, Sign, Statement};
+use crate::plan::{Change, Edit, Object, Risk, Statement};
 
 /// Returns the old and the new label of each pending rename.
 fn pending<'a>(pair: &'a Pair<'_>, from: &Column, to: &Column) -> Vec<&'a (String, String)> {
@@ -36,8 +35,7 @@ pub(super) fn statements(pair: &Pair<'_>) -> Vec<Statement> {
     for desired in &pair.desired.columns {
         let Some(stored) = pair.original.column(pair.old_name(&desired.name)) else { continue };
         let ColumnType::Enum(mut labels) = stored.ty.clone() else { continue };
-        let change =
-            |reason| Change::safe(Sign::Change, Object::Column(&desired.name).into(), reason);
+        let change = |edit| Change::new(Object::Column(&desired.name), edit);
         let ignores_case = stored.collation.as_ref().is_some_and(|name| name.ends_with("_ci"));
         for (old, new) in pending(pair, stored, desired) {
             // The main statement converts a label that the collation takes for the same.
@@ -53,7 +51,7 @@ pub(super) fn statements(pair: &Pair<'_>) -> Vec<Statement> {
                     Clause::new(Group::Column, sql::clause(|alter| alter.modify_column(both)));
                 statements.extend(alter(
                     table,
-                    vec![clause.with(change(format!("new variant `{new}`")))],
+                    vec![clause.with(change(Edit::Step(format!("new variant `{new}`"))))],
                 ));
             }
             let name = identifier(&stored.name);
@@ -65,10 +63,11 @@ pub(super) fn statements(pair: &Pair<'_>) -> Vec<Statement> {
                     string(new),
                     string(old)
                 ),
-                changes: vec![Change { risk: Risk::Rebuild, ..change(relabelled(old, new)) }],
-                alter: false,
-                instant: false,
-                estimate: None,
+                changes: vec![Change {
+                    risk: Risk::Rebuild,
+                    ..change(Edit::Relabel { from: old.clone(), to: new.clone() })
+                }],
+                ..Statement::default()
             });
         }
     }

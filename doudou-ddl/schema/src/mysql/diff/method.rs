@@ -36,14 +36,14 @@ impl Method {
         // MySQL adds or drops a column instantly only beside other instant changes.
         let mut is_mixed = false;
         for change in changes {
-            is_mixed |= match Object::of(change) {
+            is_mixed |= match change.object() {
                 Object::Column(name) => (old.column(name).zip(new.column(name)))
                     .is_some_and(|(before, after)| before.ty != after.ty),
                 _ => true,
             };
-            method = method.max(match Object::of(change) {
+            method = method.max(match change.object() {
                 Object::Column(name) => {
-                    changes_layout |= change.sign != Sign::Change;
+                    changes_layout |= change.sign() != Sign::Change;
                     Self::of_column(change, name, tables, server)
                 }
                 Object::ForeignKey(_) => Self::Definition,
@@ -70,7 +70,8 @@ impl Method {
     fn of_column(change: &Change, name: &str, [old, new]: [&Table; 2], server: &Server) -> Self {
         let Some(after) = new.column(name) else { return Self::Definition };
         let former = after.renamed_from.as_ref().and_then(|name| old.column(name));
-        let Some(before) = old.column(name).or(former).filter(|_| change.sign != Sign::Add) else {
+        let Some(before) = old.column(name).or(former).filter(|_| change.sign() != Sign::Add)
+        else {
             return if is_computed(after, server) { Self::Copy } else { Self::Definition };
         };
         let keeps_values = before.ty == after.ty

@@ -38,12 +38,12 @@ pub(crate) use {
 use crate::mysql::model::{Schema, Server, Table, by_name};
 use crate::mysql::normalise::{canonical, unsupported};
 use crate::parallel;
-use crate::plan::{Conflict, Options, Plan};
+use crate::plan::{Conflict, Options, Plan, rendered};
 
 /// Returns the plan that turns `actual` into `desired`.
 ///
 /// The plan is empty if the schemas are equivalent on this server. No rows are read: a change that
-/// depends on rows carries a query that counts them ([`AtStake`](crate::plan::AtStake)).
+/// depends on rows carries a query that counts them ([`AtStake`](rendered::AtStake)).
 ///
 /// # Errors
 /// Returns all conflicts that prevent planning.
@@ -52,7 +52,7 @@ pub fn diff(
     actual: &Schema,
     server: &Server,
     options: &Options,
-) -> Result<Plan, Vec<Conflict>> {
+) -> Result<rendered::Plan, Vec<Conflict>> {
     diff_understood(desired, &[], actual, server, options)
 }
 
@@ -67,9 +67,10 @@ pub fn diff_understood(
     actual: &Schema,
     server: &Server,
     options: &Options,
-) -> Result<Plan, Vec<Conflict>> {
+) -> Result<rendered::Plan, Vec<Conflict>> {
     let options = &options.ignoring(&desired.views);
     diff_completed(&complete(desired, actual, server).tables, understood, actual, server, options)
+        .map(|plan| plan.render())
 }
 
 /// Like [`diff_understood`], for the result of [`complete()`].

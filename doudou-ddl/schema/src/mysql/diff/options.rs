@@ -7,7 +7,7 @@ use super::counts::Rows;
 use super::table::{Clause, Group, Pair};
 use crate::mysql::model::TableOptions;
 use crate::mysql::sql::{self, string};
-use crate::plan::{Allow, Change, Object, Risk, Sign};
+use crate::plan::{Allow, Change, Edit, Object, Risk};
 
 /// Engines that keep all rows on disk, so that converting a table to them loses nothing.
 const DURABLE_ENGINES: [&str; 5] = ["InnoDB", "MyISAM", "Aria", "ROCKSDB", "TokuDB"];
@@ -32,13 +32,10 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
         clauses.push(if quick { clause.quick() } else { clause });
     };
     if let Some(engine) = new.engine.as_ref().filter(|_| new.engine != old.engine) {
-        let reason = format!("{} → {engine}", old.engine.as_deref().unwrap_or("none"));
-        let mut change = Change {
-            risk: Risk::Rebuild,
-            ..Change::safe(Sign::Change, Object::Engine.into(), reason)
-        };
+        let edit = Edit::replace(old.engine.as_deref().unwrap_or("none"), engine);
+        let mut change = Change { risk: Risk::Rebuild, ..Change::new(Object::Engine, edit) };
         if !DURABLE_ENGINES.contains(&&**engine) {
-            let what = format!("rows that {engine} may not keep");
+            let what = format!("rows that {engine} may not keep").into();
             change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
             (change.risk, change.allow) = (Risk::LosesData, Some(Allow::DataLoss));
         }
@@ -47,22 +44,22 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
     if (&new.charset, &new.collation) != (&old.charset, &old.collation)
         && let (Some(charset), Some(collation)) = (&new.charset, &new.collation)
     {
-        let reason = format!("{} → {collation}", old.collation.as_deref().unwrap_or("none"));
+        let edit = Edit::replace(old.collation.as_deref().unwrap_or("none"), collation);
         let sql = format!("DEFAULT CHARACTER SET {charset} COLLATE {collation}");
-        push(sql, true, Change::safe(Sign::Change, "default charset".to_owned(), reason));
+        push(sql, true, Change::new(Object::Charset, edit));
     }
     if new.row_format != old.row_format {
         let format = new.row_format.as_deref().unwrap_or("DEFAULT");
-        let change = Change::safe(Sign::Change, Object::RowFormat.into(), format.to_lowercase());
+        let change = Change::new(Object::RowFormat, Edit::set(format.to_lowercase()));
         push(format!("ROW_FORMAT={format}"), false, Change { risk: Risk::Rebuild, ..change });
     }
     for sql in assignments(pair, kept) {
-        let change = Change::safe(Sign::Change, Object::Option.into(), sql.clone());
+        let change = Change::new(Object::Option, Edit::set(sql.clone()));
         push(sql, false, Change { risk: Risk::Rebuild, ..change });
     }
     if new.comment != old.comment {
         let comment = string(&pair.declared.options.comment);
-        let change = Change::safe(Sign::Change, "comment".to_owned(), comment.clone());
+        let change = Change::new(Object::Comment(None), Edit::set(comment.clone()));
         push(format!("COMMENT={comment}"), true, change);
     }
     clauses

@@ -13,7 +13,7 @@ use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::parallel;
-use crate::plan::{Change, Kept, Plan, Risk, Sign};
+use crate::plan::{Change, Edit, Kept, Plan, Risk};
 
 /// The planned work for one declared table.
 enum TablePlan<'a> {
@@ -372,24 +372,21 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
             match desired.foreign_key(&old.name) {
                 Some(new) if same_foreign_key(new, old) => {
                     if is_affected {
-                        let reason = "dropped temporarily while its columns change".to_owned();
-                        let change = Change::safe(Sign::Change, object(old), reason);
+                        let change = Change::new(object(old), Edit::Suspend(None));
                         moves.early.push(drop.with(change));
-                        let reason = "added again".to_owned();
-                        let restored = Change { sign: Sign::Change, reason, ..counted(new) };
+                        let restored = Change { edit: Edit::Restore(None), ..counted(new) };
                         moves.late.push(add_key(&as_declared(new), Some(restored)));
                     }
                 }
                 Some(new) => {
-                    let reason = format!("{}, to be replaced by {}", describe(old), describe(new));
-                    moves.early.push(drop.with(Change::safe(Sign::Change, object(old), reason)));
-                    let change = counted(new);
-                    moves
-                        .add
-                        .push((as_declared(new), Some(Change { sign: Sign::Change, ..change })));
+                    let edit = Edit::Suspend(Some([old, new].map(describe)));
+                    moves.early.push(drop.with(Change::new(object(old), edit)));
+                    let change =
+                        Change { edit: Edit::Restore(Some(describe(new))), ..counted(new) };
+                    moves.add.push((as_declared(new), Some(change)));
                 }
                 None => {
-                    let drop = drop.with(Change::safe(Sign::Remove, object(old), describe(old)));
+                    let drop = drop.with(Change::new(object(old), Edit::Drop(describe(old))));
                     let engine = pair.desired.options.engine != pair.actual.options.engine;
                     let drops = |clause: &Clause| clause.group == Group::DropIndex;
                     let is_early = match old.table == desired.name {
@@ -417,7 +414,7 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
 }
 
 fn added(key: &ForeignKey) -> Change {
-    let change = Change::safe(Sign::Add, object(key), describe(key));
+    let change = Change::new(object(key), Edit::Add(describe(key)));
     Change { risk: Risk::MayFail, ..change }
 }
 

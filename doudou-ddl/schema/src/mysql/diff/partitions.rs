@@ -3,10 +3,11 @@
 use super::counts;
 use super::counts::Rows;
 use super::table::Pair;
+use crate::lexer::{self, Syntax};
 use crate::mysql::model::Table;
 use crate::mysql::normalise::partitioning_problems;
 use crate::mysql::sql::{first_group, identifier};
-use crate::plan::{Change, Object, Risk, Sign, Statement};
+use crate::plan::{Change, Edit, Object, Risk, Statement};
 
 /// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
 /// are kept.
@@ -30,12 +31,12 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
     }
     if let Some(appended) = actual.as_ref().and_then(|old| appended(old, new, declared)) {
         let sql = format!("ALTER TABLE {table} ADD PARTITION ({appended})");
-        let change = Change::safe(Sign::Add, Object::Partitions.into(), appended);
+        let change = Change::new(Object::Partitions, Edit::Add(appended));
         return Ok(Some(statement(pair, sql, change)));
     }
     // No data is lost: the server redistributes the rows or rejects the statement.
-    let sign = if actual.is_some() { Sign::Change } else { Sign::Add };
-    let change = Change::safe(sign, Object::Partitions.into(), declared.to_owned());
+    let edit = if actual.is_some() { Edit::set(declared) } else { Edit::Add(declared.into()) };
+    let change = Change::new(Object::Partitions, edit);
     let sql = format!("ALTER TABLE {table} {declared}");
     let at_stake = without_partition(pair, new).map(|rows| pair.count(&rows));
     let risk = if at_stake.is_some() { Risk::MayFail } else { Risk::Rebuild };
@@ -43,8 +44,7 @@ pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
 }
 
 fn remove(pair: &Pair<'_>) -> Statement {
-    let change =
-        Change::safe(Sign::Remove, Object::Partitions.into(), "all rows are kept".to_owned());
+    let change = Change::new(Object::Partitions, Edit::Drop("all rows are kept".to_owned()));
     let sql = format!("ALTER TABLE {} REMOVE PARTITIONING", identifier(&pair.desired.name));
     statement(pair, sql, Change { risk: Risk::Rebuild, ..change })
 }
@@ -84,9 +84,7 @@ fn statement(pair: &Pair<'_>, sql: String, change: Change) -> Statement {
         table: pair.desired.name.clone(),
         sql,
         changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
+        ..Statement::default()
     }
 }
 
@@ -102,33 +100,10 @@ fn appended(old: &str, new: &str, declared: &str) -> Option<String> {
 
 /// Splits a partition clause into its head and its partition definitions.
 fn definitions(clause: &str) -> Option<(&str, Vec<&str>)> {
-    let (mut depth, mut quoted, mut open) = (0_usize, false, 0);
-    let mut parts = Vec::new();
-    let mut start = 0;
-    for (at, c) in clause.char_indices() {
-        match c {
-            '\'' => quoted = !quoted,
-            _ if quoted => {}
-            '(' => {
-                depth += 1;
-                if depth == 1 {
-                    (open, start) = (at, at + 1);
-                    parts.clear();
-                }
-            }
-            ',' if depth == 1 => {
-                parts.push(clause[start..at].trim());
-                start = at + 1;
-            }
-            ')' => {
-                depth = depth.checked_sub(1)?;
-                if depth == 0 {
-                    parts.push(clause[start..at].trim());
-                }
-            }
-            _ => {}
-        }
-    }
+    let outer = Vec::from_iter(lexer::outermost(clause, Syntax::BACKTICKS));
+    let list = outer.windows(2).rfind(|pair| pair[0].is("("))?;
+    let open = list[0].start;
+    let parts = lexer::items(&clause[open + 1..list[1].start], Syntax::BACKTICKS);
     let is_list = parts.first()?.to_lowercase().starts_with("partition ");
     is_list.then(|| (clause[..open].trim(), parts))
 }

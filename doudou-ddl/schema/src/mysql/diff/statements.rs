@@ -7,13 +7,13 @@ use super::table::{self, Clause, Group};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Server, Table};
 use crate::mysql::sql::{self, identifier};
-use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, Statement};
+use crate::plan::{Allow, AtStake, Change, Edit, Object, Risk, Statement};
 
 /// Drops the foreign keys of `table` that reference `other`.
 pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
     let keys = table.foreign_keys.iter().filter(|key| key.table == other && table.name != other);
     let drop = |key: &ForeignKey| {
-        let change = Change::safe(Sign::Remove, object(key), describe(key));
+        let change = Change::new(object(key), Edit::Drop(describe(key)));
         drop_key(key).with(change)
     };
     table::alter(&table.name, keys.map(drop).collect())
@@ -27,36 +27,24 @@ pub(super) fn drop_table(table: &Table) -> Statement {
         false => format!("with its triggers {}", table.triggers.join(", ")),
     };
     let change = Change {
-        sign: Sign::Remove,
-        object: Object::Table.into(),
-        reason,
         risk: Risk::LosesData,
         allow: Some(Allow::Drop),
-        at_stake: Some(AtStake { query, what: "rows".to_owned(), rows: None }),
+        at_stake: Some(AtStake::new(query, "rows")),
+        ..Change::new(Object::Table, Edit::Drop(reason))
     };
     Statement {
         table: table.name.clone(),
         sql: sea_query::Table::drop().table(table.name.clone()).to_string(MysqlQueryBuilder),
         changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
+        ..Statement::default()
     }
 }
 
 pub(super) fn rename_table(rename: &Rename) -> Statement {
     let Rename { from, to } = rename.clone();
     let sql = sea_query::Table::rename().table(from, to).to_string(MysqlQueryBuilder);
-    let reason = format!("renamed from `{}`", rename.from);
-    let change = Change::safe(Sign::Change, Object::Table.into(), reason);
-    Statement {
-        table: rename.to.clone(),
-        sql,
-        changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
-    }
+    let change = Change::new(Object::Table, Edit::Rename { from: rename.from.clone() });
+    Statement { table: rename.to.clone(), sql, changes: vec![change], ..Statement::default() }
 }
 
 pub(super) fn create(declared: &Table, keys: Vec<ForeignKey>, server: &Server) -> Statement {
@@ -68,15 +56,8 @@ pub(super) fn create(declared: &Table, keys: Vec<ForeignKey>, server: &Server) -
         count(table.columns.len(), "column"),
         count(table.indexes.len(), "index")
     );
-    let change = Change::safe(Sign::Add, Object::Table.into(), reason);
-    Statement {
-        table: table.name,
-        sql,
-        changes: vec![change],
-        alter: false,
-        instant: false,
-        estimate: None,
-    }
+    let change = Change::new(Object::Table, Edit::Add(reason));
+    Statement { table: table.name, sql, changes: vec![change], ..Statement::default() }
 }
 
 fn count(number: usize, noun: &str) -> String {
@@ -88,8 +69,8 @@ fn count(number: usize, noun: &str) -> String {
 }
 
 /// Names a foreign key in a [`Change`].
-pub(super) fn object(key: &ForeignKey) -> String {
-    Object::ForeignKey(&key.name).to_string()
+pub(super) fn object(key: &ForeignKey) -> Object<&str> {
+    Object::ForeignKey(&key.name)
 }
 
 pub(super) fn add_key(key: &ForeignKey, change: Option<Change>) -> Clause {

@@ -14,8 +14,8 @@ use crate::mysql::model::{
     Action, Column, ColumnType, ForeignKey, IndexKind, Server, Table, same_name,
 };
 use crate::mysql::sql::{self, identifier};
-use crate::plan::wording::{ARROW, after_adding};
-use crate::plan::{AtStake, Change, Object, Risk, Sign, Statement};
+use crate::plan::wording::ARROW;
+use crate::plan::{AtStake, Cause, Change, Edit, Object, Risk, Statement};
 
 /// A table that is both declared and present in the database.
 pub(super) struct Pair<'a> {
@@ -90,13 +90,6 @@ impl Clause {
     }
 }
 
-impl Change {
-    /// Creates a change without risk.
-    pub(super) fn safe(sign: Sign, object: String, reason: String) -> Self {
-        Self { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None }
-    }
-}
-
 /// Returns the time zone of other programs' sessions, as SQL.
 pub(crate) fn sessions_zone(options: &Options) -> String {
     options.time_zone.as_deref().map_or("@@global.time_zone".to_owned(), sql::string)
@@ -113,7 +106,7 @@ impl Pair<'_> {
     pub(super) fn count(&self, rows: &Rows) -> AtStake {
         let table = identifier(&self.original.name);
         let query = format!("SELECT COUNT(*) FROM {table} WHERE {}", rows.condition);
-        AtStake { query, what: rows.what.clone(), rows: None }
+        AtStake::new(query, rows.what.clone())
     }
 
     /// Like [`count`](Self::count), and asks for an example. `values` are SQL texts: the value
@@ -267,8 +260,8 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     // A last column needs no position unless other columns move.
     let in_order = sequence(&pair.desired, &pair.actual) == sequence(&pair.actual, &pair.desired);
     let place = if last && in_order { "" } else { place };
-    let object = Object::Column(&desired.name).to_string();
-    let mut change = Change::safe(Sign::Add, object, desired.ty.to_string());
+    let object = Object::Column(&*desired.name);
+    let mut change = Change::new(object, Edit::Add(desired.ty.to_string()));
     let needs_one = match desired.ty {
         ColumnType::Geometry(_) => {
             let mut spatial =
@@ -280,16 +273,16 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
         _ => false,
     };
     if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
-        let what = after_adding("rows without a valid value", &desired.name);
+        let what = Cause::after_adding("rows without a valid value", &desired.name);
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };
     }
     if let Some(computed) = computed::change(pair, desired, None) {
-        change = Change { sign: Sign::Add, reason: change.reason, ..computed };
+        change = Change { edit: change.edit, ..computed };
     }
     let mut clause = Clause::add_column(pair.definition(desired, place)).with(change);
     if let Some(check) = own_check(&pair.desired, &desired.name) {
-        clause = clause.with(keys::check_change(pair, Sign::Add, check));
+        clause = clause.with(keys::check_change(pair, Edit::Add, check));
     }
     delta.clauses.push(Clause { instant: !desired.auto_increment, ..clause });
 }
@@ -303,7 +296,7 @@ fn existing(
     recreated: &mut Vec<String>,
 ) {
     let difference = columns::difference(pair, desired, actual);
-    let object = || Object::Column(&desired.name).to_string();
+    let object = || Object::Column(&*desired.name);
     let old_name = pair.old_name(&actual.name);
     let renamed = old_name != desired.name;
     let mut changes = difference.changes;
@@ -315,18 +308,13 @@ fn existing(
         false => changes.extend(computed),
     }
     if renamed {
-        let reason = format!("renamed from `{old_name}`");
-        changes.insert(0, Change::safe(Sign::Change, object(), reason));
+        changes.insert(0, Change::new(object(), Edit::Rename { from: old_name.to_owned() }));
     }
     // A move alone may be metadata-only too.
     let instant = changes.iter().all(|change| change.risk == Risk::Safe);
     if let Some((_, previous)) = place {
-        let reason = previous.map_or_else(
-            || "moved to the front".to_owned(),
-            |column| format!("moved after `{}`", column.name),
-        );
-        changes
-            .push(Change { risk: Risk::Rebuild, ..Change::safe(Sign::Change, object(), reason) });
+        let after = previous.map(|column| column.name.clone());
+        changes.push(Change { risk: Risk::Rebuild, ..Change::new(object(), Edit::Move { after }) });
     }
     if difference.touches_keys {
         delta.touched.push(actual.name.to_lowercase());
@@ -412,7 +400,7 @@ fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
     delta.clauses = stay;
     for mut clause in later {
         let object = clause.sql.trim_start_matches("ADD ").to_owned();
-        let change = Change::safe(Sign::Add, "index".to_owned(), object);
+        let change = Change::new(Object::FullText, Edit::Add(object));
         clause.changes.push(Change { risk: Risk::Rebuild, ..change });
         delta.after.extend(alter(&pair.desired.name, vec![clause]));
     }
@@ -429,5 +417,12 @@ pub(super) fn alter(table: &str, mut clauses: Vec<Clause>) -> Option<Statement> 
     let sql = format!("ALTER TABLE {} {}", identifier(table), texts.join(", "));
     let instant = clauses.iter().all(|clause| clause.instant);
     let changes = clauses.into_iter().flat_map(|clause| clause.changes).collect();
-    Some(Statement { table: table.to_owned(), sql, changes, alter: true, instant, estimate: None })
+    Some(Statement {
+        table: table.to_owned(),
+        sql,
+        changes,
+        alter: true,
+        instant,
+        ..Statement::default()
+    })
 }

@@ -4,7 +4,8 @@ use super::{Options, diff};
 use crate::mysql::model::{Schema, Server};
 use crate::mysql::normalise::servers::{mariadb1011, mysql9};
 use crate::mysql::sql::read_table;
-use crate::plan::{Plan, Risk};
+use crate::plan::Risk;
+use crate::plan::rendered::Plan;
 
 fn schema(tables: &[&str]) -> Schema {
     let tables = tables.iter().map(|text| read_table(text).unwrap()).collect();

@@ -2,10 +2,10 @@
 //!
 //! On a table with rows, a constraint is added as `NOT VALID` and validated after the commit.
 
-use super::step::{Slot, Step, change};
+use super::step::{Slot, Step};
 use super::{Diff, pair_keys};
 use crate::plan::options::KeyKind;
-use crate::plan::{Change, Kept, Object, Sign, TableLock, Work};
+use crate::plan::{Change, Edit, Kept, Object, TableLock, Work};
 use crate::postgres::expression::mentions;
 use crate::postgres::model::{Check, ForeignKey, Link, Oid, Placement, Table, write};
 use crate::postgres::names::{LEFTOVER, identifier, range_check};
@@ -27,10 +27,6 @@ fn add_clause(name: &str, definition: &str, is_valid: bool) -> String {
     )
 }
 
-fn check_object(name: &str) -> String {
-    format!("check `{name}`")
-}
-
 /// Whether a wanted check or foreign key has the name.
 fn is_wanted(table: &Table, name: &str) -> bool {
     table.checks.iter().any(|it| it.name == name)
@@ -44,7 +40,13 @@ impl Diff<'_> {
         self.pair(at).1.is_none_or(|old| *cluster.placement(&old.stored) == Placement::Plain)
     }
 
-    fn rename_constraint(&mut self, at: usize, object: &str, oid: Oid, [from, to]: [&str; 2]) {
+    fn rename_constraint(
+        &mut self,
+        at: usize,
+        object: Object<&str>,
+        oid: Oid,
+        [from, to]: [&str; 2],
+    ) {
         let (table, spare) = (self.pair(at).0, format!("{LEFTOVER}{oid}"));
         let renames = match is_wanted(table, from) {
             _ if from == to => vec![],
@@ -59,7 +61,7 @@ impl Diff<'_> {
                     table,
                     slot,
                     &clause,
-                    change(Sign::Change, object, format!("`{from}` → `{to}`")),
+                    Change::new(object, Edit::replace(format!("`{from}`"), format!("`{to}`"))),
                 ),
             );
         }
@@ -83,10 +85,10 @@ impl Diff<'_> {
             self.drop_check(at, check);
         }
         for (check, source) in new.checks.iter().zip(sources) {
-            let (name, object) = (&check.name, check_object(&check.name));
-            let mut validated = change(Sign::Add, &object, "validated");
+            let (name, object) = (&check.name, Object::Check(Some(&*check.name)));
+            let mut validated = Change::new(object, Edit::Add("validated".into()));
             if let Some(source) = source.map(|it| &existing[it]) {
-                self.rename_constraint(at, &object, source.oid, [&source.name, name]);
+                self.rename_constraint(at, object, source.oid, [&source.name, name]);
                 if source.is_valid || !check.is_valid {
                     continue;
                 }
@@ -94,7 +96,7 @@ impl Diff<'_> {
             } else if old.is_none() && check.is_valid {
                 continue;
             } else {
-                let mut added = change(Sign::Add, &object, &check.condition.text);
+                let mut added = Change::new(object, Edit::Add(check.condition.text.clone()));
                 if check.is_valid {
                     added = self.with_failing(at, added, check);
                 }
@@ -123,7 +125,8 @@ impl Diff<'_> {
         if self.options.keep_undeclared && !is_own && !loses_column && !is_wanted(new, name) {
             return self.keep(&new.name, Kept::undeclared("check", name));
         }
-        let removed = change(Sign::Remove, check_object(name), &check.condition.text);
+        let removed =
+            Change::new(Object::Check(Some(name)), Edit::Drop(check.condition.text.clone()));
         self.add(
             at,
             alter(new, Slot::DropKeys, &format!("DROP CONSTRAINT {}", identifier(name)), removed),
@@ -190,10 +193,10 @@ impl Diff<'_> {
                 self.add_foreign_key(at, key);
                 continue;
             };
-            let object = Object::ForeignKey(&key.name).to_string();
-            self.rename_constraint(at, &object, source.oid, [&source.name, &key.name]);
+            let object = Object::ForeignKey(&*key.name);
+            self.rename_constraint(at, object, source.oid, [&source.name, &key.name]);
             if key.is_valid && !source.is_valid {
-                let validated = change(Sign::Add, object, "validated");
+                let validated = Change::new(object, Edit::Add("validated".into()));
                 let validated = self.with_orphans(at, validated, &key.link);
                 self.add(at, validate(new, Slot::ValidateForeignKeys, &key.name, validated));
             }
@@ -202,7 +205,7 @@ impl Diff<'_> {
 
     pub(super) fn drop_foreign_key(&mut self, table: &Table, key: &ForeignKey, slot: Slot) {
         let reason = format!("to `{}`", self.label(&key.link.parent));
-        let removed = change(Sign::Remove, Object::ForeignKey(&key.name), reason);
+        let removed = Change::new(Object::ForeignKey(&key.name), Edit::Drop(reason));
         let mut step =
             alter(table, slot, &format!("DROP CONSTRAINT {}", identifier(&key.name)), removed);
         step.tables.extend(self.existing(&key.link.parent));
@@ -211,8 +214,8 @@ impl Diff<'_> {
 
     fn add_foreign_key(&mut self, at: usize, key: &ForeignKey) {
         let ((table, old), link) = (self.pair(at), &key.link);
-        let object = Object::ForeignKey(&key.name);
-        let added = change(Sign::Add, object, format!("to `{}`", self.label(&link.parent)));
+        let object = Object::ForeignKey(&*key.name);
+        let added = Change::new(object, Edit::Add(format!("to `{}`", self.label(&link.parent))));
         let added = if key.is_valid { self.with_orphans(at, added, link) } else { added };
         let is_late = self.is_late(link);
         let can_wait = table.partition_key.is_none() || self.compared.version >= 18;
@@ -239,7 +242,7 @@ impl Diff<'_> {
                     table,
                     Slot::ValidateForeignKeys,
                     &key.name,
-                    change(Sign::Add, object, "validated"),
+                    Change::new(object, Edit::Add("validated".into())),
                 ),
             );
         }

@@ -2,9 +2,9 @@
 
 use super::Diff;
 use super::columns::alter_column;
-use super::step::{Slot, Step, change};
+use super::step::{Slot, Step};
 use crate::declared::Auto;
-use crate::plan::{Change, Object, Sign, TableLock, Work};
+use crate::plan::{Change, Edit, Object, TableLock, Work};
 use crate::postgres::model::{Column, Counter, Name, Sequence, Sql, Table, write};
 use crate::postgres::names::{LEFTOVER, conventional, identifier, string};
 
@@ -65,7 +65,7 @@ impl Diff<'_> {
         let Some(Counter { kind, sequence }) = &mut column.counter else { return column };
         let name = self.sequence_name(table, &column.name, sequence.name.as_ref(), old);
         if *kind == Auto::Serial {
-            let added = |reason| change(Sign::Add, format!("sequence `{}`", name.name), reason);
+            let added = |reason| Change::new(Object::Sequence(&name.name), Edit::Add(reason));
             let sql = [format!("CREATE SEQUENCE {name}"), sequence.options(64).join(" ")].join(" ");
             if old == Some(&name) || !self.compared.catalog.relations.contains_key(&name) {
                 self.add(
@@ -98,7 +98,7 @@ impl Diff<'_> {
         if was.is_none() && is.is_none() {
             return;
         }
-        let changed = |reason: &str| change(Sign::Change, Object::Column(&new.name), reason);
+        let changed = |reason: &str| Change::new(Object::Column(&new.name), Edit::set(reason));
         let transition = changed(&format!("{} → {}", kind(was), kind(is)));
         let alter = |clause: &str| alter_column(table, &new.name, clause, transition.clone());
         if let (Some(was), Some(is)) = (was, is)
@@ -161,7 +161,7 @@ impl Diff<'_> {
         let (Some(was), Some(is)) = (&old.counter, &new.counter) else { return };
         let Some(mut name) = was.sequence.name.clone() else { return };
         let changed = |name: &Name, reason: String| {
-            change(Sign::Change, format!("sequence `{}`", name.name), reason)
+            Change::new(Object::Sequence(&name.name), Edit::set(reason))
         };
         // The usual name follows a rename of the table or the column.
         let is_renamed = (&table.stored, &old.stored) != (&table.name, &old.name);

@@ -1,7 +1,7 @@
 //! Finds the views, triggers, policies and other objects that forbid a change.
 
 use super::Diff;
-use crate::plan::{AtStake, Change, Risk, wording};
+use crate::plan::{Cause, Change};
 use crate::postgres::model::{Column, Index, Name, Oid, Table};
 use crate::postgres::names::string;
 
@@ -67,12 +67,6 @@ impl Needed<'_> {
     }
 }
 
-/// Marks a change as refused, whatever the flags. `what` is from [`wording`].
-pub(super) fn forbidden(change: Change, what: String, count: usize) -> Change {
-    let stake = AtStake { query: format!("SELECT {count}"), what, rows: Some(count as u64) };
-    Change { risk: Risk::MayFail, allow: None, at_stake: Some(stake), ..change }
-}
-
 impl Diff<'_> {
     /// Returns a refused copy of `change` if objects that the plan leaves alone depend on `needed`.
     pub(super) fn blocked(&mut self, change: &Change, needed: Needed<'_>) -> Option<Change> {
@@ -89,8 +83,8 @@ impl Diff<'_> {
             let is_planned = row.flag("is_declarable") && paired().chain(children()).any(is_owner);
             !is_planned && !compared.dropped.iter().any(is_owner)
         });
-        let names: Vec<_> = rows.map(|row| row.text("what")).collect();
+        let names: Vec<_> = rows.map(|row| row.text("what").to_owned()).collect();
         (!names.is_empty())
-            .then(|| forbidden(change.clone(), wording::dependents(&names), names.len()))
+            .then(|| change.clone().forbidden(Cause::Dependents(names.clone()), names.len()))
     }
 }

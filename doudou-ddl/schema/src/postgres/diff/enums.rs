@@ -2,10 +2,9 @@
 
 use super::Diff;
 use super::dependents::Needed;
-use super::step::{Slot, Step, change};
+use super::step::{Slot, Step};
 use crate::declared::Type;
-use crate::plan::Sign;
-use crate::plan::wording::relabelled;
+use crate::plan::{Change, Edit, Object};
 use crate::postgres::model::Name;
 use crate::postgres::names::{LEFTOVER, identifier, string};
 
@@ -54,7 +53,10 @@ impl<'a> Diff<'a> {
             }
             labels.iter_mut().filter(|label| *label == old).for_each(|label| label.clone_from(new));
             let sql = format!("ALTER TYPE {name} RENAME VALUE {} TO {}", string(old), string(new));
-            let renamed = change(Sign::Change, self.object(name), relabelled(old, new));
+            let renamed = Change::new(
+                Object::Type(&self.label(name)),
+                Edit::Relabel { from: old.clone(), to: new.clone() },
+            );
             self.add_on_type(name, Step::new(Slot::Labels, sql, [renamed]));
             self.unsettled_enums.insert(name);
         }
@@ -70,13 +72,9 @@ impl<'a> Diff<'a> {
         self.steps.push(step.unlocked());
     }
 
-    fn object(&self, name: &Name) -> String {
-        format!("type `{}`", self.label(name))
-    }
-
     fn create_enum(&mut self, name: &Name, labels: &[String]) {
         let sql = format!("CREATE TYPE {name} AS ENUM ({})", label_list(labels));
-        let added = change(Sign::Add, self.object(name), label_list(labels));
+        let added = Change::new(Object::Type(&self.label(name)), Edit::Add(label_list(labels)));
         self.add_on_type(name, Step::new(Slot::Types, sql, [added]));
     }
 
@@ -85,8 +83,10 @@ impl<'a> Diff<'a> {
             let next = labels[at..].iter().find(|label| old.contains(label));
             let place = next.map(|next| format!(" BEFORE {}", string(next))).unwrap_or_default();
             let sql = format!("ALTER TYPE {name} ADD VALUE {}{place}", string(label));
-            let added =
-                change(Sign::Change, self.object(name), format!("new label {}", string(label)));
+            let added = Change::new(
+                Object::Type(&self.label(name)),
+                Edit::set(format!("new label {}", string(label))),
+            );
             self.add_on_type(name, Step::new(Slot::Labels, sql, [added]));
         }
     }
@@ -95,13 +95,14 @@ impl<'a> Diff<'a> {
     fn replace_enum(&mut self, name: &'a Name, labels: &[String], old: &[String]) {
         let spare = name.beside(&format!("{LEFTOVER}type_{}", self.replaced_enums.len()));
         self.replaced_enums.insert(name);
-        let reason = format!("{} → {}", label_list(old), label_list(labels));
-        let replaced = change(Sign::Change, self.object(name), reason);
+        let edit = Edit::replace(label_list(old), label_list(labels));
+        let replaced = Change::new(Object::Type(&self.label(name)), edit);
         let replaced = self.blocked(&replaced, Needed::Enum(name)).unwrap_or(replaced);
         let sql = format!("ALTER TYPE {name} RENAME TO {}", identifier(&spare.name));
         self.add_on_type(name, Step::new(Slot::Types, sql, [replaced]));
         self.create_enum(name, labels);
-        let dropped = change(Sign::Remove, self.object(name), "the previous version");
+        let dropped =
+            Change::new(Object::Type(&self.label(name)), Edit::Drop("the previous version".into()));
         self.add_on_type(name, Step::new(Slot::DropTypes, format!("DROP TYPE {spare}"), [dropped]));
     }
 

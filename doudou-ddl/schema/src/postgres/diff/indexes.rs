@@ -3,21 +3,25 @@
 //! An index that is replaced serves until its successor is built. It only frees its name.
 
 use super::dependents::Needed;
-use super::step::{Slot, Step, change};
+use super::step::{Slot, Step};
 use super::{Diff, pair_keys};
 use crate::declared::Deferral;
 use crate::plan::options::KeyKind;
-use crate::plan::{Conflict, Kept, Object, Sign, TableLock, Work};
+use crate::plan::{Change, Conflict, Edit, IndexState, Kept, Object, TableLock, Work};
 use crate::postgres::expression::mentions;
 use crate::postgres::model::{Index, Role, Shape, Table, write};
 use crate::postgres::names::{LEFTOVER, identifier};
 
-fn object(index: &Index) -> String {
+fn object(index: &Index) -> Object<&str> {
     match index.role {
-        Role::Primary => "primary key".to_owned(),
-        Role::Exclusion => format!("exclusion `{}`", index.name),
-        _ => Object::Index(&index.name).into(),
+        Role::Primary => Object::PrimaryKey,
+        Role::Exclusion => Object::Exclusion(&index.name),
+        _ => Object::Index(&index.name),
     }
+}
+
+fn state(index: &Index, summary: String) -> IndexState {
+    IndexState { is_constraint: index.role != Role::Plain && index.is_valid, summary }
 }
 
 fn definition(index: &Index) -> String {
@@ -66,13 +70,7 @@ impl Diff<'_> {
             let name = new.name.beside(&index.name);
             if !index.is_inherited {
                 let comments = [source.map_or("", |it| &it.comment), &index.comment];
-                self.comment(
-                    at,
-                    slot,
-                    &format!("INDEX {name}"),
-                    &format!("comment of `{}`", index.name),
-                    comments,
-                );
+                self.comment(at, slot, &format!("INDEX {name}"), Some(&index.name), comments);
             }
             if let Some(previous) =
                 unpaired.iter().find(|it| source.is_none() && it.name == index.name)
@@ -157,7 +155,8 @@ impl Diff<'_> {
         } else {
             "left invalid by an unfinished build".into()
         };
-        let removed = change(Sign::Remove, object(index), reason);
+        let removed =
+            Change::new(object(index), Edit::Index { from: Some(state(index, reason)), to: None });
         let blocked = index.role.is_unique().then(|| self.blocked(&removed, Needed::Index(index)));
         let step = |sql| Step::new(slot, sql, [blocked.flatten().unwrap_or(removed)]);
         let step = match slot {
@@ -181,7 +180,7 @@ impl Diff<'_> {
             self.pair(at).0.name.beside(from),
             identifier(to)
         );
-        let renamed = change(Sign::Change, Object::Index(to), format!("renamed from `{from}`"));
+        let renamed = Change::new(Object::Index(to), Edit::Rename { from: from.to_owned() });
         self.add(at, Step::new(slot, sql, [renamed]).unlocked());
     }
 
@@ -214,7 +213,8 @@ impl Diff<'_> {
     fn adopt(&mut self, at: usize, slot: Slot, index: &Index) {
         let sql =
             format!("ALTER TABLE {} ADD {}", self.pair(at).0.name, write::constraint(index, true));
-        let adopted = change(Sign::Add, object(index), "the index becomes a constraint");
+        let adopted =
+            Change::new(object(index), Edit::Add("the index becomes a constraint".into()));
         self.add_index_step(at, Step::new(slot, sql, [adopted]));
     }
 
@@ -229,7 +229,10 @@ impl Diff<'_> {
         if old.is_none() && index.role == Role::Primary {
             return Slot::Indexes;
         }
-        let mut added = change(Sign::Add, object(index), definition(index));
+        let mut added = Change::new(
+            object(index),
+            Edit::Index { from: None, to: Some(state(index, definition(index))) },
+        );
         if index.role.is_unique() && !index.is_inherited {
             added = self.with_duplicates(at, added, index);
         }
@@ -275,7 +278,11 @@ impl Diff<'_> {
             );
             self.add(
                 at,
-                Step::new(slot, sql, [change(Sign::Change, object(previous), duty.to_lowercase())]),
+                Step::new(
+                    slot,
+                    sql,
+                    [Change::new(object(previous), Edit::Step(duty.to_lowercase()))],
+                ),
             );
         }
     }

@@ -5,15 +5,15 @@
 //! keys, so neither the order of the tables nor a cycle matters.
 
 use super::Diff;
-use super::step::{Slot, Step, change};
-use crate::plan::{Conflict, Sign, Work};
+use super::step::{Slot, Step};
+use crate::lexer;
+use crate::plan::{Change, Conflict, Edit, Object, Work};
 use crate::postgres::catalog::list;
 use crate::postgres::citus::sql;
+use crate::postgres::lex::SYNTAX;
 use crate::postgres::model::{Name, Placement, Role, Table};
 use crate::postgres::names::string;
 use crate::postgres::session::Row;
-
-const OBJECT: &str = "placement";
 
 /// Citus copies rows to shards only over parallel connections.
 const PARALLEL: &str = "SET LOCAL citus.multi_shard_modify_mode = parallel";
@@ -39,8 +39,8 @@ fn tenant_type(table: &Table) -> Option<&str> {
 /// Fails if each node would compute its own values for a new column of a table on the workers.
 fn check_new_columns(new: &Table, old: &Table) -> Result<(), String> {
     let is_computed = |sql: &str| {
-        let code = String::from_iter(sql.split('\'').step_by(2)).to_ascii_lowercase();
-        ["(", "current_", "localtime"].iter().any(|part| code.contains(part))
+        let mut words = lexer::code(sql, SYNTAX).map(|token| token.text.to_ascii_lowercase());
+        words.any(|word| ["(", "current_", "localtime"].iter().any(|start| word.starts_with(start)))
     };
     let has_copies = new.placement == Some(Placement::Reference);
     for column in new.columns.iter().filter(|column| old.column(&column.name).is_none()) {
@@ -80,7 +80,8 @@ impl<'a> Diff<'a> {
             return;
         }
         for name in cluster.unregistered(&compared.home, &self.options.prefix) {
-            let added = change(Sign::Add, OBJECT, "in the metadata of Citus");
+            let added =
+                Change::new(Object::Placement, Edit::Add("in the metadata of Citus".into()));
             let oid = self.existing(name).unwrap_or_default();
             let table = Table { oid, name: name.clone(), ..Table::default() };
             self.add_on(
@@ -125,7 +126,11 @@ impl<'a> Diff<'a> {
         let Some(old) = old else {
             self.add(
                 at,
-                Step::new(Slot::Place, sql, [change(Sign::Add, OBJECT, describe(wanted))]),
+                Step::new(
+                    Slot::Place,
+                    sql,
+                    [Change::new(Object::Placement, Edit::Add(describe(wanted)))],
+                ),
             );
             return Ok(());
         };
@@ -153,7 +158,8 @@ impl<'a> Diff<'a> {
         let reason = format!("{}; moving its rows needs a maintenance window", describe(wanted));
         self.add(
             at,
-            Step::new(Slot::Place, sql, [change(Sign::Change, OBJECT, reason)]).work(Work::Rewrite),
+            Step::new(Slot::Place, sql, [Change::new(Object::Placement, Edit::set(reason))])
+                .work(Work::Rewrite),
         );
         Ok(())
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::Diff;
-use crate::plan::{AtStake, Change, Refusal, Risk, wording};
+use crate::plan::{AtStake, Cause, Change, Refusal, Risk, wording};
 use crate::postgres::expression;
 use crate::postgres::model::{Check, Index, Link, Name, Table, write};
 use crate::postgres::names::identifier;
@@ -39,15 +39,17 @@ impl Diff<'_> {
     }
 
     /// Counts rows. A value that makes the query fail counts as one row.
-    pub(super) fn stake(&mut self, table: &Name, query: String, what: &str) -> AtStake {
-        let (mut what, table) = (what.to_owned(), self.label(table));
+    pub(super) fn stake(&mut self, table: &Name, query: String, what: impl Into<Cause>) -> AtStake {
+        let table = self.label(table);
+        let cause = what.into();
+        let mut remark = String::new();
         let rows = match self.facts.count(&query) {
             Ok(rows) => {
-                what.extend(self.facts.example(&query).as_deref().map(wording::example));
+                remark.extend(self.facts.example(&query).as_deref().map(wording::example));
                 Some(rows)
             }
             Err(fault) if fault.is_about_rows() => {
-                what += &format!(" ({}), at least", fault.message);
+                remark += &format!(" ({}), at least", fault.message);
                 Some(1)
             }
             Err(fault) if fault.is_about_sql() => {
@@ -55,17 +57,18 @@ impl Diff<'_> {
                 None
             }
             Err(fault) => {
-                self.warnings.push(format!("`{table}`: can't count the {what}: {}", fault.message));
+                self.warnings
+                    .push(format!("`{table}`: can't count the {cause}: {}", fault.message));
                 None
             }
         };
-        AtStake { query, what, rows }
+        AtStake { query, cause, rows, remark }
     }
 
     /// Like [`stake`](Self::stake), for the rows that a drop takes.
     pub(super) fn dropped_rows(&mut self, table: &Name, query: String, what: &str) -> AtStake {
         match self.options.skips_drop_counts {
-            true => AtStake { query, what: what.to_owned(), rows: None },
+            true => AtStake::new(query, what),
             false => self.stake(table, query, what),
         }
     }
@@ -77,7 +80,7 @@ impl Diff<'_> {
         at: usize,
         change: Change,
         query: Option<String>,
-        what: &str,
+        what: impl Into<Cause>,
     ) -> Change {
         let stake = query.map(|query| self.stake(&self.pair(at).0.name, query, what));
         match stake.filter(|stake| stake.rows.is_some()) {
@@ -103,8 +106,8 @@ impl Diff<'_> {
         });
         self.states[at].is_locked |= query.is_none();
         let added = columns.iter().find(|it| new.column(it).is_some() && old.column(it).is_none());
-        let what = added.map_or(what.to_owned(), |column| wording::after_adding(what, column));
-        self.violated(at, change, query, &what)
+        let what = added.map_or(what.into(), |column| Cause::after_adding(what, column));
+        self.violated(at, change, query, what)
     }
 
     /// Adds the rows that fail a check to its change.

@@ -1,6 +1,6 @@
 //! The statements of a plan, with their order and their cost.
 
-use crate::plan::{Change, Cost, Risk, Sign, Statement, TableLock, Work};
+use crate::plan::{Change, Cost, Sign, Statement, TableLock, Work};
 use crate::postgres::model::Oid;
 
 /// The place of a statement in a plan.
@@ -75,8 +75,7 @@ impl Step {
     /// Creates a step that blocks reads and writes, and touches no rows.
     pub(super) fn new(slot: Slot, sql: String, changes: impl Into<Vec<Change>>) -> Self {
         let (table, changes) = (String::new(), changes.into());
-        let statement =
-            Statement { table, sql, changes, alter: false, instant: false, estimate: None };
+        let statement = Statement { table, sql, changes, ..Statement::default() };
         let cost = Cost {
             lock: Some(TableLock::AccessExclusive),
             work: Work::None,
@@ -105,12 +104,6 @@ impl Step {
     }
 }
 
-/// Creates a change without a risk.
-pub(super) fn change(sign: Sign, object: impl Into<String>, reason: impl Into<String>) -> Change {
-    let (object, reason) = (object.into(), reason.into());
-    Change { sign, object, reason, risk: Risk::Safe, allow: None, at_stake: None }
-}
-
 /// Sorts the steps, and numbers their transactions from 1.
 ///
 /// A transaction holds a lock for each object that it creates. `most` is the number of statements
@@ -118,7 +111,7 @@ pub(super) fn change(sign: Sign, object: impl Into<String>, reason: impl Into<St
 pub(super) fn arrange(steps: &mut [Step], most: usize) {
     steps.sort_by_key(|step| (step.slot, step.rank));
     let mut changes = steps.iter().flat_map(|step| &step.statement.changes);
-    let most = if changes.all(|change| change.sign == Sign::Add) { most } else { usize::MAX };
+    let most = if changes.all(|change| change.sign() == Sign::Add) { most } else { usize::MAX };
     let (mut number, mut length, mut previous) = (0, 0, None::<Slot>);
     for step in steps {
         let joins = previous.is_some_and(|previous| match (previous, step.slot) {

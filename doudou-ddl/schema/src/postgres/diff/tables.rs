@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::Diff;
-use super::dependents::{Needed, forbidden};
+use super::dependents::Needed;
 use super::rows::count_where;
-use super::step::{Slot, Step, change};
-use crate::plan::{Allow, Conflict, Kept, Object, Risk, Sign, TableLock, Work, wording};
+use super::step::{Slot, Step};
+use crate::plan::{Allow, Cause, Change, Conflict, Edit, Kept, Object, Risk, TableLock, Work};
 use crate::postgres::model::{Name, Oid, Parameters, Role, Table, write};
 use crate::postgres::names::{identifier, string};
 
@@ -20,7 +20,7 @@ impl Diff<'_> {
         for name in compared.pairs.iter().map(|pair| &pair.new.name).chain(compared.enums.keys()) {
             let namespace = &name.namespace;
             if !compared.catalog.namespaces.contains(namespace) && created.insert(namespace) {
-                let added = change(Sign::Add, format!("schema `{namespace}`"), "");
+                let added = Change::new(Object::Schema(namespace), Edit::Add("".into()));
                 let sql = format!("CREATE SCHEMA {}", identifier(namespace));
                 let table = Table { name: name.clone(), ..Table::default() };
                 self.add_on(&table, Step::new(Slot::Namespaces, sql, [added]));
@@ -45,8 +45,7 @@ impl Diff<'_> {
             }
             let sql =
                 format!("ALTER TABLE {} RENAME TO {}", old.stored, identifier(&old.name.name));
-            let renamed =
-                change(Sign::Change, Object::Table, format!("renamed from `{}`", rename.from));
+            let renamed = Change::new(Object::Table, Edit::Rename { from: rename.from.clone() });
             self.add_on(old, Step::new(Slot::Renames, sql, [renamed]));
         }
     }
@@ -61,7 +60,7 @@ impl Diff<'_> {
                     self.drop_foreign_key(table, key, Slot::DropForeignKeys);
                 }
             }
-            let mut removed = change(Sign::Remove, Object::Table, "");
+            let mut removed = Change::new(Object::Table, Edit::Drop("".into()));
             let blocked = self.blocked(&removed, Needed::Table(table));
             removed.at_stake =
                 Some(self.dropped_rows(&table.name, count_where(table, "true"), "rows"));
@@ -95,7 +94,7 @@ impl Diff<'_> {
         self.columns(at);
         self.family(at);
         let comments = [old.map_or("", |old| &old.comment), &new.comment];
-        self.comment(at, Slot::Tables, &format!("TABLE {}", new.name), "comment", comments);
+        self.comment(at, Slot::Tables, &format!("TABLE {}", new.name), None, comments);
     }
 
     /// Changes the comment of `target` from the first text to the second.
@@ -104,16 +103,20 @@ impl Diff<'_> {
         at: usize,
         slot: Slot,
         target: &str,
-        object: &str,
+        name: Option<&str>,
         texts: [&str; 2],
     ) {
-        let (sign, text) = match texts {
+        let (edit, text) = match texts {
             [old, new] if old == new => return,
-            [_, ""] => (Sign::Remove, "NULL".to_owned()),
-            [old, new] => (if old.is_empty() { Sign::Add } else { Sign::Change }, string(new)),
+            [_, ""] => (Edit::Drop(String::new()), "NULL".to_owned()),
+            ["", new] => (Edit::Add(String::new()), string(new)),
+            [_, new] => (Edit::set(""), string(new)),
         };
-        let step =
-            Step::new(slot, format!("COMMENT ON {target} IS {text}"), [change(sign, object, "")]);
+        let step = Step::new(
+            slot,
+            format!("COMMENT ON {target} IS {text}"),
+            [Change::new(Object::Comment(name), edit)],
+        );
         self.add(at, step.lock(TableLock::ShareUpdateExclusive));
     }
 
@@ -146,7 +149,7 @@ impl Diff<'_> {
         }
         let count = table.columns.len();
         let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
-        self.add(at, Step::new(Slot::Tables, sql, [change(Sign::Add, Object::Table, reason)]));
+        self.add(at, Step::new(Slot::Tables, sql, [Change::new(Object::Table, Edit::Add(reason))]));
         after.into_iter().for_each(|step| self.add(at, step));
     }
 
@@ -158,20 +161,20 @@ impl Diff<'_> {
         if new.partition_key != old.partition_key {
             let [from, to] = [old, new]
                 .map(|it| it.partition_key.as_ref().map_or("none".into(), write::partition_key));
-            let changed = change(Sign::Change, Object::Partitions, format!("{from} → {to}"));
-            let refused = forbidden(changed, wording::UNALTERABLE.to_owned(), 1);
+            let changed = Change::new(Object::Partitions, Edit::replace(from, &to));
+            let refused = changed.forbidden(Cause::Unalterable, 1);
             self.add(at, alter(&format!("PARTITION BY {to}"), refused));
         }
         if new.is_unlogged != old.is_unlogged {
             let mode = if new.is_unlogged { "UNLOGGED" } else { "LOGGED" };
-            let changed = change(Sign::Change, Object::Option, mode.to_lowercase());
+            let changed = Change::new(Object::Option, Edit::set(mode.to_lowercase()));
             self.add(at, alter(&format!("SET {mode}"), changed).work(Work::Rewrite));
         }
         let set: Parameters =
             new.parameters.iter().filter(|it| !old.parameters.contains(it)).cloned().collect();
         if !set.is_empty() {
             let set = write::parameters(&set);
-            let step = alter(&format!("SET ({set})"), change(Sign::Change, Object::Option, set));
+            let step = alter(&format!("SET ({set})"), Change::new(Object::Option, Edit::set(set)));
             self.add(at, step.lock(TableLock::ShareUpdateExclusive));
         }
         for (name, _) in
@@ -180,8 +183,10 @@ impl Diff<'_> {
             if self.options.keep_undeclared {
                 self.keep(&new.name, Kept::undeclared("option", name));
             } else {
-                let step =
-                    alter(&format!("RESET ({name})"), change(Sign::Remove, Object::Option, name));
+                let step = alter(
+                    &format!("RESET ({name})"),
+                    Change::new(Object::Option, Edit::Drop(name.clone())),
+                );
                 self.add(at, step.lock(TableLock::ShareUpdateExclusive));
             }
         }
@@ -199,7 +204,8 @@ impl Diff<'_> {
                 Some(_) => format!("ALTER TABLE {parent} DETACH PARTITION {name}"),
                 None => format!("ALTER TABLE {name} NO INHERIT {parent}"),
             };
-            let mut left = change(Sign::Remove, "parent", format!("`{}`", self.label(parent)));
+            let mut left =
+                Change::new(Object::Parent, Edit::Drop(format!("`{}`", self.label(parent))));
             // The rows stay, but the readers of the parent lose them.
             if !new.parents.contains(parent) {
                 left.at_stake =
@@ -221,7 +227,7 @@ impl Diff<'_> {
                 None if existing.is_none() => continue,
                 None => format!("ALTER TABLE {name} INHERIT {parent}"),
             };
-            let added = change(Sign::Add, "parent", format!("`{}`", self.label(parent)));
+            let added = Change::new(Object::Parent, Edit::Add(format!("`{}`", self.label(parent))));
             let mut step = Step::new(Slot::Attach, sql, [added]).work(Work::Scan);
             if existing.is_none() {
                 step = step.lock(TableLock::ShareUpdateExclusive);

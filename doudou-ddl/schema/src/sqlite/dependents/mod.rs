@@ -11,6 +11,7 @@ use super::definition::{self, Definition};
 use super::error::{Error, conflict};
 use super::impact::Converted;
 use crate::plan::Change;
+use crate::plan::Object::Attached;
 
 /// The names of the rowid.
 pub(super) const ROWID: [&str; 3] = ["_rowid_", "rowid", "oid"];
@@ -186,7 +187,7 @@ impl<'a> Dependents<'a> {
                         column.old.key, column.ty
                     ));
                 }
-                guards.extend(column.guard(&object.title, is_index));
+                guards.extend(column.guard(Attached(&object.title), is_index));
             }
         }
         if let Some(moved) = moved {
@@ -194,7 +195,7 @@ impl<'a> Dependents<'a> {
             for object in by_rowid.chain(&self.unattached) {
                 let reason = "it may refer to the rowids of this table; drop it for this sync";
                 let at_stake = rows_where(table, &moved, "rows whose rowid would change");
-                guards.push(guard(&object.title, reason, at_stake));
+                guards.push(guard(Attached(&object.title), reason, at_stake));
             }
         }
         Ok(guards)

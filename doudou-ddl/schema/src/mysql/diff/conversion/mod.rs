@@ -22,7 +22,8 @@ pub(super) use fits::rejects_losses;
 use super::table::Pair;
 use crate::mysql::model::{Column, ColumnType, Server};
 use crate::mysql::sql::{identifier, string};
-use crate::plan::wording::{CHANGED, INCONVERTIBLE};
+use crate::plan::Cause;
+use crate::plan::wording::CHANGED;
 
 /// The effect of a change on stored values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -122,7 +123,7 @@ pub(super) struct Conversion {
     /// field can't read. Each may assume that the earlier ones don't hold.
     invalid: Vec<String>,
     /// A description of the invalid rows.
-    pub(super) why: String,
+    pub(super) why: Cause,
 }
 
 impl Conversion {
@@ -133,7 +134,7 @@ impl Conversion {
             changed: None,
             what: CHANGED.to_owned(),
             invalid: Vec::new(),
-            why: INCONVERTIBLE.to_owned(),
+            why: Cause::Inconvertible,
         }
     }
 
@@ -198,7 +199,7 @@ fn to_geometry(column: &str, kind: &str) -> Conversion {
         "geometrycollection" => "'GEOMETRYCOLLECTION', 'GEOMCOLLECTION'".to_owned(),
         kind => string(&kind.to_uppercase()),
     };
-    Conversion { why: format!("rows that are not a {kind}"), ..Conversion::new(column) }
+    Conversion { why: format!("rows that are not a {kind}").into(), ..Conversion::new(column) }
         .invalid_if(format!("ST_GeometryType({column}) NOT IN ({kinds})"))
 }
 

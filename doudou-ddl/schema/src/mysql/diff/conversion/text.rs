@@ -109,7 +109,7 @@ fn to_text(source: &Source<'_>, to: &Column) -> Conversion {
 /// limit: they may keep only the remainder of the length.
 fn uncut(value: &str, to: &Column, source: &Source<'_>) -> Conversion {
     let most = fits::bytes(to, source.server).unwrap_or_default();
-    Conversion { why: format!("rows longer than {most} bytes"), ..Conversion::new(value) }
+    Conversion { why: format!("rows longer than {most} bytes").into(), ..Conversion::new(value) }
         .invalid_if(format!("LENGTH({value}) > {most}"))
 }
 
@@ -141,7 +141,7 @@ fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversio
     let conversion = if matches!(to.ty, ColumnType::Enum(_)) {
         // Any other value would become the empty text, which is no variant.
         let position = format!("FIELD(RTRIM({text}), {all})");
-        let why = "rows whose value is not a member".to_owned();
+        let why = "rows whose value is not a member".into();
         Conversion { why, ..Conversion::new(format!("ELT({position}, {all})")) }
             .invalid_if(format!("{position} = 0"))
     } else {
@@ -159,9 +159,8 @@ fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversio
 
 fn to_json(source: &Source<'_>) -> Conversion {
     let text = utf8(source.name);
-    let conversion =
-        Conversion { why: "rows with invalid JSON".to_owned(), ..Conversion::new(&text) }
-            .invalid_if(format!("NOT JSON_VALID({text})"));
+    let conversion = Conversion { why: "rows with invalid JSON".into(), ..Conversion::new(&text) }
+        .invalid_if(format!("NOT JSON_VALID({text})"));
     if source.server.is_mariadb() {
         return conversion;
     }

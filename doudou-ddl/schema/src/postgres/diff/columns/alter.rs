@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use super::{Alter, alter_column};
 use crate::declared::reading::is_parsed_text;
-use crate::plan::{Allow, AtStake, Change, Object, Risk, Sign, TableLock, Work, wording};
+use crate::plan::{Allow, AtStake, Cause, Change, Edit, Object, Risk, TableLock, Work, wording};
 use crate::postgres::diff::Diff;
 use crate::postgres::diff::constraints::validate;
 use crate::postgres::diff::conversion::Conversion;
-use crate::postgres::diff::dependents::{Needed, forbidden};
+use crate::postgres::diff::dependents::Needed;
 use crate::postgres::diff::enums::label_list;
 use crate::postgres::diff::rows::count_where;
-use crate::postgres::diff::step::{Slot, Step, change};
+use crate::postgres::diff::step::{Slot, Step};
 use crate::postgres::expression::{self, mentions};
 use crate::postgres::model::{Column, Index, Role, Sql, Table, is_same_default, write};
 use crate::postgres::names::{LEFTOVER, conventional, identifier, string};
@@ -45,9 +45,9 @@ impl Diff<'_> {
     ) {
         let name = &new.name;
         if let (Some(generated), None) = (&old.generated, &new.generated) {
-            let mut plain = change(Sign::Change, Object::Column(name), "no longer generated");
+            let mut plain = Change::new(Object::Column(name), Edit::set("no longer generated"));
             if !generated.is_stored {
-                plain = forbidden(plain, wording::UNALTERABLE.to_owned(), 1);
+                plain = plain.forbidden(Cause::Unalterable, 1);
             }
             self.add(at, alter_column(table, name, "DROP EXPRESSION", plain));
         }
@@ -55,7 +55,8 @@ impl Diff<'_> {
         let mut required = self.nullability(at, [old, new], alter);
         let fill = required.as_mut().and_then(|change| self.fill(table, [old, new], change));
         if let Some(constraint) = old.unvalidated.as_ref().filter(|_| new.is_required) {
-            let checked = change(Sign::Change, Object::Column(name), "NOT NULL is validated");
+            let checked =
+                Change::new(Object::Column(name), Edit::Verify("NOT NULL is validated".into()));
             let checked =
                 self.violated(at, checked, Some(count_nulls(table, old)), "rows with NULL");
             self.add(at, validate(table, Slot::ValidateChecks, constraint, checked));
@@ -71,8 +72,7 @@ impl Diff<'_> {
             // wouldn't get its rows.
             let (column, stored) = (identifier(name), identifier(&old.stored));
             let sql = format!("UPDATE {} SET {column} = {fill} WHERE {column} IS NULL", table.name);
-            let filled =
-                super::change(Sign::Change, Object::Column(name), format!("NULL → {fill}"));
+            let filled = Change::new(Object::Column(name), Edit::FillNulls(fill.clone()));
             self.add(at, Step::new(Slot::Tables, sql, [filled]).work(Work::Scan));
             self.states[at]
                 .values
@@ -111,8 +111,10 @@ impl Diff<'_> {
         );
         let rows = self.facts.ask(&query).into_iter().flatten().flatten();
         for sql in Vec::from_iter(rows.map(|row| row.value().to_owned())) {
-            let changed =
-                change(Sign::Change, Object::Column(&column.name), "its trigger is compiled again");
+            let changed = Change::new(
+                Object::Column(&column.name),
+                Edit::Step("its trigger is compiled again".into()),
+            );
             self.add(at, Step::new(Slot::Indexes, sql, [changed]));
         }
     }
@@ -127,8 +129,10 @@ impl Diff<'_> {
     ) {
         let (name, conversion) = (&new.name, self.conversion(&old.ty, &new.ty));
         let spell = |it: &Column| format!("{}{}", it.ty.sql, write::collate(it.collation.as_ref()));
-        let changed =
-            change(Sign::Change, Object::Column(name), format!("{} → {}", spell(old), spell(new)));
+        let changed = Change::new(
+            Object::Column(name),
+            Edit::Type { from: spell(old), to: spell(new), charsets: None },
+        );
         let blocked = self.blocked(&changed, Needed::ColumnType(table, old));
         let changed = match conversion.is_exact {
             true => changed,
@@ -212,7 +216,7 @@ impl Diff<'_> {
             unreadable.as_deref().unwrap_or("false"),
             table.stored
         );
-        let refused = self.violated(at, changed.clone(), Some(query), wording::INCONVERTIBLE);
+        let refused = self.violated(at, changed.clone(), Some(query), Cause::Inconvertible);
         if refused.is_refused(&[]) {
             return refused;
         }
@@ -303,7 +307,10 @@ impl Diff<'_> {
         let fill = fill.filter(|_| is_fillable);
         *change = match &fill {
             Some(fill) => lossy(
-                Change { reason: format!("NOT NULL; NULL becomes {fill}"), ..change.clone() },
+                Change {
+                    edit: Edit::NotNull { is_required: true, fill: Some(fill.clone()) },
+                    ..change.clone()
+                },
                 stake,
             ),
             None => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change.clone() },
@@ -322,14 +329,15 @@ impl Diff<'_> {
             return None;
         }
         self.states[at].passed_on.insert(new.name.clone(), new.clone());
-        let changed = |reason| change(Sign::Change, Object::Column(&new.name), reason);
+        let edit = Edit::NotNull { is_required: new.is_required, fill: None };
+        let changed = Change::new(Object::Column(&new.name), edit);
         if !new.is_required {
             alter.push(
                 format!("ALTER COLUMN {} DROP NOT NULL", identifier(&new.name)),
-                [changed("nullable")],
+                [changed.clone()],
             );
         }
-        new.is_required.then(|| changed("NOT NULL"))
+        new.is_required.then_some(changed)
     }
 
     /// Sets `NOT NULL`. A validated check spares the scan under the strong lock.
@@ -352,8 +360,8 @@ impl Diff<'_> {
             let sql = format!("ALTER TABLE {} {add}", table.name);
             alter.after.push(Step::new(Slot::Tables, sql, [required]));
         }
-        let step = |slot, clause: &str, reason| {
-            let changed = change(Sign::Change, Object::Column(column), reason);
+        let step = |slot, clause: &str, reason: &str| {
+            let changed = Change::new(Object::Column(column), Edit::Step(reason.into()));
             Step::new(slot, format!("ALTER TABLE {} {clause}", table.name), [changed])
         };
         let validate =
@@ -388,12 +396,8 @@ impl Diff<'_> {
         }
         alter.clauses.extend(is.map(|default| format!("{column} SET DEFAULT {default}")));
         if differs {
-            let [was, is] = [was, is].map(|it| it.map_or("none", |it| &it.text));
-            alter.changes.push(change(
-                Sign::Change,
-                Object::Column(&new.name),
-                format!("default {was} → {is}"),
-            ));
+            let [from, to] = [was, is].map(|default| Some(default?.text.clone()));
+            alter.changes.push(Change::new(Object::Column(&new.name), Edit::Default { from, to }));
         }
         self.states[at].passed_on.insert(new.name.clone(), new.clone());
     }

@@ -6,8 +6,8 @@ use super::Diff;
 use super::conversion::zero;
 use super::dependents::Needed;
 use super::rows::count_where;
-use super::step::{Slot, Step, change};
-use crate::plan::{Allow, Change, Object, Risk, Sign, Work, wording};
+use super::step::{Slot, Step};
+use crate::plan::{Allow, Cause, Change, Edit, Object, Risk, Work};
 use crate::postgres::catalog::list;
 use crate::postgres::expression::{self, functions};
 use crate::postgres::model::{Column, Sql, Table, write};
@@ -48,14 +48,10 @@ impl Diff<'_> {
         for rename in &self.compared.pairs[at].renames {
             let (from, to) = (identifier(&rename.from), identifier(&rename.to));
             let sql = format!("ALTER TABLE {} RENAME COLUMN {from} TO {to}", new.name);
-            let reason = format!("renamed from `{}`", rename.from);
+            let edit = Edit::Rename { from: rename.from.clone() };
             self.add(
                 at,
-                Step::new(
-                    Slot::Renames,
-                    sql,
-                    [change(Sign::Change, Object::Column(&rename.to), reason)],
-                ),
+                Step::new(Slot::Renames, sql, [Change::new(Object::Column(&rename.to), edit)]),
             );
         }
         let mut alter = Alter::default();
@@ -92,13 +88,7 @@ impl Diff<'_> {
             comments.into_iter().filter(|(it, old)| it.comment != *old)
         {
             let target = format!("COLUMN {}.{}", new.name, identifier(name));
-            self.comment(
-                at,
-                Slot::Tables,
-                &target,
-                &format!("comment of `{name}`"),
-                [old, comment],
-            );
+            self.comment(at, Slot::Tables, &target, Some(name), [old, comment]);
         }
     }
 
@@ -130,10 +120,10 @@ impl Diff<'_> {
             if wanted.is_some_and(|wanted| !self.is_computed_anew(at, column, wanted)) {
                 continue;
             }
-            let object = Object::Column(&column.name);
+            let object = Object::Column(&*column.name);
             let mut removed = match wanted {
-                Some(_) => change(Sign::Change, object, "its values are computed anew"),
-                None => change(Sign::Remove, object, &column.ty.sql),
+                Some(_) => Change::new(object, Edit::set("its values are computed anew")),
+                None => Change::new(object, Edit::Drop(column.ty.sql.clone())),
             };
             let blocked = self.blocked(&removed, Needed::Column(table, column));
             if wanted.is_none() || column.generated.is_none() {
@@ -159,17 +149,18 @@ impl Diff<'_> {
     fn add_column(&mut self, at: usize, table: &Table, declared: &Column, alter: &mut Alter) {
         let mut column = self.with_sequence(at, declared, &mut alter.after);
         let name = &declared.name;
-        let mut added = change(Sign::Add, Object::Column(name), &column.ty.sql);
+        let mut added = Change::new(Object::Column(name), Edit::Add(column.ty.sql.clone()));
         let is_computed = column.counter.is_some() || column.generated.is_some();
         if column.is_required && column.default.is_none() && !is_computed && self.has_rows(table) {
             if let Some(zero) = self.zero(&column) {
-                added.reason += &format!("; existing rows get {zero}");
+                added.hint = format!("; existing rows get {zero}");
                 column.default = Some(Sql::new(zero));
-                let dropped = change(Sign::Change, Object::Column(name), "no default for new rows");
+                let dropped =
+                    Change::new(Object::Column(name), Edit::Step("no default for new rows".into()));
                 alter.after.push(alter_column(table, name, "DROP DEFAULT", dropped));
             } else {
-                let what = wording::after_adding("rows without a value", name);
-                added = self.violated(at, added, Some(count_where(table, "true")), &what);
+                let what = Cause::after_adding("rows without a value", name);
+                added = self.violated(at, added, Some(count_where(table, "true")), what);
             }
         }
         let is_volatile = column.default.as_ref().is_some_and(|default| self.is_volatile(default));

@@ -123,3 +123,28 @@ async fn new_columns_can_be_compared_with_existing_ones() {
         }
     }
 }
+
+#[tokio::test]
+async fn another_default_of_the_database_changes_no_column() {
+    const DEFAULTS: [&str; 5] = [
+        "utf8mb4_bin",
+        "utf8mb4_general_ci",
+        "utf8mb4_unicode_ci",
+        "latin1_swedish_ci",
+        "utf8mb3_general_ci",
+    ];
+    for server in servers() {
+        for first in DEFAULTS {
+            let structs = format!("{NOTE} struct Old {{ a: Option<String>, b: Option<String> }}");
+            let project =
+                project(server, first, "CREATE TABLE old (a varchar(255))", &structs).await;
+            project.run("sync").ended(0);
+            for next in
+                DEFAULTS.into_iter().chain((!server.mariadb).then_some("utf8mb4_0900_ai_ci"))
+            {
+                project.database.run(&format!("ALTER DATABASE COLLATE {next}")).await.unwrap();
+                project.run("check").ended(0);
+            }
+        }
+    }
+}

@@ -35,6 +35,12 @@ pub(crate) fn changed(random: &mut Random, before: &Schema, server: &Server) -> 
         let was = table.renamed_from.as_ref().unwrap_or(&table.name);
         let sized = before.table(was).is_some_and(|was| !was.options.more.is_empty());
         table.options.engine.take_if(|_| sized);
+        // A table keeps its collation unless its struct states another.
+        let is_stated =
+            |table: &Table| table.options.charset.is_some() || table.options.collation.is_some();
+        if !is_stated(table) && before.table(was).is_some_and(is_stated) {
+            table.options.collation = Some(server.collation.clone());
+        }
     }
     repair(&mut schema, server);
     for table in &mut schema.tables {

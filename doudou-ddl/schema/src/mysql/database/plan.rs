@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::steps::Steps;
 use super::{Connection, Error, error, inspect, link::Row, preflight, trial, zone};
-use crate::mysql::diff::{complete, diff_completed};
+use crate::mysql::diff::{Changing, complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::sql;
@@ -55,7 +55,7 @@ pub(crate) async fn typed_plan(
         return Err(Error::Unreadable(unreadable));
     }
     zone::check(connection, desired, &inspected.schema, options).await?;
-    let completed = complete(desired, &inspected.schema, &server);
+    let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
     let options = &options.ignoring(&desired.views);
     let compare = |respelled: &[Table]| {

@@ -7,7 +7,7 @@ use super::inspect::{Inspected, read};
 use super::{Connection, Error, foreign_keys, trial};
 use crate::declared::{self, Described};
 use crate::mysql::describe::{self, Structs};
-use crate::mysql::diff::complete;
+use crate::mysql::diff::{Changing, complete};
 use crate::mysql::model::{Column, ColumnType, GENERATED_KEY, Mapping, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::{lower, sql};
@@ -107,7 +107,7 @@ pub async fn server_spelling(
     let server = connection.server();
     let actual = &describe::after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
-    let tables = complete(declared, actual, server).tables.into_iter();
+    let tables = complete(declared, actual, server, Changing::Structs).tables.into_iter();
     let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();
     drop(existing);
     Ok(trial::respell(connection, &tables, actual).await?.0)

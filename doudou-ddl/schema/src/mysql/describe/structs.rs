@@ -7,7 +7,7 @@ use super::spelling::{self, Comparison};
 use super::{case, fresh, renames};
 use crate::declared;
 use crate::matching::Case;
-use crate::mysql::diff::{complete, diff_completed};
+use crate::mysql::diff::{Changing, complete, diff_completed};
 use crate::mysql::model::{Mapping, Schema, Server, Table, by_name};
 use crate::mysql::normalise::canonical;
 use crate::plan::Options;
@@ -43,7 +43,7 @@ pub fn describe(
         fresh::omit_installed_names(&mut described, table, prefix);
         described
     };
-    let completed = complete(lowered, &actual, server).tables;
+    let completed = complete(lowered, &actual, server, Changing::Structs).tables;
     let understood = by_name(structs.understood);
     let positions: HashMap<_, _> = lowered.tables.iter().map(|it| &it.name).zip(0..).collect();
     let describe = |table: &Table| {

@@ -26,7 +26,7 @@ mod zone;
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
-pub use complete::complete;
+pub use complete::{Changing, complete};
 #[cfg(feature = "mysql")]
 pub(crate) use {
     conversion::{differ, rounded},
@@ -69,8 +69,8 @@ pub fn diff_understood(
     options: &Options,
 ) -> Result<rendered::Plan, Vec<Conflict>> {
     let options = &options.ignoring(&desired.views);
-    diff_completed(&complete(desired, actual, server).tables, understood, actual, server, options)
-        .map(|plan| plan.render())
+    let completed = complete(desired, actual, server, Changing::Tables);
+    diff_completed(&completed.tables, understood, actual, server, options).map(|plan| plan.render())
 }
 
 /// Like [`diff_understood`], for the result of [`complete()`].

@@ -1,7 +1,7 @@
 //! Compares the options of a table.
 //!
 //! An option that the struct omits means the database's default. The exceptions stay as they are:
-//! partitions, encryption, tablespaces, a generated invisible key and a former default collation.
+//! partitions, encryption, tablespaces, a generated invisible key and the collation.
 
 use super::counts::Rows;
 use super::table::{Clause, Group, Pair};

@@ -74,6 +74,12 @@ impl<'a> Defaults<'a> {
             }
     }
 
+    /// Whether a column may have got its collation in a table with `of_table`, under any default of
+    /// the database.
+    pub(crate) fn may_have_chosen(&self, of_table: &str, existing: &str) -> bool {
+        self.keeps(of_table, existing) || GENERAL.contains(&of_table) && GENERAL.contains(&existing)
+    }
+
     /// Returns the replacement for a collation in which all characters above U+FFFF are equal.
     pub(crate) fn successor(&self, collation: &str) -> Option<&'static str> {
         let successor = match collation {

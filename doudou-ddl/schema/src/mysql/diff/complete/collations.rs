@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::super::renames;
-use super::Entry;
+use super::{Changing, Entry};
 use crate::mysql::model::{Column, IndexKind, Schema, Server, Table, same_name};
 use crate::mysql::normalise::effective_collation;
 use crate::mysql::normalise::implied::{Defaults, PORTABLE};
@@ -34,6 +34,7 @@ enum Stated {
 struct Chooser<'a> {
     defaults: Defaults<'a>,
     server: &'a Server,
+    changing: Changing,
 }
 
 /// Writes each collation that differs from the server's choice into the tables. Returns warnings.
@@ -41,8 +42,9 @@ pub(super) fn choose(
     entries: &mut [Entry<'_, '_>],
     actual: &Schema,
     server: &Server,
+    changing: Changing,
 ) -> Vec<String> {
-    let mut chooser = Chooser { defaults: Defaults::new(server), server };
+    let mut chooser = Chooser { defaults: Defaults::new(server), server, changing };
     chooser.count_uses(entries, actual);
     let mut texts = BTreeMap::new();
     for (at, entry) in entries.iter_mut().enumerate() {
@@ -121,6 +123,12 @@ impl Chooser<'_> {
         // The default collation of utf8mb4 may have changed since, with an upgrade of the server.
         self.defaults.keeps(self.implied(is_utf8mb4), existing)
             || is_utf8mb4 && existing == PORTABLE
+            || is_utf8mb4 && self.is_inherited(&self.defaults.utf8mb4, existing)
+    }
+
+    /// Whether a collation may stem from other defaults than the present ones.
+    fn is_inherited(&self, implied: &str, existing: &str) -> bool {
+        self.changing == Changing::Tables && self.defaults.may_have_chosen(implied, existing)
     }
 
     /// Chooses the collation of a table, and returns those of its text columns by position.
@@ -131,6 +139,7 @@ impl Chooser<'_> {
         let is_utf8mb4 = matches!(of_table, Stated::Utf8mb4);
         let inherited = match (&of_table, old.map(|old| self.of_table(old))) {
             (Stated::Collation(stated), _) => stated.clone(),
+            (Stated::Nothing, Some(existing)) if self.changing == Changing::Tables => existing,
             (_, Some(existing)) if self.keeps(is_utf8mb4, &existing) => existing,
             _ => self.defaults.for_new(&implied).to_owned(),
         };
@@ -162,7 +171,10 @@ impl Chooser<'_> {
             let (collation, is_open) = match (stated, &of_table, existing) {
                 (Stated::Collation(stated), ..) => (stated, false),
                 (Stated::Nothing, Stated::Collation(stated), _) => (stated.clone(), false),
-                (.., Some(it)) if inherits && it == inherited || self.keeps(is_utf8mb4, &it) => {
+                (.., Some(it))
+                    if inherits && (it == inherited || self.is_inherited(&inherited, &it))
+                        || self.keeps(is_utf8mb4, &it) =>
+                {
                     (it, false)
                 }
                 _ => {

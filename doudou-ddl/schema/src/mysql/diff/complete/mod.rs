@@ -30,8 +30,22 @@ struct Entry<'a, 'b> {
     old: Option<&'b Table>,
 }
 
+/// The side that a comparison changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Changing {
+    /// The tables. They keep a collation that they may have inherited from another database.
+    Tables,
+    /// The structs. They get each collation that this database wouldn't choose for them.
+    Structs,
+}
+
 /// Completes the tables. Each choice that the database has already made is kept.
-pub fn complete<'a>(declared: &'a Schema, actual: &Schema, server: &Server) -> Completed<'a> {
+pub fn complete<'a>(
+    declared: &'a Schema,
+    actual: &Schema,
+    server: &Server,
+    changing: Changing,
+) -> Completed<'a> {
     let existing = actual.matcher(server);
     // In a chain of renames, the table with the declared name is not the one that is meant.
     let renames = renames::of_tables(&declared.tables, &actual.tables).renames;
@@ -48,7 +62,7 @@ pub fn complete<'a>(declared: &'a Schema, actual: &Schema, server: &Server) -> C
         Entry { table, old }
     };
     let mut entries: Vec<_> = declared.tables.iter().map(entry).collect();
-    let warnings = collations::choose(&mut entries, actual, server);
+    let warnings = collations::choose(&mut entries, actual, server, changing);
     entries.iter_mut().for_each(copied::adopt_names);
     names::of_foreign_keys(&mut entries, actual);
     entries.iter_mut().for_each(|entry| copied::adopt_indexes(entry, server));

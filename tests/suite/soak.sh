@@ -3,7 +3,7 @@
 # half an hour on two cores.
 
 SOAK_PARTS=(benches server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
-    killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
+    routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
     history citus clusters failover replicas direct pooler{,-sqlx} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
@@ -51,7 +51,8 @@ soak() {
         install_tools provider
         PATH=$kubernetes/bin:$PATH DOUDOU_SOAK=1 run_tests guides --include-ignored logins:: kubernetes::
         ;;
-    edits | killed | properties | repeated) DOUDOU_SOAK=500 run_tests migrations "$1::" --skip releases:: ;;
+    edits | killed | properties | repeated) DOUDOU_SOAK=500 run_tests migrations "$1::" --skip releases:: --skip routes:: --skip tools:: ;;
+    routes | tools) DOUDOU_SOAK=200 run_tests migrations "edits::$1::" ;;
     conversions-*) DOUDOU_SOAK=1 run_tests migrations "conversions::on_$database" ;;
     large-table) DOUDOU_ROWS=5000000 run_tests migrations --nocapture a_killed_copy ;;
     differential) DOUDOU_ROUNDS=1 run_tests orm differential:: ;;

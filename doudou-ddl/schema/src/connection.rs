@@ -391,6 +391,22 @@ impl Connection {
         each!(self, own => own.lock_status().await)
     }
 
+    /// Makes the checks of [`apply`](Self::apply) that go beyond the plan, for a script of the latest plan.
+    ///
+    /// # Errors
+    /// `apply` would reject the plan with any account and any permissions.
+    #[cfg_attr(not(feature = "mysql"), expect(unused_variables))]
+    pub async fn vet(&mut self, plan: &Plan, tables: &[Table]) -> Result<(), Error> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.vet(plan, tables).await,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(_) => Ok(()),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(own) => own.vet(plan).await,
+        }
+    }
+
     /// Returns a plan as a script for the database's own client, with the settings and transactions
     /// that it needs. `show` formats a statement with the given form of its SQL, and a semicolon.
     #[must_use]

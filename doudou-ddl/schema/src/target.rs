@@ -97,6 +97,28 @@ impl Target {
         }
     }
 
+    /// Returns the server and the database, without the account and the options of the connection.
+    pub fn place(&self) -> String {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => options.to_string().split_off(options.user.len() + 1),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => {
+                let mut place = options.to_string().split_off(options.user.len() + 1);
+                place.extend(options.schema.iter().map(|schema| format!(" (schema {schema})")));
+                place
+            }
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(url) => {
+                let path = url.trim_start_matches("sqlite:").trim_start_matches("//");
+                path.split_once('?')
+                    .map_or(path, |(path, _)| path)
+                    .trim_start_matches("./")
+                    .to_owned()
+            }
+        }
+    }
+
     /// Returns the error for a database whose cargo feature is off.
     pub fn unavailable(kind: Kind) -> Error {
         let (name, feature) = match kind {

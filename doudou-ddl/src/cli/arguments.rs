@@ -5,12 +5,13 @@ use std::ffi::OsString;
 use std::marker;
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use doudou_ddl::Allow;
 use doudou_ddl::database::{Algorithm, Error, Lock, Tls};
-use doudou_schema::plan::Wrapper;
+use doudou_schema::plan::{Waits, Wrapper};
 
 macro_rules! exit_codes {
     () => {
@@ -153,6 +154,7 @@ pub(crate) enum Command {
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ sync --dry-run           what would happen
   doudou-ddl --pre biz_ sync                     apply; asks first on a terminal
   doudou-ddl --pre biz_ sync --allow-drop        also drop undeclared columns
+  doudou-ddl --pre biz_ sync --plan change.plan  apply what `plan --out` has saved
   doudou-ddl --pre biz_ sync --allow-drop --drop-table old   also drop the table biz_old
   doudou-ddl --pre biz_ sync --algorithm inplace --lock none   fail instead of blocking writes
   doudou-ddl --pre biz_ sync --reverse --dry-run   how the structs would be edited
@@ -160,6 +162,7 @@ pub(crate) enum Command {
     Sync(Sync),
     /// Show what `sync` would do.
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ plan
+  doudou-ddl --pre biz_ plan --out change.plan
   doudou-ddl --pre biz_ plan --format sql --out change.sql
   doudou-ddl --pre biz_ plan --format json | jq '.statements[].sql'"))]
     Plan(Plan),
@@ -213,8 +216,14 @@ pub(crate) struct Sync {
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Allow dropping tables and columns, including their data, and handmade indexes and constraints.
-    #[arg(long)]
-    pub(crate) allow_drop: bool,
+    ///
+    /// With names, only those may be dropped: --allow-drop=book.author,book.title_idx,review.
+    #[arg(long, value_name = "NAMES", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
+    pub(crate) allow_drop: Option<Vec<String>>,
+
+    /// Apply the plan that `plan --out` has saved, or refuse if its tables or the structs have changed.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["reverse", "algorithm", "lock"])]
+    pub(crate) plan: Option<PathBuf>,
     /// Allow truncating, rounding or replacing the values that the plan counts, including NULLs
     /// in a column that becomes NOT NULL.
     #[arg(long)]
@@ -259,7 +268,7 @@ pub(crate) struct Sync {
         conflicts_with_all = [
             "yes", "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
             "wait", "lock_wait_timeout", "ignore_versions", "drop_table", "time_zone",
-            "ignore_mentions", "records", "alter_wrapper",
+            "ignore_mentions", "records", "alter_wrapper", "keep_column",
         ],
     )]
     pub(crate) reverse: bool,
@@ -272,9 +281,15 @@ pub(crate) struct Sync {
 }
 
 impl Sync {
+    pub(crate) fn waits(&self) -> Waits {
+        let [run, table] = [self.wait, self.lock_wait_timeout]
+            .map(|seconds| Some(Duration::from_secs(seconds?.into())));
+        Waits { run, table }
+    }
+
     /// Returns the permissions that the flags grant.
     pub(crate) fn allowed(&self) -> Vec<Allow> {
-        let drop = self.allow_drop.then_some(Allow::Drop);
+        let drop = self.allow_drop.as_ref().is_some_and(Vec::is_empty).then_some(Allow::Drop);
         drop.into_iter().chain(self.allow_data_loss.then_some(Allow::DataLoss)).collect()
     }
 }
@@ -284,7 +299,7 @@ pub(crate) struct Plan {
     /// Output format.
     #[arg(long, default_value = "text")]
     pub(crate) format: PlanFormat,
-    /// Write the plan to this file.
+    /// Write the plan to this file. In the text format, `sync --plan` can apply it.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
@@ -328,7 +343,7 @@ fn size(text: &str) -> Result<u64, &'static str> {
 }
 
 /// Options for comparing structs and tables.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Compare {
     /// Drop the tables with the prefix that no struct declares; on SQLite, also handwritten
     /// constraints and indexes.
@@ -337,6 +352,10 @@ pub(crate) struct Compare {
     /// Drop this table, whose struct is gone, and no other. The prefix may be left out.
     #[arg(long, value_name = "NAME", conflicts_with = "prune")]
     pub(crate) drop_table: Vec<String>,
+
+    /// Leave this column, which no struct declares, with its indexes and constraints.
+    #[arg(long, value_name = "TABLE.COLUMN", value_delimiter = ',')]
+    pub(crate) keep_column: Vec<String>,
     /// MySQL, MariaDB: the time zone of the sessions that use the tables, such as +08:00.
     ///
     /// Generated values are computed again in this zone. By default it is UTC or the server's zone,

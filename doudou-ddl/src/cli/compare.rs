@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
-use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::connection::Connection;
 use doudou_schema::fills;
 use doudou_schema::jobs::{self, Feature, Missing};
 use doudou_schema::plan::{Allow, Error};
-use doudou_schema::release::{Pass, Release, Role, Verdict, Version};
+use doudou_schema::release::{Forecast, Pass, Release, Role, Verdict, Version};
 
 use super::arguments::{self, Compare, Online, PlanFormat};
-use super::outcome::{Failure, Outcome};
-use super::session::Session;
+use super::outcome::{Failure, Outcome, refused};
+use super::plan_file::{self, Content};
+use super::session::{IN_DOUBT, Session};
 use super::{document, domain, output, pending, script, selection, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
@@ -27,7 +28,7 @@ pub(crate) struct Compared<'a> {
     pub(crate) release: Release,
     pub(crate) pass: Pass,
     /// The statements that follow those of the pass.
-    forecast: Vec<String>,
+    forecast: Forecast,
     /// The tables that the package's jobs lack.
     pub(crate) for_jobs: Vec<Missing>,
     /// The warnings that have been printed.
@@ -48,7 +49,53 @@ impl Compared<'_> {
             format!("create the table {} for {}\n\n", table.name, table.feature.name())
         });
         let jobs = output::tame(&String::from_iter(jobs));
-        format!("{}\n\n{jobs}{plan}{}", self.heading(), pending::text(survey, &self.forecast))
+        format!(
+            "{}\n\n{jobs}{plan}{}",
+            self.heading(),
+            pending::text(survey, &self.forecast.statements)
+        )
+    }
+
+    /// Formats the plan for the database's own client.
+    fn script(&self) -> String {
+        let Self { connection, pass: Pass { plan, survey, .. }, .. } = self;
+        let statements = connection.script(plan, &|statement, sql| {
+            script::statement(statement, sql, connection.cost(statement))
+        });
+        let body = script::body(survey, &self.forecast.statements, &statements);
+        let jobs =
+            String::from_iter(self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)));
+        format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(plan))
+    }
+
+    /// Returns the reasons for which `sync` refuses the plan with these permissions.
+    pub(crate) fn refusals(
+        &self,
+        session: &Session<'_>,
+        allowed: &[Allow],
+    ) -> Result<Vec<String>, Failure> {
+        let mut refusals = pending::refusals(&self.pass, allowed);
+        let is_destructive = self.pass.is_destructive() || self.release.ignores_versions;
+        refusals.extend((is_destructive && session.is_in_doubt()?).then(|| IN_DOUBT.to_owned()));
+        Ok(refusals)
+    }
+
+    /// Returns the reasons for which `sync` wouldn't run the plan, whatever its flags.
+    async fn script_refusals(&mut self, session: &Session<'_>) -> Result<Vec<String>, Failure> {
+        let mut refusals = self.refusals(session, Allow::ALL)?;
+        let Pass { plan, survey, .. } = &self.pass;
+        if refusals.is_empty() && survey.has_only_statements() && !plan.is_empty() {
+            let vetted = self.connection.vet(plan, self.release.tables()).await;
+            refusals.extend(vetted.err().map(|error| output::tame(&error.to_string())));
+            output::warn(self.connection.take_warnings());
+            let losses = plan
+                .changes_by_table()
+                .filter(|(_, change)| refusals.is_empty() && change.is_refused(&[]));
+            output::warn(losses.map(|(table, change)| {
+                format!("the script loses data, for which `sync` needs a flag: {table}: {change}")
+            }));
+        }
+        Ok(refusals)
     }
 
     /// Counts the tables to create, change and drop.
@@ -77,12 +124,12 @@ impl Compared<'_> {
 pub(crate) enum Purpose<'a> {
     /// A report of drift. It shows no stored values, because CI keeps its output.
     Check,
-    /// A script. It shows none either, because it may be committed.
+    /// A script or a saved plan. It shows none either, because it may be committed.
     Script,
     /// A plan for a person or a tool to read.
     Review,
-    /// A plan to run, with these waits and permissions.
-    Sync(Waits, &'a [Allow]),
+    /// A plan to run, which may have been saved.
+    Sync(&'a arguments::Sync, Option<&'a Content>),
 }
 
 /// Compares the database with the structs, and passes the result to `then`. With `online`, the
@@ -94,10 +141,12 @@ pub(crate) async fn compare(
     online: Option<&Online>,
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
-    let (waits, allowed) = match purpose {
-        Purpose::Sync(waits, allowed) => (waits, allowed),
-        _ => Default::default(),
+    let (sync, saved) = match purpose {
+        Purpose::Sync(sync, saved) => (Some(sync), saved),
+        _ => (None, None),
     };
+    let waits = sync.map(arguments::Sync::waits).unwrap_or_default();
+    let allowed = &sync.map(arguments::Sync::allowed).unwrap_or_default();
     if !matches!(purpose, Purpose::Check) {
         selection::require_prefix(session, compare)?;
     }
@@ -123,22 +172,34 @@ pub(crate) async fn compare(
     let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
     release.ignores_versions = compare.ignore_versions;
     release.ignores_mentions = compare.ignore_mentions;
+    release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.replicas = session.variables.replicas()?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
         if let Some(wrapper) = wrapper {
             connection.measure_costs(wrapper)?;
         }
-        let planned = release.plan(connection, allowed).await;
+        release.keep_columns(connection, &compare.keep_column).await?;
+        let planned = match saved {
+            Some(saved) => Box::pin(release.follow(connection, &saved.plan, allowed)).await,
+            None => release.plan(connection, allowed).await,
+        };
         let warnings = connection.take_warnings();
         output::warn(warnings.clone());
+        if let Err(error @ Error::Outdated(_)) = &planned {
+            return Ok(refused(&[output::tame(&error.to_string())]));
+        }
         let pass = planned.map_err(|error| failure(&error, &declared.places))?;
+        output::warn(selection::forgotten_prefix(session, &pass));
         let forecast = release.forecast(connection, &pass).await?;
         // An empty table isn't refused, but the next database may have rows.
         let mut fills = fills(&pass.plan, &declared.declared);
         fills.retain(|fill| !fill.is_readable(target.kind(), &declared.reads_zero));
         output::warn(fills.iter().map(ToString::to_string));
-        selection::require_drops(&dropped, &pass, &declared.declared)?;
+        // An earlier run of a saved plan may have dropped them.
+        if saved.is_none() {
+            selection::require_drops(&dropped, &pass, &declared.declared)?;
+        }
         let folder = domain::folder(session.common.domain.as_deref())?;
         let mut for_jobs = match has_jobs(&folder) {
             true => jobs::missing(Feature::Jobs, connection, &session.prefix).await?,
@@ -156,6 +217,7 @@ pub(crate) async fn compare(
         for (_, feature) in others.into_iter().filter(|(is_on, _)| *is_on) {
             for_jobs.extend(jobs::missing(feature, connection, &session.prefix).await?);
         }
+        for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
         then(Compared {
             declared,
             database,
@@ -204,9 +266,12 @@ pub(crate) async fn show(
     session: &Session<'_>,
     arguments: &arguments::Plan,
 ) -> Result<Outcome, Failure> {
-    let write = async |compared: Compared<'_>| write_plan(session, arguments, &compared);
-    let purpose =
-        if arguments.format == PlanFormat::Sql { Purpose::Script } else { Purpose::Review };
+    let write =
+        async |compared: Compared<'_>| Box::pin(write_plan(session, arguments, compared)).await;
+    let purpose = match (arguments.format, &arguments.out) {
+        (PlanFormat::Sql, _) | (PlanFormat::Text, Some(_)) => Purpose::Script,
+        _ => Purpose::Review,
+    };
     if arguments.format == PlanFormat::Sql && arguments.online.wrapper()?.is_some() {
         return Err(Failure::new(
             "a script can't run `--alter-wrapper`: leave it out, or use `sync`",
@@ -216,46 +281,56 @@ pub(crate) async fn show(
 }
 
 /// Writes the plan to `--out`, or else to standard output.
-fn write_plan(
+async fn write_plan(
     session: &Session<'_>,
     arguments: &arguments::Plan,
-    compared: &Compared<'_>,
+    mut compared: Compared<'_>,
 ) -> Result<Outcome, Failure> {
-    let Compared { connection, database, pass, .. } = compared;
-    let plan = &pass.plan;
+    let unwritable = |error| Failure::new(format!("the plan can't be serialised as JSON: {error}"));
+    let mut refusals = Vec::new();
     let shown = match arguments.format {
-        PlanFormat::Text => format!("{}{}\n", compared.text(), compared.summary()),
+        PlanFormat::Text => {
+            let mut text = format!("{}{}\n", compared.text(), compared.summary());
+            if let Some(file) = &arguments.out {
+                let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
+                let content = Content {
+                    database: session.database()?.place(),
+                    prefix: session.prefix.clone(),
+                    options: arguments.compare.clone(),
+                    own_tables: for_jobs.iter().map(|table| table.name.clone()).collect(),
+                    plan: release.save(connection, pass, forecast).await?,
+                };
+                text = content
+                    .write(&anstream::adapter::strip_str(&text).to_string())
+                    .map_err(unwritable)?;
+                plan_file::forget_progress(file);
+            }
+            text
+        }
         PlanFormat::Sql => {
-            let statements = connection.script(plan, &|statement, sql| {
-                script::statement(statement, sql, connection.cost(statement))
-            });
-            let body = script::body(&pass.survey, &compared.forecast, &statements);
-            let jobs =
-                String::from_iter(compared.for_jobs.iter().map(|it| format!("\n{};\n", it.sql)));
-            format!("-- {}\n{}{body}{jobs}", compared.heading(), script::head(plan))
+            refusals = compared.script_refusals(session).await?;
+            let script = compared.script();
+            if refusals.is_empty() { script } else { script::refused(&refusals, &script) }
         }
         PlanFormat::Json => {
-            let costs = plan.statements.iter().filter_map(|it| connection.cost(it)).collect();
-            document::plan(pass, &compared.forecast, costs, database, connection.server()).map_err(
-                |error| Failure::new(format!("the plan can't be serialised as JSON: {error}")),
-            )?
+            let Compared { connection, database, pass, forecast, .. } = &compared;
+            let costs =
+                pass.plan.statements.iter().filter_map(|one| connection.cost(one)).collect();
+            document::plan(pass, &forecast.statements, costs, database, connection.server())
+                .map_err(unwritable)?
         }
     };
-    let Some(file) = &arguments.out else {
-        match arguments.format {
-            PlanFormat::Text => output::print(&shown)?,
-            PlanFormat::Sql | PlanFormat::Json => output::print_raw(&shown)?,
+    match (&arguments.out, arguments.format) {
+        (None, PlanFormat::Text) => output::print(&shown)?,
+        (None, PlanFormat::Sql | PlanFormat::Json) => output::print_raw(&shown)?,
+        (Some(file), _) => {
+            fs::write(file, shown).map_err(|error| {
+                Failure::new(format!("{} can't be written: {error}", file.display()))
+            })?;
+            session.note(&format!("{}, written to {}", compared.summary(), file.display()));
         }
-        return Ok(Outcome::Done);
-    };
-    let shown = match arguments.format {
-        PlanFormat::Text => anstream::adapter::strip_str(&shown).to_string(),
-        PlanFormat::Sql | PlanFormat::Json => shown,
-    };
-    fs::write(file, shown)
-        .map_err(|error| Failure::new(format!("{} can't be written: {error}", file.display())))?;
-    session.note(&format!("{}, written to {}", compared.summary(), file.display()));
-    Ok(Outcome::Done)
+    }
+    Ok(if refusals.is_empty() { Outcome::Done } else { refused(&refusals) })
 }
 
 pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {

@@ -34,6 +34,9 @@ struct Document<'a, T> {
     pending: Vec<Pending<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tenants: Option<String>,
+    /// The dropped constraints, for which the released risks have no level.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    risks: Vec<String>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     inexpressible: &'a [Kept],
 }
@@ -56,6 +59,7 @@ pub(crate) fn plan(
         later_statements,
         pending: pending::list(survey),
         tenants: survey.second_tenant(),
+        risks: super::text::constraint_risks(plan),
         inexpressible: &[],
     })
 }
@@ -76,6 +80,7 @@ pub(crate) fn schema(
         later_statements: &[],
         pending: Vec::new(),
         tenants: None,
+        risks: Vec::new(),
         inexpressible,
     })
 }

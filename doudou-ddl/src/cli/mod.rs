@@ -11,6 +11,7 @@ mod manual;
 mod outcome;
 mod output;
 mod pending;
+mod plan_file;
 mod progress;
 mod records;
 mod reverse;

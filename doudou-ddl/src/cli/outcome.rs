@@ -5,6 +5,8 @@ use std::{fmt, io};
 
 use doudou_schema::plan::Error;
 
+use super::output::{RED, tell};
+
 /// The result of a command that has already printed its messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
@@ -18,6 +20,12 @@ pub(crate) enum Outcome {
     Failed,
     /// The user pressed Ctrl-C.
     Interrupted,
+}
+
+/// Prints the reasons for a refusal.
+pub(crate) fn refused(refusals: &[String]) -> Outcome {
+    tell(&format!("{RED}refused{RED:#}: nothing was changed\n  {}", refusals.join("\n  ")));
+    Outcome::Refused
 }
 
 impl From<Outcome> for ExitCode {

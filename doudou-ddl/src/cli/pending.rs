@@ -1,6 +1,7 @@
 //! Formats the part of a sync that isn't in its statements: further work, and postponed changes.
 
-use doudou_schema::release::{Difference, Survey, Verdict};
+use doudou_schema::plan::Allow;
+use doudou_schema::release::{Difference, Pass, Survey, Verdict};
 use serde::Serialize;
 
 use super::output::tame;
@@ -80,8 +81,8 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     .concat()
 }
 
-/// Returns one line per change that would break a version.
-pub(crate) fn refusals(survey: &Survey) -> Vec<String> {
+/// Returns one line per change that would break a version, or that is refused under `allowed`.
+pub(crate) fn refusals(Pass { survey, plan, .. }: &Pass, allowed: &[Allow]) -> Vec<String> {
     let line = |refusal: &&Difference| {
         let text = tame(&refusal.to_string());
         match refusal.verdict.ids() {
@@ -89,5 +90,5 @@ pub(crate) fn refusals(survey: &Survey) -> Vec<String> {
             _ => text + "; or stop that version, and pass --ignore-versions",
         }
     };
-    survey.refusals().iter().map(line).collect()
+    survey.refusals().iter().map(line).chain(super::text::refusals(plan, allowed)).collect()
 }

@@ -7,7 +7,7 @@ use doudou_schema::release::{Version, records};
 
 use super::outcome::{Failure, Outcome};
 use super::output;
-use super::session::Session;
+use super::session::{IN_DOUBT, Session};
 
 /// Connects, does the work, and prints its lines.
 async fn run(
@@ -22,10 +22,6 @@ async fn run(
     Ok(Outcome::Done)
 }
 
-pub(crate) async fn create(session: &Session<'_>) -> Result<Outcome, Failure> {
-    run(session, async |connection| records::create(connection).await.map(|()| Vec::new())).await
-}
-
 pub(crate) async fn history(session: &Session<'_>, limit: u32) -> Result<Outcome, Failure> {
     let entry = |Event { started_at, account, caller, statements, outcome, .. }| {
         let account = if account.is_empty() { account } else { format!(", account {account}") };
@@ -33,7 +29,14 @@ pub(crate) async fn history(session: &Session<'_>, limit: u32) -> Result<Outcome
             .replace('\n', "\n  ")
     };
     run(session, async |connection| {
-        Ok(history::read(connection, limit).await?.into_iter().map(entry).collect())
+        let events = history::read(connection, limit).await?;
+        if events.is_empty() && limit > 0 {
+            session.note(
+                "the history is empty; it begins when a service calls `Db::release` in production, \
+                 or after `sync --records`",
+            );
+        }
+        Ok(events.into_iter().map(entry).collect())
     })
     .await
 }
@@ -65,6 +68,9 @@ pub(crate) async fn reader(
 }
 
 pub(crate) async fn forget(session: &Session<'_>, name: &str) -> Result<Outcome, Failure> {
+    if session.is_in_doubt()? {
+        return Err(Failure::new(IN_DOUBT));
+    }
     run(session, async |connection| {
         Ok(records::forget(connection, name)
             .await?

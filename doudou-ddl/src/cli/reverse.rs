@@ -10,7 +10,7 @@ use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
-use super::session::Session;
+use super::session::{IN_DOUBT, Session};
 use super::{domain, edits, output, selection, text};
 
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
@@ -19,6 +19,9 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         true => domain::read(&folder, session)?,
         false => Parsed::default(),
     };
+    if arguments.overwrite && !arguments.dry_run && session.is_in_doubt()? {
+        return Err(Failure::new(IN_DOUBT));
+    }
     let mapping = if has_wide_columns(&folder) { Mapping::Wide } else { Mapping::Narrow };
     let prefix = &*session.prefix;
     // A struct may name a table without the prefix.

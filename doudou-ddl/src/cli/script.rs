@@ -35,6 +35,15 @@ pub(crate) fn body(survey: &Survey, forecast: &[String], statements: &str) -> St
     script
 }
 
+/// Turns the whole script of a refused plan into comments, under the reasons.
+pub(crate) fn refused(refusals: &[String], whole: &str) -> String {
+    let mut script = String::new();
+    comment(&mut script, "For review only: `doudou-ddl sync` refuses this plan.");
+    refusals.iter().for_each(|refusal| comment(&mut script, refusal));
+    whole.lines().for_each(|line| comment(&mut script, line.trim_start_matches("-- ")));
+    script
+}
+
 /// Formats a statement, with its changes, risks and cost as comments.
 pub(crate) fn statement(statement: &Statement, sql: &str, cost: Option<Cost>) -> String {
     let mut script = "\n".to_owned();

@@ -1,6 +1,6 @@
 //! Selects the tables that a command may change, drop or write structs for.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use doudou_ddl::parse::ignored_tables;
 use doudou_schema::declared::{Described, Table};
@@ -33,6 +33,20 @@ pub(crate) fn require_prefix(session: &Session<'_>, compare: &Compare) -> Result
         }
         _ => Ok(()),
     }
+}
+
+/// Returns a warning if the plan creates tables that exist under the prefix that the service uses.
+pub(crate) fn forgotten_prefix(session: &Session<'_>, pass: &Pass) -> Option<String> {
+    let prefix = session.unused_prefix()?;
+    let kept = HashSet::<_>::from_iter(
+        pass.plan.kept.iter().filter_map(|kept| kept.table.strip_prefix(&prefix)),
+    );
+    let mut created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
+    let table = &created.find(|statement| kept.contains(&*statement.table))?.table;
+    Some(format!(
+        "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` to \
+         use DB_PREFIX, or `--pre=` if you want both"
+    ))
 }
 
 /// Gives the argument of `--drop-table` the prefix, unless it has it.

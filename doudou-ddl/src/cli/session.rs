@@ -10,6 +10,10 @@ use super::outcome::Failure;
 use super::output::{DIM, tame, tell, warn};
 use super::settings::{self, Variables};
 
+/// The refusal of a destructive command while the session [is in doubt](Session::is_in_doubt).
+pub(crate) const IN_DOUBT: &str =
+    "nothing is dropped, renamed or overwritten while `--env` and the environment disagree";
+
 /// The global options, table prefix and variables of a run.
 #[derive(Debug)]
 pub(crate) struct Session<'a> {
@@ -43,7 +47,13 @@ impl<'a> Session<'a> {
         }
         let (target, origin) = settings::target(self.common, &self.variables)?;
         self.detail(&format!("connecting to {target}, from {origin}"));
+        warn(self.variables.disagreement(self.common, &target));
         Ok(self.target.get_or_init(|| target))
+    }
+
+    /// Whether `--env` and the environment disagree, so that another database may be meant.
+    pub(crate) fn is_in_doubt(&self) -> Result<bool, Failure> {
+        Ok(self.variables.disagreement(self.common, self.database()?).is_some())
     }
 
     /// Connects, does the work, and closes the connection.

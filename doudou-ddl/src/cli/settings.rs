@@ -50,6 +50,34 @@ impl Variables {
         })
     }
 
+    /// Describes how the environment overrides the database or the prefix of the file in `--env`.
+    pub(crate) fn disagreement(&self, common: &Common, used: &Target) -> Option<String> {
+        let file = common.env.as_ref()?.display();
+        let in_file = |name: &str| Variable::find(name, &|_| None, &self.files);
+        let has_parts = ["DB_HOST", "DB_SCHEMA"].into_iter().any(|name| in_file(name).is_some());
+        let file_first = |name: &str| {
+            let is_hidden = has_parts && name == "DATABASE_URL";
+            let found = in_file(name).or_else(|| self.get(name).ok()?.filter(|_| !is_hidden));
+            Ok(found.map(|found| Variable { file: common.env.clone(), ..found }))
+        };
+        let named = Target::from_variables(&file_first)
+            .map_or("another database".to_owned(), |chosen| chosen.target.place());
+        let used = used.place();
+        if common.url.is_none() && named != used {
+            return Some(format!(
+                "{file} names {named}, but the environment overrides that with {used}; unset \
+                 DATABASE_URL and the DB_* variables, or leave out `--env`"
+            ));
+        }
+        let (named, used) = in_file("DB_PREFIX").map(|prefix| prefix.value).zip(self.prefix())?;
+        (common.pre == Some(None) && named != used).then(|| {
+            format!(
+                "{file} has the prefix `{named}`, but the environment overrides that with \
+                 `{used}`; unset DB_PREFIX, or give `--pre` a value"
+            )
+        })
+    }
+
     /// Returns the value of `DB_PREFIX`.
     pub(crate) fn prefix(&self) -> Option<String> {
         Some(self.get("DB_PREFIX").ok()??.value)

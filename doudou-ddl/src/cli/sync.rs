@@ -4,53 +4,95 @@ use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::connection::Connection;
 use doudou_schema::plan::rendered::Plan;
-use doudou_schema::plan::{ApplyOptions, Error, RefusedChange, Report};
-use doudou_schema::release::{Locking, Pass, Release, Turn, Verdict};
+use doudou_schema::plan::{Allow, ApplyOptions, Error, RefusedChange, Report};
+use doudou_schema::release::{Locking, Pass, Release, Turn, Verdict, records};
 
-use super::arguments::Sync;
+use super::arguments::{Compare, Sync};
 use super::compare::{Compared, Purpose, compare, failure};
-use super::outcome::{Failure, Outcome};
+use super::outcome::{Failure, Outcome, refused};
 use super::output::{self, RED, tell};
+use super::plan_file::{self, Content, PlanFile};
 use super::progress::{Interrupt, Watch};
 use super::session::Session;
 use super::wrap::wrap;
-use super::{pending, records, text};
+use super::{pending, text};
 
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
-    let seconds = |seconds: Option<u32>| seconds.map(|it| Duration::from_secs(it.into()));
-    let waits = Waits { run: seconds(arguments.wait), table: seconds(arguments.lock_wait_timeout) };
+    let file = arguments.plan.as_deref().map(PlanFile::read).transpose()?;
+    let saved = file.as_ref().map(|file| &file.content);
+    if let Some(saved) = saved
+        && let Some(reason) = mismatch(session, arguments, saved)?
+    {
+        return Ok(refused(&[output::tame(&reason)]));
+    }
     let work = async |compared: Compared<'_>| {
-        let confirmed = match review(session, arguments, &compared)? {
-            Continue(confirmed) => confirmed,
-            Break(outcome) => return Ok(outcome),
+        let verdict = review(session, arguments, &compared)?;
+        let Compared { connection, mut release, declared, pass, for_jobs, warnings, .. } = compared;
+        let outcome = match verdict {
+            Break(outcome) => outcome,
+            Continue(confirmed) => {
+                let options = ApplyOptions {
+                    allow: if session.is_in_doubt()? { Vec::new() } else { arguments.allowed() },
+                    confirmed,
+                    algorithm: arguments.algorithm,
+                    lock: arguments.lock,
+                    wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
+                };
+                doudou_schema::jobs::create(connection, &for_jobs).await?;
+                for table in for_jobs.iter().filter(|_| !session.common.quiet) {
+                    tell(&output::tame(&format!("created the table {}", table.name)));
+                }
+                file.iter().for_each(|file| file.note(None));
+                let run = Run {
+                    options,
+                    lock: !arguments.no_advisory_lock,
+                    quiet: session.common.quiet,
+                    declared,
+                    shown: warnings,
+                };
+                // Unboxed, the nested futures would exceed rustc's recursion limit.
+                let outcome = Box::pin(apply(connection, &mut release, pass, &run)).await;
+                if let Some(file) = &file {
+                    match outcome {
+                        Ok(Outcome::Done) => plan_file::forget_progress(&file.path),
+                        _ => file.note(
+                            release.tables_of(connection, &file.content.plan).await.ok().as_ref(),
+                        ),
+                    }
+                }
+                outcome?
+            }
         };
-        let options = ApplyOptions {
-            allow: arguments.allowed(),
-            confirmed,
-            algorithm: arguments.algorithm,
-            lock: arguments.lock,
-            wait: waits.run.unwrap_or(ApplyOptions::default().wait),
-        };
-        // Unboxed, the nested futures would exceed rustc's recursion limit.
-        Box::pin(apply(compared, &options, !arguments.no_advisory_lock, session.common.quiet)).await
+        if arguments.records && !arguments.dry_run && outcome == Outcome::Done {
+            records::begin(connection, release.version()).await?;
+        }
+        Ok(outcome)
     };
     // A trial says nothing about an algorithm that the user chooses.
     let online =
         (arguments.algorithm.is_none() && arguments.lock.is_none()).then_some(&arguments.online);
-    let outcome = compare(
-        session,
-        &arguments.compare,
-        Purpose::Sync(waits, &arguments.allowed()),
-        online,
-        work,
-    )
-    .await?;
-    if arguments.records && !arguments.dry_run && outcome == Outcome::Done {
-        return records::create(session).await;
-    }
-    Ok(outcome)
+    let options = saved.map_or(&arguments.compare, |saved| &saved.options);
+    Box::pin(compare(session, options, Purpose::Sync(arguments, saved), online, work)).await
+}
+
+/// Returns the reason why a saved plan is not for this command.
+fn mismatch(
+    session: &Session<'_>,
+    arguments: &Sync,
+    saved: &Content,
+) -> Result<Option<String>, Failure> {
+    let database = session.database()?.place();
+    Ok(if saved.database != database {
+        Some(format!("the plan was saved for {}, but the database is {database}", saved.database))
+    } else if saved.prefix != session.prefix {
+        Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
+    } else {
+        (arguments.compare != Compare::default() && arguments.compare != saved.options).then(|| {
+            "the plan was saved with other options, such as `--prune`: leave them out".to_owned()
+        })
+    })
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
@@ -71,13 +113,18 @@ fn review(
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }
-    if pass.is_refused() {
-        return Ok(Break(refused(&refusals(pass))));
+    let mut refusals = compared.refusals(session, &pass.allow)?;
+    if !refusals.is_empty() {
+        refusals.extend(single_drops(pass));
+        return Ok(Break(refused(&refusals)));
     }
     if arguments.dry_run {
         return Ok(Break(Outcome::Done));
     }
 
+    if quiet {
+        output::warn(text::constraint_risks(&pass.plan));
+    }
     if asks && (quiet || !io::stdout().is_terminal()) {
         // The question must follow the plan on the same terminal.
         tell(shown.trim_end());
@@ -87,32 +134,43 @@ fn review(
         return Ok(Break(Outcome::Refused));
     }
     // The flag allows the loss in the rows that this plan has counted.
-    Ok(Continue((asks || arguments.allow_data_loss).then(|| pass.plan.render())))
+    Ok(Continue(
+        (asks || arguments.allow_data_loss || arguments.plan.is_some()).then(|| pass.plan.render()),
+    ))
 }
 
-fn refusals(pass: &Pass) -> Vec<String> {
-    [pending::refusals(&pass.survey), text::refusals(&pass.plan, &pass.allow)].concat()
+/// Returns the flag that allows only the refused drops, if there are any.
+fn single_drops(pass: &Pass) -> Option<String> {
+    let drops = pass
+        .plan
+        .changes_by_table()
+        .filter(|(_, change)| change.allow == Some(Allow::Drop) && change.is_refused(&pass.allow));
+    let paths = drops
+        .map(|(table, change)| change.path(table))
+        .reduce(|all, path| format!("{all},{path}"))?;
+    Some(output::tame(&format!(
+        "to allow only these drops: --allow-drop={}",
+        shlex::try_quote(&paths).ok()?
+    )))
 }
 
-fn refused(refusals: &[String]) -> Outcome {
-    tell(&format!("{RED}refused{RED:#}: nothing was changed\n  {}", refusals.join("\n  ")));
-    Outcome::Refused
+/// The settings of a confirmed run.
+struct Run {
+    options: ApplyOptions,
+    lock: bool,
+    quiet: bool,
+    declared: doudou_ddl::Parsed,
+    /// The warnings that have been printed.
+    shown: Vec<String>,
 }
 
 async fn apply(
-    compared: Compared<'_>,
-    options: &ApplyOptions,
-    lock: bool,
-    quiet: bool,
+    connection: &mut Connection,
+    release: &mut Release,
+    pass: Pass,
+    run: &Run,
 ) -> Result<Outcome, Failure> {
-    let Compared { connection, declared, mut release, pass, for_jobs, warnings: shown, .. } =
-        compared;
-    doudou_schema::jobs::create(connection, &for_jobs).await?;
-    if !quiet {
-        for_jobs
-            .iter()
-            .for_each(|it| tell(&output::tame(&format!("created the table {}", it.name))));
-    }
+    let Run { ref options, lock, quiet, ref declared, ref shown } = *run;
     if pass.is_empty() {
         return Ok(Outcome::Done);
     }
@@ -133,11 +191,15 @@ async fn apply(
             let outcome =
                 print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
             match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
-                Outcome::Done => verify(connection, &mut release).await,
+                Outcome::Done => verify(connection, release).await,
                 outcome => Ok(outcome),
             }
         }
         Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
+        Err(error @ Error::Outdated(_)) => {
+            tell(&format!("{RED}not done{RED:#}: {}", output::tame(&error.to_string())));
+            Ok(Outcome::Refused)
+        }
         Err(Error::Graver(changes)) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
             let again = |change| format!("{}; review the new plan", text::with_rows(change));
@@ -172,8 +234,10 @@ fn lines(changes: &[RefusedChange]) -> Vec<String> {
 /// Prints the changes that turned out to need a person after the first pass.
 fn print_rest(rest: &Pass) -> Outcome {
     let left = rest.survey.differences().iter().filter(|it| matches!(it.verdict, Verdict::Left(_)));
-    let lines: Vec<_> =
-        left.map(|it| output::tame(&it.to_string())).chain(refusals(rest)).collect();
+    let lines: Vec<_> = left
+        .map(|it| output::tame(&it.to_string()))
+        .chain(pending::refusals(rest, &rest.allow))
+        .collect();
     if lines.is_empty() {
         return Outcome::Done;
     }

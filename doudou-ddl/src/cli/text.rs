@@ -70,7 +70,9 @@ fn push_risk(text: &mut String, change: &Change, allowed: &[Allow]) {
     let Some(risk) = risk(change) else { return };
     let (style, refusal) = match change.is_refused(allowed) {
         true => (RED, format!("; refused {}", remedy(change))),
-        false if change.risk == Risk::Rebuild => (DIM, String::new()),
+        false if change.risk == Risk::Rebuild && change.lost_constraints.is_empty() => {
+            (DIM, String::new())
+        }
         false => (YELLOW, String::new()),
     };
     let _ = writeln!(text, "        {style}{}{refusal}{style:#}", tame(&risk));
@@ -83,13 +85,27 @@ pub(crate) fn title(change: &Change) -> String {
 
 /// Describes the risk of a change and the affected rows. `None` for a safe change.
 pub(crate) fn risk(change: &Change) -> Option<String> {
+    let lost = lost_constraints(change).map(|lost| format!("risk: {lost}"));
     let words = match change.risk {
-        Risk::Safe => return None,
+        Risk::Safe => return lost,
         Risk::Rebuild => "may lock or rebuild the table",
         Risk::MayFail => "may fail on existing rows",
         Risk::LosesData => "loses data",
     };
-    Some(format!("{words}{}", rows(&change.render())))
+    let lost = lost.filter(|_| change.allow.is_none()).map(|lost| format!("; {lost}"));
+    Some(format!("{words}{}{}", rows(&change.render()), lost.unwrap_or_default()))
+}
+
+fn lost_constraints(change: &Change) -> Option<String> {
+    let names = change.lost_constraints.join(" and the ");
+    (!names.is_empty())
+        .then(|| format!("drops a constraint, so the {names} will reject no more rows"))
+}
+
+/// Returns one line per change that drops a constraint.
+pub(crate) fn constraint_risks(plan: &Plan) -> Vec<String> {
+    let line = |(table, change)| Some(format!("{table}: {}", lost_constraints(change)?));
+    plan.changes_by_table().filter_map(line).collect()
 }
 
 fn rows(change: &rendered::Change) -> String {

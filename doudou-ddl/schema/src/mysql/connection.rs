@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use sqlx::Connection as _;
 
-use super::database::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
-use super::database::zone::SET_UTC;
-use super::database::{self, ConnectOptions, STRICT};
+use super::database::{self, ConnectOptions};
 use super::describe::fresh;
 use super::dialect::MySql;
 use super::model::{Mapping, Schema};
@@ -18,10 +16,6 @@ use crate::plan::{
     AdvisoryLock, ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report,
     Statement, Waits, Work,
 };
-
-/// A script can't drop a key again when it finds an orphan, so it leaves the check to the server.
-const CHECKED_BY_COPY: &str =
-    "Unlike `sync`, this script blocks writes and copies the table to check the next foreign key.";
 
 /// A connection to one database. The methods are those of [`crate::Connection`].
 #[derive(Debug)]
@@ -156,32 +150,12 @@ impl Connection {
         database::lock_status(&mut self.0).await
     }
 
+    pub(crate) async fn vet(&mut self, plan: &Plan, tables: &[Table]) -> Result<(), Error> {
+        database::script::vet(&mut self.0, plan, &model(tables)?).await
+    }
+
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
-        let mut script = format!("SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\n{SET_UTC};\n");
-        let steps = &self.0.steps;
-        for group in
-            plan.statements.chunk_by(|one, next| steps.is_locked(one) == steps.is_locked(next))
-        {
-            let is_locked = steps.is_locked(&group[0]);
-            script.extend(is_locked.then(|| format!("\n{};\n", steps.lock)));
-            for statement in group {
-                let mut pinned = statement.sql.clone();
-                let step = steps.of(statement).filter(|step| {
-                    !step.cost.is_estimate && !matches!(step.key_checks, KeyChecks::Afterwards(_))
-                });
-                pinned.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
-                let shown = show(statement, &pinned);
-                script.extend(statement.is_update().then_some("\nSET @doudou_backfill = 1;"));
-                script += &match steps.of(statement).map(|step| &step.key_checks) {
-                    Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
-                    Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),
-                    Some(KeyChecks::On) | None => shown,
-                };
-                script.extend(statement.setting.as_deref().map(|_| format!("{SET_UTC};\n")));
-            }
-            script.extend(is_locked.then_some("\nUNLOCK TABLES;\n"));
-        }
-        script
+        database::script::write(&self.0, plan, show)
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

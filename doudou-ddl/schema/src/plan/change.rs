@@ -17,6 +17,10 @@ pub struct Change {
     pub at_stake: Option<AtStake>,
     /// A remark for people, which follows the description of the edit.
     pub hint: String,
+    /// Whether this one change has its permission, although others of its kind may not.
+    pub is_permitted: bool,
+    /// The constraints that end with this change, as the review of the whole plan has found.
+    pub lost_constraints: Vec<String>,
 }
 
 impl Change {
@@ -24,7 +28,16 @@ impl Change {
     #[must_use]
     pub fn new(object: Object<&str>, edit: Edit) -> Self {
         let object = object.map(|name| (*name).to_owned());
-        Self { object, edit, risk: Risk::Safe, allow: None, at_stake: None, hint: String::new() }
+        Self {
+            object,
+            edit,
+            risk: Risk::Safe,
+            allow: None,
+            at_stake: None,
+            hint: String::new(),
+            is_permitted: false,
+            lost_constraints: Vec::new(),
+        }
     }
 
     /// Returns the object with a borrowed name.

@@ -69,6 +69,17 @@ pub enum Error {
     /// This kind of database lacks the requested feature.
     #[error("{0}")]
     Unsupported(String),
+    /// A saved plan no longer fits. Each line is a difference, with `-` for the saved state and `+`
+    /// for the present one.
+    #[error("the saved plan is outdated; make a new one (- saved, + now):\n  {}", .0.join("\n  "))]
+    Outdated(Vec<String>),
+}
+
+impl Error {
+    /// Fails if there are differences from a saved plan.
+    pub(crate) fn unless_saved(differences: Vec<String>) -> Result<(), Self> {
+        if differences.is_empty() { Ok(()) } else { Err(Self::Outdated(differences)) }
+    }
 }
 
 fn list<T>(all: &[T], one: fn(&T) -> String) -> String {

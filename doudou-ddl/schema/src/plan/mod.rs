@@ -169,6 +169,12 @@ pub enum Allow {
     DataLoss,
 }
 
+impl Allow {
+    /// All permissions. A change that is refused with them may not run by any route.
+    #[doc(hidden)]
+    pub const ALL: &[Self] = &[Self::Drop, Self::DataLoss];
+}
+
 impl Kept {
     /// Describes a table of an installation under another prefix.
     #[doc(hidden)]

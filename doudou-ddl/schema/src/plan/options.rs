@@ -1,6 +1,6 @@
 //! The choices that shape a plan, and the problems that prevent one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::declared::Column;
 
@@ -41,6 +41,8 @@ pub struct Options {
     pub(crate) fields: BTreeMap<(String, String), Column>,
     /// The indexes and foreign keys that are dropped despite `keep_undeclared`.
     pub(crate) replaced_keys: Vec<ReplacedKey>,
+    /// The only statements that may run, if a saved plan is applied.
+    pub(crate) reviewed_sql: Option<BTreeSet<String>>,
 }
 
 /// An index or a foreign key whose successor includes the tenant column.

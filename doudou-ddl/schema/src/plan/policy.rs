@@ -1,7 +1,8 @@
 //! Decides whether a plan may run, by the same rules on every database.
 
 use super::{
-    Allow, ApplyOptions, AtStake, Cause, Change, Error, Plan, RefusedChange, Risk, rendered,
+    Allow, ApplyOptions, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, RefusedChange,
+    Risk, rendered,
 };
 
 impl Change {
@@ -10,7 +11,50 @@ impl Change {
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
         needs_permission(self.risk, is_blocked)
-            && !self.allow.is_some_and(|allow| allowed.contains(&allow))
+            && !self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow))
+    }
+
+    /// Whether the change can take away a value, a name or a rule.
+    #[must_use]
+    pub fn is_destructive(&self) -> bool {
+        self.allow.is_some()
+            || match &self.edit {
+                Edit::Drop(_) | Edit::Rename { .. } | Edit::Relabel { .. } | Edit::FillNulls(_) => {
+                    true
+                }
+                Edit::Index { from, .. } => from.is_some(),
+                Edit::Check { from, .. } | Edit::Expression { from, .. } => from.is_some(),
+                Edit::Suspend(replacement) => replacement.is_some(),
+                Edit::Constraints { dropped } => !dropped.is_empty(),
+                Edit::Set { .. } => matches!(self.object, Object::PrimaryKey | Object::Check(_)),
+                Edit::Add(_)
+                | Edit::Move { .. }
+                | Edit::Type { .. }
+                | Edit::Collation { .. }
+                | Edit::Default { .. }
+                | Edit::Nullability { .. }
+                | Edit::NotNull { .. }
+                | Edit::Attribute(_)
+                | Edit::Restore(_)
+                | Edit::Verify(_)
+                | Edit::Step(_) => false,
+            }
+    }
+
+    /// Returns the name by which the drop of this object alone is allowed: `table` or `table.name`.
+    #[must_use]
+    pub fn path(&self, table: &str) -> String {
+        match (self.object(), self.object().kind_and_name()) {
+            (Object::Table, _) => table.to_owned(),
+            (_, (_, Some(name))) => format!("{table}.{name}"),
+            (_, (kind, None)) => {
+                let words = kind.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+                format!(
+                    "{table}.{}",
+                    Vec::from_iter(words.filter(|word| !word.is_empty())).join("-")
+                )
+            }
+        }
     }
 
     /// Marks the change as refused whatever the flags, because of `count` rows or objects.
@@ -75,8 +119,12 @@ pub fn refused(plan: &Plan, allowed: &[Allow]) -> Vec<RefusedChange> {
 /// Checks a plan that was made under the lock, before its first statement runs.
 ///
 /// # Errors
-/// A change is [`refused`], or is riskier than what was confirmed.
-pub fn admit(plan: &Plan, apply: &ApplyOptions) -> Result<(), Error> {
+/// A change is [`refused`], is riskier than what was confirmed, or is not in the saved plan.
+pub fn admit(plan: &Plan, options: &Options, apply: &ApplyOptions) -> Result<(), Error> {
+    if let Some(reviewed) = &options.reviewed_sql {
+        let others = plan.statements.iter().filter(|one| !reviewed.contains(&one.sql));
+        Error::unless_saved(others.map(|statement| format!("+ {}", statement.sql)).collect())?;
+    }
     let refused = refused(plan, &apply.allow);
     if !refused.is_empty() {
         return Err(Error::Refused(refused));

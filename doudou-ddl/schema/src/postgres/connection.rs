@@ -388,7 +388,7 @@ impl Connection {
             .map_err(reading)?;
         let Planned { plan, steps, .. } = self.planned(tables, options).await?;
         self.session.query("ROLLBACK TO plan; RELEASE plan").await.map_err(reading)?;
-        admit(&plan, apply)?;
+        admit(&plan, options, apply)?;
         if self.is_read_only && !plan.is_empty() {
             return Err(Error::Options(
                 "the tables must change, but the server is read-only: connect to the primary"

@@ -7,7 +7,7 @@
 //! 4. [`Release::run`] checks the pass, records the version, and runs passes until one is empty.
 //!
 //! A version that still counts as running does step 1 without the lock, so that another version's
-//! long backfill doesn't delay a rollback.
+//! long backfill doesn't delay a rollback. Nor does it delay a new version with the same structs.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -30,6 +30,9 @@ const MAX_PASSES: usize = 24;
 
 /// The interval between log messages while a sync waits for another sync's lock.
 const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The wait for the lock by a version that can start without it.
+const BRIEFLY: Duration = Duration::from_secs(2);
 
 /// The way in which a sync waits for the migration lock while another sync holds it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,8 +112,18 @@ impl Release {
         // A version that doesn't count as running yet needs the lock. Otherwise another sync could
         // drop a column after this one has compared the tables, but before it has recorded its
         // version.
-        if !self.is_protected(connection).await? {
-            turn.take(connection, progress).await?;
+        let records = store::read(connection).await?;
+        if !records.version(&self.version.id).is_some_and(|own| self.is_protected(own)) {
+            // A running version with the same structs protects all that this one uses.
+            let has_twin = records
+                .versions
+                .iter()
+                .any(|other| self.is_protected(other) && other.has_structs_of(&self.version));
+            if !has_twin {
+                turn.take(connection, progress).await?;
+            } else if turn.is_wanted() {
+                turn.guard = connection.lock(BRIEFLY).await.ok().map(Mutex::new);
+            }
         }
         if let Err(error) = store::prepare(connection, true).await {
             progress.warned(&format!(
@@ -198,6 +211,7 @@ impl Release {
             if pass.is_refused() {
                 return Ok((report, pass));
             }
+            self.keep_to_saved(&pass)?;
             let mut actions = pass.survey.bridge.tasks.iter().map(|task| &task.action);
             if actions.any(|action| matches!(action, Action::Copy | Action::Fill(_))) {
                 self.replicas.check().await?;
@@ -298,11 +312,19 @@ impl Release {
             return Ok(Report::default());
         }
         let mut apply = ApplyOptions { allow: pass.allow.clone(), ..given.clone() };
-        if self.learned.has_changed || apply.allow != given.allow {
+        // The connection plans again, and knows no single permissions. `confirmed` excludes other drops.
+        if pass.plan.changes().any(|change| change.is_permitted)
+            && !apply.allow.contains(&Allow::Drop)
+        {
+            apply.allow.push(Allow::Drop);
+        }
+        if self.learned.has_changed || apply.allow != given.allow && given.confirmed.is_none() {
             apply.confirmed = (!apply.allow.is_empty()).then(|| pass.plan.render());
         }
         let tables = &pass.survey.bridge.tables;
-        let options = self.options(&pass.survey.bridge, &pass.survey.facts);
+        let mut options = self.options(&pass.survey.bridge, &pass.survey.facts);
+        let sql = pass.plan.statements.iter().map(|statement| statement.sql.clone());
+        options.reviewed_sql = self.saved.as_ref().map(|_| sql.collect());
         let mut statements = Vec::new();
         for statement @ Statement { table, sql, estimate, .. } in &pass.plan.statements {
             let cost = connection.cost(statement);

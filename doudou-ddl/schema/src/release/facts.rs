@@ -127,7 +127,7 @@ impl Release {
 
     /// Reads the definitions of the existing tables that match a struct or are to be dropped. Where
     /// a definition is equivalent to the struct's, it is expressed in the same way as the struct.
-    async fn describe(
+    pub(super) async fn describe(
         &self,
         connection: &mut Connection,
         wanted: &[Table],

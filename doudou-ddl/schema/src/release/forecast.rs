@@ -12,6 +12,15 @@ use crate::plan::{Error, Plan, Statement, Work, split_alter};
 /// The maximum number of passes that a forecast simulates.
 const HORIZON: usize = 24;
 
+/// The part of a sync that follows its first plan.
+#[derive(Debug, Default)]
+pub struct Forecast {
+    /// The SQL, in order. A statement may begin with its cost in a comment.
+    pub statements: Vec<String>,
+    /// The changes from the present tables to the final ones.
+    pub(super) whole: Plan,
+}
+
 impl Release {
     /// Returns the SQL that would follow the first plan.
     ///
@@ -24,10 +33,11 @@ impl Release {
         &self,
         connection: &mut Connection,
         pass: &Pass,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Forecast, Error> {
         let mut statements = Vec::new();
+        let mut whole = Plan::default();
         if pass.survey.has_only_statements() || pass.is_refused() {
-            return Ok(statements);
+            return Ok(Forecast::default());
         }
         let dialect = connection.dialect();
         let mut release = self.clone();
@@ -75,6 +85,7 @@ impl Release {
                         .find(|table| same_name(&table.full_name().to_string(), &later.table));
                     statements.extend(remainder(connection, later, &pass.plan, table));
                 }
+                whole = plan;
             }
             Err(error) => {
                 statements.push(format!("-- the later changes can't be planned yet: {error}"));
@@ -84,7 +95,7 @@ impl Release {
         // plan, and the caller needs those of the first pass.
         connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
         connection.take_warnings();
-        Ok(statements)
+        Ok(Forecast { statements, whole })
     }
 }
 

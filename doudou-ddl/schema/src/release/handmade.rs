@@ -1,21 +1,23 @@
-//! Reviews what `doudou ddl sync` would drop.
+//! Reviews what a sync would drop.
 //!
-//! Dropping an index, constraint or partition that no struct is known to have created requires
-//! `--allow-drop`. If a dropped column looks like a renamed one, the plan suggests `rename_from`.
+//! Dropping an object that no struct is known to have created requires `--allow-drop`. Where the
+//! database has records, they decide that; elsewhere only the object's name can. Each constraint
+//! that ends is marked, and a dropped column that looks like a renamed one gets a hint.
 
 use std::collections::HashMap;
 
 use super::meaning::of_rule;
-use super::rule::{Rule, may_be};
+use super::rule::{Rule, may_be, mentions};
 use super::store::Records;
 use super::unmanaged::{TableStatements, describe};
-use super::{Pass, history};
+use super::{Pass, Release, Role, Survey, history};
 use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
-use crate::plan::{Allow, Change, Error, Object, Risk, Sign};
+use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::{Connection, Kind};
 
 pub(super) async fn review(
+    release: &Release,
     connection: &mut Connection,
     pass: &mut Pass,
     subjects: &[TableStatements],
@@ -29,7 +31,7 @@ pub(super) async fn review(
         );
         let drops = changes
             .iter()
-            .any(|change| change.sign() == Sign::Remove || change.object() == Object::Partitions);
+            .any(|change| change.is_destructive() || change.object() == Object::Partitions);
         dropping.extend(
             subject.planned.as_ref().filter(|_| drops).map(|planned| (subject, planned, changes)),
         );
@@ -43,93 +45,207 @@ pub(super) async fn review(
     let existing = HashMap::<_, _>::from_iter(
         described.iter().chain(&survey.facts.actual).map(|table| (table.full_name(), table)),
     );
-    let (records, unknown) = (&survey.facts.records, Table::default());
+    let unknown = Table::default();
+    let mut notes = Vec::new();
     for (subject, planned, all) in dropping {
         let actual = existing.get(&subject.stored).copied().unwrap_or(&unknown);
-        let is_stale = |rule: Rule<'_>| {
-            survey
-                .bridge
-                .stale
-                .iter()
-                .any(|(table, column)| same_name(table, &planned.name) && rule.uses(column))
-        };
+        let origins = Origins { survey, actual, planned, all: &all };
         for &at in &subject.statements {
-            for change in &mut plan.statements[at].changes {
-                let mut handmade = None;
-                match (change.object(), change.sign(), rule_name(change)) {
-                    (Object::Column(old), Sign::Remove, _) => {
-                        let Some(new) = lookalike(kind, [actual, planned], old, &all) else {
-                            continue;
-                        };
-                        let advice = format!(
-                            "if it is now `{new}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
-                        );
-                        if change.is_refused(allow) {
-                            change.hint = format!(" ({advice})");
-                        } else if survey.facts.is_shallow {
-                            survey.notes.push(format!(
-                                "{}: drop the column `{old}`; {advice}",
-                                planned.name
-                            ));
-                        }
-                    }
-                    (Object::Partitions, Sign::Change, _) => {
-                        handmade = records
-                            .handmade_partitions(planned, actual)
-                            .map(|names| format!("the partitions {names}"));
-                    }
-                    (_, Sign::Remove, None)
-                        if change.object() == Object::PrimaryKey
-                            && planned.primary_key.is_none()
-                            && !kind.checks_unmanaged() =>
-                    {
-                        handmade = Some("it".to_owned());
-                    }
-                    (_, Sign::Remove, Some(name)) if !kind.checks_unmanaged() => {
-                        let rule = Rule::all(actual)
-                            .find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
-                        let returns = all.iter().any(|other| {
-                            other.sign() == Sign::Add && other.object == change.object
-                        });
-                        // An unnamed index or check that was created with raw SQL gets the same
-                        // default name as one from a struct. Only the recorded versions can tell
-                        // the two apart.
-                        let is_doubtful = records.declarations(planned).next().is_some()
-                            && Rule::all(actual).any(|other| {
-                                let is_alike = match other {
-                                    Rule::Check(_) => matches!(change.object, Object::Check(_)),
-                                    Rule::Index(_) => name.ends_with("_key"),
-                                    _ => false,
-                                };
-                                is_alike
-                                    && other.name().is_none_or(|own| same_name(own, name))
-                                    && !is_stale(other)
-                                    && !is_known(other, planned, records)
-                            });
-                        let is_ours = returns
-                            || !is_doubtful && is_generated(name, rule, actual)
-                            || rule.is_some_and(|rule| {
-                                is_stale(rule) || is_known(rule, planned, records)
-                            })
-                            || history::has_created(connection, &subject.stored.name, name).await?;
-                        handmade = (!is_ours).then(|| "it".to_owned());
-                    }
-                    _ => {}
+            let Statement { table, changes, .. } = &mut plan.statements[at];
+            for change in changes {
+                change.lost_constraints = origins.lost_constraints(change);
+                if release.role != Role::Command && !origins.concerns_service(release, change) {
+                    continue;
                 }
-                // Don't let `--allow-drop` permit a change that is already refused because of
-                // existing rows or dependent objects.
-                if let Some(what) = handmade.filter(|_| !change.is_refused(&[])) {
+                // Don't let `--allow-drop` permit a change that existing rows or dependent objects block.
+                if !change.is_refused(&[])
+                    && change.allow.is_none()
+                    && let Some(what) = origins.handmade(connection, change).await?
+                {
                     (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
+                    change.is_permitted = release.allows_drop(table, change);
                     if change.is_refused(allow) {
                         change.hint = format!(
-                            "; no struct is known to have made {what}: to keep that, declare it as `inspect --format rust` shows"
+                            "; no struct is known to have made {what}: to keep that, declare it as \
+                             `inspect --format rust` shows"
                         );
+                    }
+                } else if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
+                    && let Some(new) = lookalike(kind, [actual, planned], old, &all)
+                {
+                    let advice = format!(
+                        "if it is now `{new}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
+                    );
+                    if change.is_refused(allow) {
+                        change.hint = format!(" ({advice})");
+                    } else if survey.facts.is_shallow {
+                        notes.push(format!("{}: drop the column `{old}`; {advice}", planned.name));
                     }
                 }
             }
         }
     }
+    survey.notes.extend(notes);
     Ok(())
+}
+
+/// The evidence of who created the objects of one table.
+struct Origins<'a> {
+    survey: &'a Survey,
+    actual: &'a Table,
+    planned: &'a Table,
+    /// All changes of the table.
+    all: &'a [Change],
+}
+
+impl Origins<'_> {
+    /// Returns the other edits of the object of a change, and its own.
+    fn edits(&self, change: &Change) -> impl Iterator<Item = &Edit> {
+        self.all.iter().filter(|other| other.object == change.object).map(|other| &other.edit)
+    }
+
+    /// Whether the plan creates an object of the same name.
+    fn returns(&self, change: &Change) -> bool {
+        self.edits(change)
+            .any(|edit| matches!(edit, Edit::Add(_) | Edit::Index { to: Some(_), .. }))
+    }
+
+    fn lost_constraints(&self, change: &Change) -> Vec<String> {
+        let object = change.object();
+        let is_lost = match (object, &change.edit) {
+            _ if object.kind_and_name().1.is_some_and(is_helper) => false,
+            (_, Edit::Constraints { dropped }) => return dropped.clone(),
+            (_, Edit::Check { to: None, .. }) => return vec![format!("check of the {object}")],
+            (_, Edit::Index { from: Some(old), .. }) => old.is_constraint
+                && !self.edits(change).any(
+                    |edit| matches!(edit, Edit::Index { to: Some(new), .. } if new.is_constraint),
+                ),
+            (Object::PrimaryKey | Object::ForeignKey(_) | Object::Check(_), Edit::Drop(_)) => {
+                !self.returns(change)
+            }
+            _ => false,
+        };
+        Vec::from_iter(is_lost.then(|| object.to_string()))
+    }
+
+    /// Whether a service needs the review. It drops nothing undeclared, but a declared plain index
+    /// would replace a unique one of the same name.
+    fn concerns_service(&self, release: &Release, change: &Change) -> bool {
+        let records = &self.survey.facts.records;
+        let own = records.version(&release.version.id).iter().count();
+        matches!(change.edit, Edit::Index { .. })
+            && !change.lost_constraints.is_empty()
+            && self.returns(change)
+            && records.declarations(self.planned).count() > own
+    }
+
+    /// Names what a change drops, if no struct is known to have made it.
+    async fn handmade(
+        &self,
+        connection: &mut Connection,
+        change: &Change,
+    ) -> Result<Option<String>, Error> {
+        let Self { actual, planned, .. } = *self;
+        let records = &self.survey.facts.records;
+        let mut declared = records.declarations(planned);
+        let is_handmade = match (change.object(), &change.edit) {
+            (Object::Partitions, Edit::Set { .. }) => {
+                let names = records.handmade_partitions(planned, actual);
+                return Ok(names.map(|names| format!("the partitions {names}")));
+            }
+            _ if connection.kind().checks_unmanaged() || !change.is_destructive() => false,
+            (Object::PrimaryKey, _) => planned.primary_key.is_none(),
+            // Any other column needs the permission for its values.
+            (Object::Column(name), Edit::Drop(_)) => {
+                records.has_versions
+                    && actual.column(name).is_some_and(|column| column.generated.is_some())
+                    && declared.all(|used| used.column(name).is_none())
+            }
+            // A column has only one check of its own, which the server may have respelled.
+            (Object::Column(name), Edit::Check { .. }) => {
+                let name = planned
+                    .column(name)
+                    .and_then(|field| field.renamed_from.as_deref())
+                    .filter(|_| actual.column(name).is_none())
+                    .unwrap_or(name);
+                let mut checks = declared
+                    .flat_map(|used| &used.rules)
+                    .filter_map(|rule| rule.strip_prefix("check "));
+                records.has_versions
+                    && actual.checks.iter().any(|check| {
+                        mentions(&check.expression, name) && !self.is_declared(Rule::Check(check))
+                    })
+                    && !checks.any(|check| mentions(check, name))
+            }
+            (
+                Object::Index(name)
+                | Object::ForeignKey(name)
+                | Object::Check(Some(name))
+                | Object::Exclusion(name),
+                Edit::Drop(_) | Edit::Index { .. },
+            ) => {
+                !self.is_own_rule(change, name)
+                    && !history::has_created(connection, &actual.name, name).await?
+            }
+            _ => false,
+        };
+        Ok(is_handmade.then(|| "it".to_owned()))
+    }
+
+    fn is_declared(&self, rule: Rule<'_>) -> bool {
+        let mut stale = self.survey.bridge.stale.iter();
+        stale.any(|(table, column)| same_name(table, &self.planned.name) && rule.uses(column))
+            || is_known(rule, self.planned, &self.survey.facts.records)
+    }
+
+    /// Whether the index or constraint `name`, which a change drops or replaces, came from a struct.
+    fn is_own_rule(&self, change: &Change, name: &str) -> bool {
+        let rule =
+            Rule::all(self.actual).find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
+        let has_default_name = is_generated(name, rule, self.actual);
+        let is_edited = self.returns(change);
+        if is_helper(name)
+            || is_edited && change.lost_constraints.is_empty()
+            || rule.is_some_and(|rule| self.is_declared(rule))
+        {
+            return true;
+        }
+        if !self.survey.facts.records.has_versions {
+            return is_edited || has_default_name;
+        }
+        // A description omits default names, so each unnamed rule of the same kind may be this one.
+        let may_be_it = |rule: &Rule<'_>| match (rule, change.object()) {
+            (Rule::Index(index), Object::Index(_)) => {
+                !index.is_named && self.actual.indexes.contains(index)
+            }
+            (Rule::Foreign(key), Object::ForeignKey(_)) => !key.is_named,
+            (Rule::Check(check), Object::Check(_)) => check.name.is_none(),
+            _ => false,
+        };
+        has_default_name
+            && match rule {
+                // These are implied by an unsigned field and by a foreign key.
+                Some(Rule::Check(_)) => self
+                    .actual
+                    .columns
+                    .iter()
+                    .any(|column| name.ends_with(&format!("_{}_range", column.name))),
+                Some(rule) => !rule.restricts() && name.starts_with("fk_") && self.had_key(rule),
+                None => Rule::all(self.actual).filter(may_be_it).all(|rule| self.is_declared(rule)),
+            }
+    }
+
+    /// Whether a struct has declared a foreign key on the columns of an index.
+    fn had_key(&self, index: Rule<'_>) -> bool {
+        let start = index.text().replacen("index", "foreign key", 1);
+        let declared = self.survey.facts.records.declarations(self.planned);
+        declared.flat_map(|used| &used.rules).any(|rule| rule.starts_with(&start))
+    }
+}
+
+/// Whether a sync has made the object for its own temporary use.
+pub(super) fn is_helper(name: &str) -> bool {
+    name.starts_with("doudou_")
 }
 
 /// Returns an added column that has the same type as the dropped column `old`, and so may be that
@@ -174,8 +290,7 @@ fn is_generated(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
         || stem.ends_with("_chk_")
         || stem == format!("{table}_check")
         || actual.columns.iter().any(|column| stem == format!("{table}_{}_check", column.name));
-    name.starts_with("doudou_")
-        || is_of_key
+    is_of_key
         || match rule {
             Some(Rule::Index(index)) => {
                 index.default_names().iter().any(|own| same_name(own, name))
@@ -207,7 +322,8 @@ fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
     };
     // Compare without quotes, parentheses and spaces, because the server adds its own to
     // expressions.
-    let bare = |text: &str| text.to_lowercase().replace(['`', '"', '(', ')', ' '], "");
+    let bare =
+        |text: &str| text.to_lowercase().replace(['`', '"', '(', ')', ' '], "").replace("!=", "<>");
     let text = rule.text();
     let future = bare(&rule.text_with(&renamed, &str::to_owned));
     Rule::all(planned).any(|own| bare(&own.text()) == future && of_rule(own) == of_rule(rule))
@@ -216,13 +332,4 @@ fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
             // postponed unique index.
             may_be(&text, known) || bare(known) == bare(&text) || *known == format!("unique {text}")
         })
-}
-
-/// Returns the name of the index or the constraint that a change concerns.
-fn rule_name(change: &Change) -> Option<&str> {
-    match change.object() {
-        Object::Index(name) | Object::ForeignKey(name) | Object::Exclusion(name) => Some(name),
-        Object::Check(name) => name,
-        _ => None,
-    }
 }

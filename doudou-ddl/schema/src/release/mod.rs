@@ -72,6 +72,7 @@ mod facts;
 mod forecast;
 mod handmade;
 pub mod history;
+mod kept;
 mod link;
 mod meaning;
 mod operations;
@@ -80,6 +81,7 @@ pub mod records;
 mod rehearsal;
 mod replicas;
 mod rule;
+mod saved;
 mod store;
 mod survey;
 mod tasks;
@@ -95,11 +97,13 @@ pub(crate) use bridge::choose_former_names;
 pub use compare::compare;
 pub use difference::{Difference, Refusal, Verdict};
 pub use driver::{Locking, Turn};
+pub use forecast::Forecast;
 pub use pass::Pass;
 pub use replicas::Replicas;
+pub use saved::{SavedPlan, Snapshot};
 pub use store::heartbeat_interval;
 pub use survey::Survey;
-pub use version::{DEVELOPMENT, Version};
+pub use version::{DEVELOPMENT, Version, fingerprint};
 
 use self::bridge::Obstacles;
 use crate::declared::Table;
@@ -128,6 +132,11 @@ pub struct Release {
     pub blocking_rows: Option<u64>,
     /// The read replicas to watch: a backfill pauses while one of them lags. Default: none.
     pub replicas: Replicas,
+    /// The objects that may be dropped without the permission for all drops, each as its
+    /// [path](crate::plan::Change::path). The table's prefix may be left out.
+    pub allowed_drops: Vec<String>,
+    /// The saved plan that this sync must keep to.
+    saved: Option<SavedPlan>,
     tables: Vec<Table>,
     options: Options,
     role: Role,
@@ -181,6 +190,8 @@ impl Release {
             finishes_renames: matches!(role, Role::Command | Role::Development),
             blocking_rows: None,
             replicas: Replicas::default(),
+            allowed_drops: Vec::new(),
+            saved: None,
             tables,
             options,
             role,

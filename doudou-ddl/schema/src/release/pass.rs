@@ -16,7 +16,8 @@ use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::fills::{Fill, fills};
 use crate::plan::{
-    Allow, AtStake, Cause, Change, Error, Object, Options, Plan, Risk, Sign, refused,
+    Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, Risk, Sign, Statement,
+    refused,
 };
 
 /// One planned round of a sync: its decisions and its SQL statements.
@@ -27,8 +28,7 @@ pub struct Pass {
     pub survey: Survey,
     /// The statements to run. The plan is empty if the survey refuses a change.
     pub plan: Plan,
-    /// The destructive changes that are allowed: those that the caller allowed, plus dropping the
-    /// old columns of finished renames.
+    /// The destructive changes that the caller has allowed.
     pub allow: Vec<Allow>,
 }
 
@@ -45,24 +45,10 @@ impl Pass {
         !self.survey.refusals().is_empty() || !refused(&self.plan, &self.allow).is_empty()
     }
 
-    /// Permits dropping the old columns of finished renames, unless the same permission would also
-    /// let the plan drop something else. Returns the refused changes other than those columns.
-    fn allow_stale_columns(&mut self) -> Vec<(String, Change)> {
-        let is_stale = |(table, change): &mut (String, Change)| match change.object() {
-            Object::Column(name) if change.sign() == Sign::Remove && change.allow.is_some() => {
-                self.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
-            }
-            _ => false,
-        };
-        let refused =
-            self.plan.changes_by_table().filter(|(_, change)| change.is_refused(&self.allow));
-        let mut refusals =
-            Vec::from_iter(refused.map(|(table, change)| (table.to_owned(), change.clone())));
-        let has_stale = refusals.extract_if(.., is_stale).count() > 0;
-        if has_stale && refusals.iter().all(|(_, change)| change.allow != Some(Allow::Drop)) {
-            self.allow.push(Allow::Drop);
-        }
-        refusals
+    /// Whether the pass, or the work that follows it, can take away a value, a name or a rule.
+    #[must_use]
+    pub fn is_destructive(&self) -> bool {
+        self.plan.changes().any(Change::is_destructive) || !self.survey.has_only_statements()
     }
 }
 
@@ -120,22 +106,45 @@ impl Release {
             pass.plan
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
+            self.permit_drops(&mut pass);
             let subjects = TableStatements::all(&pass);
-            // Only the command needs these checks. A service never drops undeclared objects, and
-            // tests with its compiled field types whether they can read a zero value.
+            Box::pin(handmade::review(self, connection, &mut pass, &subjects)).await?;
+            // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {
-                Box::pin(handmade::review(connection, &mut pass, &subjects)).await?;
                 refuse_zeros(connection, &mut pass, &self.options).await?;
             }
             Box::pin(self.refuse_breakage(connection, &mut pass, &subjects)).await?;
             let known = self.learned.obstacles.len();
-            for (table, change) in pass.allow_stale_columns() {
-                self.learn(&pass.survey, &table, &change, obstacle(&change));
+            for (table, change) in pass.plan.changes_by_table() {
+                if change.is_refused(allow) {
+                    self.learn(&pass.survey, table, change, obstacle(change));
+                }
             }
             if self.learned.obstacles.len() == known {
                 return Ok(pass);
             }
         }
+    }
+
+    /// Permits the drops that were named, and those of the old columns of finished renames.
+    fn permit_drops(&self, Pass { plan, survey, .. }: &mut Pass) {
+        for Statement { table, changes, .. } in &mut plan.statements {
+            for change in changes.iter_mut().filter(|change| change.allow == Some(Allow::Drop)) {
+                let is_stale = matches!((change.object(), &change.edit), (Object::Column(name), Edit::Drop(_))
+                    if survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())));
+                change.is_permitted = is_stale || self.allows_drop(table, change);
+            }
+        }
+    }
+
+    pub(super) fn allows_drop(&self, table: &str, change: &Change) -> bool {
+        self.allowed_drops.iter().any(|given| self.is_path(given, &change.path(table)))
+    }
+
+    /// Whether a user's name for a table or for a part of it, with or without the prefix, is `path`.
+    pub(super) fn is_path(&self, given: &str, path: &str) -> bool {
+        let prefix = &self.options.prefix;
+        given == path || !given.starts_with(prefix) && path.strip_prefix(prefix) == Some(given)
     }
 
     /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the

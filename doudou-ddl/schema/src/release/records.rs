@@ -14,12 +14,10 @@ use crate::plan::{ApplyOptions, Error};
 const CENTURY: Duration = Duration::from_hours(100 * 365 * 24);
 
 impl Release {
-    /// Whether this version's record counts as running for longer than one heartbeat interval. If
-    /// so, no other sync will remove a table or column that it uses.
-    pub(super) async fn is_protected(&self, connection: &mut Connection) -> Result<bool, Error> {
-        let records = store::read(connection).await?;
-        let margin = Some(store::heartbeat_interval(self.window()));
-        Ok(records.version(&self.version.id).is_some_and(|own| own.needed_for > margin))
+    /// Whether a record counts as running for longer than one heartbeat interval. If so, no other
+    /// sync will remove a table or column that it uses.
+    pub(super) fn is_protected(&self, version: &Version) -> bool {
+        version.needed_for > Some(store::heartbeat_interval(self.window()))
     }
 
     /// Protects a production database from a development run: if a production version counts as
@@ -74,7 +72,13 @@ impl Release {
             }
         }
         if records.version(&self.version.id).is_none() || self.role == Role::Command {
-            store::add_version(connection, &self.version, None).await?;
+            // Instances that start without the lock may add their version at the same time.
+            if let Err(error) = store::add_version(connection, &self.version, None).await
+                && (self.role == Role::Command
+                    || !store::has_version(connection, &self.version.id).await?)
+            {
+                return Err(error);
+            }
             store::forget_oldest(connection, records, &self.version.service).await?;
         }
         Ok(())
@@ -147,6 +151,16 @@ impl Release {
 pub async fn create(connection: &mut Connection) -> Result<(), Error> {
     store::prepare(connection, true).await?;
     history::prepare(connection).await
+}
+
+/// Like [`create`], and records what the structs of `version` declare, so that a later sync knows
+/// those objects from handmade ones.
+///
+/// # Errors
+/// As [`create`].
+pub async fn begin(connection: &mut Connection, version: &Version) -> Result<(), Error> {
+    create(connection).await?;
+    store::add_baseline(connection, version).await
 }
 
 /// Returns the recorded program versions that have completed a startup, and the external readers.

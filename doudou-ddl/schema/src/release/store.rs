@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::link::Link;
 use super::meaning;
 use super::rule::mentions;
-use super::usage::TableUse;
+use super::usage::{TableUse, former_names};
 use super::version::{READER, UNRECORDED, Version};
 use crate::Connection;
 use crate::declared::names::{STEPS, VERSIONS};
@@ -24,6 +24,10 @@ const BEAT: Duration = Duration::from_mins(1);
 
 /// The value of the column `kind` that marks a row of [`STEPS`] as a link record.
 const LINK: &str = "link";
+
+/// The `kind` of a row with the structs of a `sync --records`. It is no version, because the first
+/// service would then overlook an unrecorded predecessor.
+const BASELINE: &str = "baseline";
 
 /// Returns the time between the heartbeats of a version with this rollback window.
 #[must_use]
@@ -43,6 +47,8 @@ pub(super) struct Records {
     pub(super) links: Vec<Link>,
     /// The names of the programs' own data migration steps that have finished.
     pub(super) steps: Vec<String>,
+    /// The tables that the structs declared at a `sync --records`.
+    pub(super) baseline: Vec<TableUse>,
 }
 
 impl Records {
@@ -61,7 +67,9 @@ impl Records {
             .versions
             .iter()
             .filter(|version| version.name != UNRECORDED && !version.is_reader());
-        programs.filter_map(|version| version.table(table))
+        let names = Vec::from_iter(former_names(table).chain([table.full_name().to_string()]));
+        let baseline = self.baseline.iter().filter(move |used| names.contains(&used.name));
+        programs.filter_map(|version| version.table(table)).chain(baseline)
     }
 
     /// Lists the partitions of the existing table `actual` that neither the struct `own` nor any
@@ -161,6 +169,9 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
                          update doudou, or let that version finish it"
                     ))
                 })?),
+                BASELINE => records
+                    .baseline
+                    .extend(serde_json::from_str::<Vec<_>>(state).unwrap_or_default()),
                 "done" => records.steps.push(name.to_owned()),
                 _ => {}
             }
@@ -264,6 +275,22 @@ pub(super) async fn forget_oldest(
         remove_version(connection, &version.id).await?;
     }
     Ok(())
+}
+
+pub(super) async fn add_baseline(
+    connection: &mut Connection,
+    version: &Version,
+) -> Result<(), Error> {
+    if has_version(connection, &version.id).await? {
+        return Ok(());
+    }
+    let [name, tables] = [format!("doudou_{BASELINE}_{}", version.id), version.json()]
+        .map(|text| connection.dialect().string(&text));
+    let sql = format!(
+        "DELETE FROM {STEPS} WHERE name = {name}; \
+         INSERT INTO {STEPS} (name, kind, state) VALUES ({name}, '{BASELINE}', {tables})"
+    );
+    write(connection, sql).await
 }
 
 pub(super) async fn add_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {

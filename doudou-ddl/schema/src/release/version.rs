@@ -101,6 +101,15 @@ impl Version {
         self.name.ends_with(DEVELOPMENT)
     }
 
+    pub(super) fn has_structs_of(&self, other: &Self) -> bool {
+        !self.is_reader()
+            && self
+                .tables
+                .values()
+                .map(TableUse::form)
+                .eq(other.tables.values().map(TableUse::form))
+    }
+
     pub(super) fn json(&self) -> String {
         serde_json::to_string(&Vec::from_iter(self.tables.values())).unwrap_or_default()
     }
@@ -130,7 +139,8 @@ impl Version {
 }
 
 /// Returns the 64-bit FNV-1a hash of the parts, in hexadecimal digits.
-pub(super) fn fingerprint(parts: &[&str]) -> String {
+#[must_use]
+pub fn fingerprint(parts: &[&str]) -> String {
     let mut hasher = fnv::FnvHasher::default();
     for part in parts {
         hasher.write(part.as_bytes());

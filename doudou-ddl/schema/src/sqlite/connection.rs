@@ -203,7 +203,7 @@ impl Connection {
                 "SQLite has no `ALGORITHM` and no `LOCK`: omit `--algorithm` and `--lock`";
             return Err(Error::Unsupported(message.to_owned()));
         }
-        let admit = |plan: &Plan| admit(plan, apply);
+        let admit = |plan: &Plan| admit(plan, options, apply);
         Ok(run::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
     }
 
@@ -233,11 +233,18 @@ impl Connection {
         Err(Error::Unsupported("SQLite does not show which program holds its lock".to_owned()))
     }
 
+    pub(crate) async fn vet(&mut self, plan: &Plan) -> Result<(), Error> {
+        Ok(run::rehearse(self.driver()?, plan).await?)
+    }
+
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
         let statements: String =
             plan.statements.iter().map(|statement| show(statement, &statement.sql)).collect();
         // Without `.bail`, the shell would drop a table after failing to copy it.
-        format!(".bail on\nPRAGMA foreign_keys = OFF;\nBEGIN IMMEDIATE;\n{statements}\nCOMMIT;\n")
+        let wait = WAIT.as_millis();
+        format!(
+            ".bail on\n.timeout {wait}\nPRAGMA foreign_keys = OFF;\nBEGIN IMMEDIATE;\n{statements}\nCOMMIT;\n"
+        )
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

@@ -11,7 +11,7 @@ use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
 use crate::plan::wording::example;
 use crate::plan::{
-    Allow, Done, Options, Plan, Progress, Report, Risk, Sign, Statement, refused, rendered,
+    Allow, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused, rendered,
 };
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
@@ -183,6 +183,24 @@ pub(super) async fn execute<E>(
     .await;
     connection.execute("PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF").await?;
     result
+}
+
+/// Runs a plan on an empty copy of the database, and fails as [`execute`] would for its definitions.
+pub(super) async fn rehearse(connection: &mut SqliteConnection, plan: &Plan) -> Result<(), Error> {
+    let mut copy = SqliteConnection::connect("sqlite::memory:").await?;
+    copy.execute("PRAGMA foreign_keys = OFF").await?;
+    for sql in definitions(connection, "").await? {
+        // An object that needs another program's module or function can't be checked in a run either.
+        let _ = copy.execute(AssertSqlSafe(sql)).await;
+    }
+    let mut rest = &plan.statements[..];
+    while let [first, others @ ..] = rest
+        && matches!(first.changes[0].edit, Edit::Rename { .. })
+    {
+        run(&mut copy, first).await?;
+        rest = others;
+    }
+    run_checked(&mut copy, rest, &[], &mut ()).await.map(drop)
 }
 
 /// Runs the pending renames and plans the rest. Returns the whole plan and each rename's duration.

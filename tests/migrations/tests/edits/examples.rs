@@ -194,3 +194,17 @@ async fn one_reverse_declares_an_index_that_a_foreign_key_no_longer_implies() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_struct_of_a_table_that_was_renamed_in_sql_is_to_be_deleted() {
+    for mut project in Project::on("ma").await {
+        project
+            .begin(
+                r#"#[dd(references(Item.id, name = "up"))] a: i32"#,
+                "RENAME TABLE north_item TO north_part",
+            )
+            .await;
+        project.run("sync -r").ended(0);
+        project.run("check").ended(2).prints("delete the struct with its old name");
+    }
+}

@@ -156,6 +156,35 @@ impl Project {
         self.query(sql).await.map(drop)
     }
 
+    /// Runs a script until its first error, as the database's own client does.
+    pub(super) async fn script(&mut self, script: &str) -> sqlx::Result<()> {
+        let script =
+            String::from_iter(script.split_inclusive('\n').filter(|line| !line.starts_with('.')));
+        // PostgreSQL would run one text as one transaction.
+        let parts = script.splitn(if self.letter == 'p' { usize::MAX } else { 1 }, ";\n");
+        let mut result = Ok(());
+        for part in parts {
+            if result.is_ok() {
+                result = self.sql(part).await;
+            }
+        }
+        let reset = match self.letter {
+            'p' => "ROLLBACK; RESET ALL",
+            's' => "ROLLBACK",
+            _ => "UNLOCK TABLES; SET sql_mode = 'ANSI_QUOTES', time_zone = DEFAULT",
+        };
+        // SQLite reports an error if no transaction is open.
+        let _ = self.sql(reset).await;
+        result
+    }
+
+    /// Creates `north_item` with these fields after its key, and runs some SQL.
+    pub(super) async fn begin(&mut self, fields: &str, sql: &str) {
+        super::consent::declare(self, fields);
+        self.run("sync").ended(0);
+        self.sql(sql).await.expect(sql);
+    }
+
     pub(super) async fn query(&mut self, sql: &str) -> sqlx::Result<Vec<Vec<Option<String>>>> {
         macro_rules! rows {
             ($client:expr, $cell:ty) => {{

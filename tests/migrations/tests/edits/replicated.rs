@@ -96,12 +96,16 @@ async fn pause_backfill(project: &mut Project, url: &str, [stop, resume]: [&str;
 
 /// Syncs as a service does when it starts.
 pub(super) async fn start_service(project: &Project, fields: &str) {
+    start_version(project, "1.0", fields).await;
+}
+
+pub(super) async fn start_version(project: &Project, name: &str, fields: &str) {
     declare(project, fields);
     let tables =
         doudou_ddl::parse::declare(&project.root().join("src/domain"), PREFIX, Kind::MySql)
             .unwrap()
             .declared;
-    let version = Version::new("shop", "1.0", Kind::MySql, &tables, Duration::from_hours(24));
+    let version = Version::new("shop", name, Kind::MySql, &tables, Duration::from_hours(24));
     let mut options = Options::default();
     options.keep_undeclared = true;
     let mut release = Release::new(tables, options, Role::Recorded, version);

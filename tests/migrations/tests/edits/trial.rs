@@ -72,7 +72,7 @@ const ROWS: &str = "INSERT INTO north_shelf VALUES (1, 10), (2, 20);
     INSERT INTO north_item VALUES (1, 'Emma', 1, 'Calm'), (2, '12', 2, 'Glad');
     CREATE TABLE fired (n int)";
 
-const HEAD: &str = "pub struct Item {";
+pub(super) const HEAD: &str = "pub struct Item {";
 
 /// The broken promise.
 type Outcome<T = ()> = Result<T, String>;
@@ -100,7 +100,7 @@ impl Trial {
         Self { project, synced: [0; 2], seed, draws: 0 }
     }
 
-    fn below(&mut self, end: usize) -> usize {
+    pub(super) fn below(&mut self, end: usize) -> usize {
         self.draws += 1;
         let mut hasher = DefaultHasher::new();
         (self.seed, self.draws).hash(&mut hasher);
@@ -115,7 +115,7 @@ impl Trial {
     }
 
     /// Returns the entries of a section for this database: all, or `count` random ones.
-    fn entries(&mut self, section: &str, count: Option<usize>) -> Vec<String> {
+    pub(super) fn entries(&mut self, section: &str, count: Option<usize>) -> Vec<String> {
         let lines = CATALOG.split_once(&format!("[{section}]\n")).unwrap().1.lines();
         let mut all: Vec<_> = (lines.map_while(|line| line.split_once(' ')))
             .filter_map(|(letters, entry)| letters.contains(self.project.letter).then_some(entry))

@@ -109,3 +109,25 @@ async fn the_names_that_the_tool_gives_constraints_are_no_drift() {
         }
     }
 }
+
+#[tokio::test]
+async fn gh_ost_gets_no_table_that_it_would_reject_or_leave_with_drift() {
+    for mut project in Project::on("ma").await {
+        for (attribute, problem) in [
+            (r#"check(name = "positive", expr = "a > 0")"#, "names of the table's checks"),
+            ("foreign_key(columns(a), references(Item(id)))", "foreign key"),
+        ] {
+            let item = format!(
+                "#[derive(Table)] #[dd({attribute})] pub struct Item {{ #[dd(pk)] id: i32, a: i32, n: i8 }}"
+            );
+            project.write("mod.rs", &item);
+            project.run("sync --allow-drop").ended(0);
+            project.write("mod.rs", &item.replace("i8", "i64"));
+            let problem = if project.letter == 'a' { "needs MySQL" } else { problem };
+            wrapped(&project, "plan", &format!("{ECHO} gh-ost --skip-metadata-lock-check"))
+                .ended(2)
+                .prints("can lose a write")
+                .prints(problem);
+        }
+    }
+}

@@ -413,3 +413,16 @@ async fn a_removed_field_leaves_no_value_that_breaks_a_version() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_startup_does_not_replace_a_handmade_unique_index_with_a_plain_one() {
+    on_all(async |shop| {
+        shop.start("1.0", &item("n: i32")).await.unwrap();
+        let name = if shop.kind == Kind::Postgres { "item_n_idx" } else { "n_idx" };
+        shop.run(&format!("CREATE UNIQUE INDEX {name} ON item (n)")).await;
+        let outcome = shop.start("2.0", &item("#[dd(index)] n: i32")).await;
+        assert!(outcome.err().is_none_or(|error| error.contains("no struct is known")));
+        shop.fails("INSERT INTO item (id, n) VALUES (1, 1), (2, 1)").await;
+    })
+    .await;
+}

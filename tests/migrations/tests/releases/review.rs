@@ -19,7 +19,7 @@ async fn a_plan_shows_the_statements_that_the_history_has_afterwards() {
         for words in [["TRIGGER doudou_link_", "UPDATE"], ["DROP TRIGGER", "NOT NULL"]] {
             let mut command = shop.release("", "command", &renamed);
             let pass = command.plan(connection, &[]).await.unwrap();
-            let forecast = command.forecast(connection, &pass).await.unwrap();
+            let forecast = command.forecast(connection, &pass).await.unwrap().statements;
             assert!(words.iter().all(|word| forecast.concat().contains(word)), "{forecast:#?}");
             shop.command(&renamed).await.unwrap();
             let events = history::read(connection, 100).await.unwrap();

@@ -52,7 +52,7 @@ pub async fn apply_without_lock(
     progress: &mut dyn Progress,
 ) -> Result<Report, Error> {
     let (plan, _) = typed_plan(connection, desired, options).await?;
-    admit(&plan, apply)?;
+    admit(&plan, options, apply)?;
     cluster::admit(connection, &plan, desired)?;
     leftovers::clear(connection, &plan).await?;
     rights::check(connection, &plan, apply).await?;
@@ -127,6 +127,16 @@ async fn run(
             result = work => result,
             never = watch => match never {},
         };
+        // Ctrl-C reaches the tool too.
+        if let Err(message) = &result
+            && is_wrapped
+            && progress.interrupted()
+        {
+            connection.warn(message.clone());
+            report.interrupted = true;
+            report.not_tried.push(shown);
+            break;
+        }
         if let Err(message) = result {
             report.failed = Some(Failed { statement: shown, message });
             break;

@@ -18,16 +18,30 @@ pub(super) fn admit(
     }
     let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
     let mut warnings = Vec::from_iter(node.admit(is_allowed)?);
-    let mut report = |problem: &str, way_out: &str| {
-        refuse_or_warn(is_allowed, problem, way_out).map(|warning| warnings.push(warning))
-    };
+
     if node.is_read_only {
-        report(
+        warnings.push(refuse_or_warn(
+            is_allowed,
             "the server is read-only, and an administrator's change would make a replica differ \
              from its primary",
             "use the primary, or list all servers in the URL",
-        )?;
+        )?);
     }
+    warnings.into_iter().for_each(|warning| connection.warn(warning));
+    admit_tables(connection, plan, desired)
+}
+
+/// Like [`admit`], without the checks of the connection's own node.
+pub(super) fn admit_tables(
+    connection: &mut Connection,
+    plan: &Plan,
+    desired: &Schema,
+) -> Result<(), Error> {
+    let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
+    let mut warnings = Vec::new();
+    let mut report = |problem: &str, way_out: &str| {
+        refuse_or_warn(is_allowed, problem, way_out).map(|warning| warnings.push(warning))
+    };
     if node.galera.is_some() || node.is_in_group() {
         let cluster = if node.galera.is_some() { "Galera" } else { "Group Replication" };
         let server = connection.server();

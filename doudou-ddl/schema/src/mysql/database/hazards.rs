@@ -1,53 +1,198 @@
-//! Finds the statements with which an online schema change tool could lose data.
+//! Finds the statements with which an online schema change tool could lose data or leave drift.
 //!
-//! The tools copy rows with `INSERT IGNORE`, pair columns by their names, and repeat the writes of
-//! other sessions with `REPLACE`.
+//! Both tools copy rows with `INSERT IGNORE`, and pair columns by their names. To repeat the writes
+//! of other sessions, pt-online-schema-change has triggers with `REPLACE`. gh-ost reads the binary
+//! log, where an enum is a number and a text is bytes, and writes those values in UTC.
+//!
+//! A command that names neither tool may be a script around either, so it gets the rules of both,
+//! except those for which gh-ost itself stops before the copy.
 
 use super::leftovers::is_of_tool;
 use super::steps::{Altered, Step};
-use crate::mysql::model::{Column, ColumnType, Server, Table};
+use crate::lexer::{self, Syntax};
+use crate::mysql::model::{
+    Column, ColumnType, DefaultValue, Index, IndexKind, Server, Table, same_name,
+};
 use crate::mysql::sql;
-use crate::plan::{Allow, Change, Edit, Object, Risk, Sign, Statement, Wrapper};
+use crate::plan::{Allow, Attribute, Change, Edit, Object, Risk, Statement, Wrapper};
 
-/// Returns the reason why a statement can't be handed to the wrapper.
-pub(super) fn find(
-    wrapper: &Wrapper,
-    table: &Altered,
-    statement: &Statement,
-    step: &Step,
-    server: &Server,
-) -> Option<String> {
-    let mut triggers = table.stored.triggers.iter().filter(|name| !is_of_tool(name));
-    let has_zone =
-        table.old.columns.iter().any(|column| matches!(column.ty, ColumnType::Timestamp(_)));
-    let may_shift = has_zone && table.new.columns.iter().any(|column| column.generated.is_some());
-    let keeps_triggers =
-        wrapper.mentions("-preserve-triggers") || wrapper.mentions("-include-triggers");
-    Some(if step.is_locked {
-        "a foreign key is dropped and added again under a lock".to_owned()
-    } else if statement.is_update() {
-        "a variant is renamed".to_owned()
-    } else if statement.setting.is_some() || may_shift && !wrapper.mentions("time_zone") {
-        "the tool's `time_zone` could change generated values".to_owned()
-    } else if statement.table.contains([',', '=']) {
-        "the tool could misread the table's name".to_owned()
-    } else if let Some(name) =
-        misread(&table.stored, server).or_else(|| misread(&table.new, server))
-    {
-        format!(
-            "the tool could leave `{name}` empty, because of a backtick in its name, or the word \
-             \"generated\" in its comment or definition; reword that in an earlier sync"
-        )
-    } else if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
-        "a trigger keeps two columns equal for an unfinished rename or backfill".to_owned()
-    } else if let Some(name) = triggers.next().filter(|_| !keeps_triggers) {
-        format!(
-            "the command has no `--preserve-triggers` or `--include-triggers` for the trigger `{name}`"
-        )
-    } else {
-        let describe =
-            |change: &Change| Some(format!("{}: {}", change.object(), of_change(change, table)?));
-        statement.changes.iter().find_map(describe)?
+const NUMBERS: &str = "the tool could give a row another number each time that it writes it";
+const ZONE: &str = "the tool would compute its values in the server's time zone, which isn't UTC";
+const NAMES: &str = "constraints have other names in the tool's copy";
+
+/// The copy of one table by a tool.
+pub(super) struct Copying<'a> {
+    pub(super) wrapper: &'a Wrapper,
+    pub(super) table: &'a Altered,
+    pub(super) server: &'a Server,
+    pub(super) is_server_in_utc: bool,
+}
+
+impl Copying<'_> {
+    /// Returns the reason why a statement can't be handed to the wrapper.
+    pub(super) fn hazard(&self, statement: &Statement, step: &Step) -> Option<String> {
+        let Self { wrapper, table, server, .. } = *self;
+        let mut triggers = table.stored.triggers.iter().filter(|name| !is_of_tool(name));
+        let has_zone =
+            table.old.columns.iter().any(|column| matches!(column.ty, ColumnType::Timestamp(_)));
+        let may_shift =
+            has_zone && table.new.columns.iter().any(|column| column.generated.is_some());
+        let keeps_triggers = wrapper.mentions("-preserve-triggers")
+            || wrapper.mentions("-include-triggers") && wrapper.mentions("-trigger-suffix");
+        Some(if step.is_locked {
+            "a foreign key is dropped and added again under a lock".to_owned()
+        } else if statement.setting.is_some() || may_shift && !self.is_in_utc() {
+            "the tool's `time_zone` could change generated values".to_owned()
+        } else if statement.table.contains([',', '=']) {
+            "the tool could misread the table's name".to_owned()
+        } else if let Some(name) =
+            misread(&table.stored, server).or_else(|| misread(&table.new, server))
+        {
+            format!(
+                "the tool could leave `{name}` empty, because of a backtick in its name, or the \
+                 word \"generated\" in its comment or definition; reword that in an earlier sync"
+            )
+        } else if triggers.clone().any(|name| name.starts_with("doudou_link_")) {
+            "a trigger keeps two columns equal for an unfinished rename or backfill".to_owned()
+        } else if let Some(name) = triggers.next().filter(|_| !keeps_triggers) {
+            format!(
+                "the trigger `{name}` needs `--preserve-triggers`, or with gh-ost \
+                 `--include-triggers` and `--trigger-suffix`"
+            )
+        } else if let Some(reason) = self.of_table(statement) {
+            reason.to_owned()
+        } else {
+            let describe =
+                |change: &Change| Some(format!("{}: {}", change.object(), self.of_change(change)?));
+            statement.changes.iter().find_map(describe)?
+        })
+    }
+
+    fn is_in_utc(&self) -> bool {
+        self.is_server_in_utc || self.wrapper.mentions("time_zone")
+    }
+
+    fn may_be_gh_ost(&self) -> bool {
+        !self.wrapper.mentions("pt-online-schema-change")
+    }
+
+    fn of_table(&self, statement: &Statement) -> Option<&'static str> {
+        let Altered { old, new, stored, key_columns, .. } = self.table;
+        let is_gh_ost = self.wrapper.mentions("gh-ost");
+        let numbered = format!("{}_chk_", stored.name);
+        let mut checks = stored.checks.iter().filter_map(|check| check.name.as_ref());
+        let mut texts = lexer::with_comments(&statement.sql, Syntax::BACKTICKS);
+        Some(if !row_keys(old).any(|key| row_keys(new).any(|kept| kept.parts == key.parts)) {
+            "the tool needs a primary key, or a unique index without NULL, that stays as it is"
+        } else if stored.columns.iter().any(is_shown_wrongly) {
+            "the tool would misread an emoji or a byte in a variant or a default"
+        } else if !self.may_be_gh_ost() {
+            return None;
+        } else if is_gh_ost && self.server.is_mariadb() {
+            "gh-ost needs MySQL; use pt-online-schema-change on MariaDB"
+        } else if is_gh_ost && !key_columns.is_empty() {
+            "gh-ost supports no table on either side of a foreign key"
+        } else if !self.server.is_mariadb() && checks.any(|name| !name.starts_with(&numbered)) {
+            "gh-ost would replace the names of the table's checks"
+        } else if old.columns.iter().any(|column| column.ty == ColumnType::Json) {
+            "gh-ost changes numbers in JSON that is written during the copy, such as 1.0 to 1"
+        } else if texts.any(|text| text.text.to_lowercase().contains("alter table")) {
+            "gh-ost would take \"alter table\" in a comment or default for the statement"
+        } else {
+            return None;
+        })
+    }
+
+    fn of_change(&self, change: &Change) -> Option<&'static str> {
+        if change.risk >= Risk::MayFail && change.allow != Some(Allow::Drop) {
+            return Some("the tool would skip or cut a row that doesn't fit, instead of failing");
+        }
+        let name = match change.object() {
+            Object::Column(name) => name,
+            Object::ForeignKey(_) | Object::Check(_) => return Some(NAMES),
+            _ => return None,
+        };
+        let Altered { old, new, .. } = self.table;
+        match &change.edit {
+            Edit::Add(_) => self.of_new_column(new.column(name)?),
+            Edit::Type { .. } => self.of_conversion(old.column(name)?, new.column(name)?),
+            Edit::Rename { .. } => Some("the tool could lose the values of a renamed column"),
+            Edit::Relabel { .. } | Edit::FillNulls(_) => Some("the tool can't update rows"),
+            Edit::Expression { from, to } => (from.is_none() || to.is_none())
+                .then_some("the tool could lose the values of a generated column"),
+            Edit::Attribute(Attribute::Auto(true)) => Some(NUMBERS),
+            Edit::Suspend(_) | Edit::Restore(_) | Edit::Constraints { .. } => Some(NAMES),
+            Edit::Drop(_)
+            | Edit::Index { .. }
+            | Edit::Move { .. }
+            | Edit::Collation { .. }
+            | Edit::Default { .. }
+            | Edit::Nullability { .. }
+            | Edit::NotNull { .. }
+            | Edit::Check { .. }
+            | Edit::Attribute(_)
+            | Edit::Set { .. }
+            | Edit::Verify(_)
+            | Edit::Step(_) => None,
+        }
+    }
+
+    fn of_new_column(&self, column: &Column) -> Option<&'static str> {
+        let is_instant = matches!(column.ty, ColumnType::Timestamp(_));
+        let follows_zone = match &column.default {
+            _ if column.auto_increment => return Some(NUMBERS),
+            None if !column.nullable && column.generated.is_none() => {
+                return Some("without a default, all writes would fail during the copy");
+            }
+            None => false,
+            Some(DefaultValue::CurrentTimestamp(_)) => !is_instant,
+            Some(DefaultValue::Expression(_)) => true,
+            Some(_) => is_instant,
+        };
+        (follows_zone && !self.is_in_utc()).then_some(ZONE)
+    }
+
+    /// Judges a conversion in which every value fits.
+    fn of_conversion(&self, old: &Column, new: &Column) -> Option<&'static str> {
+        use ColumnType as T;
+        let is_key = row_keys(&self.table.old)
+            .flat_map(Index::columns)
+            .any(|name| same_name(name, &old.name));
+        let keeps_bytes = old.charset == new.charset
+            || matches!(
+                (old.charset.as_deref(), new.charset.as_deref()),
+                (Some("ascii" | "utf8" | "utf8mb3"), Some("utf8mb4"))
+            );
+        let is_known = match (&old.ty, &new.ty) {
+            (T::Set(_), _) => return Some("the tool could lose the values of a set"),
+            (T::Timestamp(_), _) | (_, T::Timestamp(_)) if !self.is_in_utc() => return Some(ZONE),
+            (T::Integer { .. }, T::Integer { .. })
+            | (T::Varchar(_), T::Varchar(_))
+            | (T::Varbinary(_), T::Varbinary(_)) => true,
+            _ if is_key => return Some("the tool could match other rows by a converted key"),
+            (T::Integer { .. } | T::Decimal { .. }, T::Decimal { .. })
+            | (
+                T::Char(_) | T::Varchar(_) | T::Text(_) | T::Enum(_),
+                T::Char(_) | T::Varchar(_) | T::Text(_),
+            )
+            | (T::Enum(_), T::Enum(_))
+            | (T::Varbinary(_) | T::Blob(_), T::Blob(_))
+            | (T::Date | T::DateTime(_), T::DateTime(_))
+            | (T::Timestamp(_), T::Timestamp(_))
+            | (T::Time(_), T::Time(_)) => true,
+            _ => false,
+        };
+        (self.may_be_gh_ost() && !(is_known && keeps_bytes))
+            .then_some("gh-ost may convert a concurrent write otherwise than the server does")
+    }
+}
+
+/// Returns the indexes by which a tool can find a row.
+fn row_keys(table: &Table) -> impl Iterator<Item = &Index> {
+    let unique = table.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
+    table.primary_key.iter().chain(unique).filter(|index| {
+        let columns = index.columns().filter_map(|name| table.column(name));
+        columns.filter(|column| !column.nullable).count() == index.parts.len()
     })
 }
 
@@ -62,34 +207,13 @@ fn misread<'a>(table: &'a Table, server: &Server) -> Option<&'a str> {
     found.map(|column| &*column.name)
 }
 
-fn of_change(change: &Change, table: &Altered) -> Option<&'static str> {
-    let needs_value = |column: &Column| {
-        !column.nullable && column.default.is_none() && column.generated.is_none()
-    };
-    let is_lost = |(old, new): (&Column, &Column)| {
-        old.generated.is_some() != new.generated.is_some()
-            || matches!(old.ty, ColumnType::Set(_)) && old.ty != new.ty
-    };
-    Some(match change.object() {
-        _ if change.risk >= Risk::MayFail && change.allow != Some(Allow::Drop) => {
-            "the tool would skip or cut a row that doesn't fit, instead of failing"
+/// Whether the server shows `?` or raw bytes in a column's definition, from which the tools work.
+fn is_shown_wrongly(column: &Column) -> bool {
+    let has_emoji = |text: &String| text.chars().any(|letter| letter > '\u{ffff}');
+    matches!(&column.ty, ColumnType::Enum(labels) | ColumnType::Set(labels) if labels.iter().any(has_emoji))
+        || match &column.default {
+            Some(DefaultValue::Literal(text) | DefaultValue::Expression(text)) => has_emoji(text),
+            Some(DefaultValue::Bytes(bytes)) => !bytes.is_ascii(),
+            _ => false,
         }
-        Object::Column(_) if matches!(change.edit, Edit::Rename { .. }) => {
-            "the tool could lose the values of a renamed column"
-        }
-        Object::Column(name)
-            if change.sign() == Sign::Add && table.new.column(name).is_some_and(needs_value) =>
-        {
-            "without a default, all writes would fail during the copy"
-        }
-        Object::Column(name)
-            if table.old.column(name).zip(table.new.column(name)).is_some_and(is_lost) =>
-        {
-            "the tool could lose the values of a generated column or a set"
-        }
-        Object::ForeignKey(_) | Object::Check(Some(_)) => {
-            "constraints have other names in the tool's copy"
-        }
-        _ => return None,
-    })
 }

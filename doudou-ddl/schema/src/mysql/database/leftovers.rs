@@ -1,15 +1,15 @@
-//! Removes the triggers and the copy that a killed pt-online-schema-change leaves.
+//! Removes the triggers and the copy that a killed online schema change tool leaves.
 //!
 //! The tool can outlive its sync, and would then swap in a copy that lacks writes if its triggers
 //! were gone. The server doesn't show whether it still runs. So it inherits the lock on a local file,
 //! which also says which triggers it has created. Without that proof, nothing is removed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-use super::{Connection, Error, error};
+use super::{Connection, Error, error, gh_ost};
 use crate::declared::names::hash;
 use crate::mysql::sql::{identifier, string};
 use crate::plan::{Conflict, Plan};
@@ -39,6 +39,9 @@ pub(super) async fn triggers(
         .collect()
 }
 
+/// Begins a marker if gh-ost had no copy of the table before the run, so that a later one is ours.
+const NO_GHOST: &str = "no ghost table\n";
+
 /// The file that stands for a run of the tool on one table.
 pub(super) struct Marker {
     file: File,
@@ -52,10 +55,16 @@ impl Marker {
     }
 
     /// Returns a new marker, and the handle that holds its lock.
-    pub(super) fn create(connection: &Connection, table: &str) -> io::Result<(Self, File)> {
+    pub(super) async fn create(
+        connection: &mut Connection,
+        table: &str,
+    ) -> io::Result<(Self, File)> {
         let path = Self::path(connection, table);
         let named = |error| io::Error::other(format!("{}: {error}", path.display()));
-        let file = File::create_new(&path).map_err(named)?;
+        let mut file = File::create_new(&path).map_err(named)?;
+        if connection.catalogue(&gh_ost::name(table, "gho"), "1").await.is_none() {
+            file.write_all(NO_GHOST.as_bytes())?;
+        }
         let lock = File::open(&path)?;
         lock.lock_shared()?;
         Ok((Self { file, is_written: false }, lock))
@@ -73,17 +82,38 @@ impl Marker {
     }
 }
 
+/// Returns the present names of the tables of a plan that a tool may be copying.
+async fn suspects(connection: &mut Connection, plan: &Plan) -> Vec<String> {
+    if plan.is_empty() || connection.steps.altered.is_empty() {
+        return Vec::new();
+    }
+    let changelogs = gh_ost::changelogs(connection).await;
+    let tables = connection.steps.altered.values().map(|table| &table.stored);
+    let found = tables.filter(|table| {
+        table.triggers.iter().any(|name| is_of_tool(name))
+            || changelogs.contains(&gh_ost::name(&table.name, "ghc"))
+            || Marker::path(connection, &table.name).exists()
+    });
+    found.map(|table| table.name.clone()).collect()
+}
+
 /// Clears the tables of a plan. A change beside a running tool would be lost in its swap.
 pub(super) async fn clear(connection: &mut Connection, plan: &Plan) -> Result<(), Error> {
-    for name in BTreeSet::from_iter(plan.statements.iter().map(|statement| &statement.table)) {
-        let Some(table) = connection.steps.altered.get(name).cloned() else { continue };
-        let stored = &table.stored;
-        if stored.triggers.iter().any(|name| is_of_tool(name))
-            || Marker::path(connection, &stored.name).exists()
+    for table in suspects(connection, plan).await {
+        let cleared = clear_table(connection, &table).await;
+        cleared.map_err(|message| Error::Conflicts(vec![Conflict { table, message }]))?;
+    }
+    Ok(())
+}
+
+/// Fails if a tool is at work on a table of the plan, and removes nothing.
+pub(super) async fn refuse(connection: &mut Connection, plan: &Plan) -> Result<(), Error> {
+    for table in suspects(connection, plan).await {
+        if triggers(connection, &table).await.keys().any(|name| is_of_tool(name))
+            || gh_ost::is_copying(connection, &table).await
         {
-            let conflict =
-                |message| Error::Conflicts(vec![Conflict { table: name.clone(), message }]);
-            clear_table(connection, &stored.name).await.map_err(conflict)?;
+            let message = "an online tool is copying it, or was killed; use `sync`".to_owned();
+            return Err(Error::Conflicts(vec![Conflict { table, message }]));
         }
     }
     Ok(())
@@ -98,6 +128,16 @@ pub(super) async fn clear_table(connection: &mut Connection, table: &str) -> Res
                     or end it, and run again"
                 .to_owned(),
         );
+    }
+    if gh_ost::is_copying(connection, table).await {
+        return Err("gh-ost is copying it; let it finish or end it, and run again".to_owned());
+    }
+    let marker = fs::read_to_string(&path).unwrap_or_default();
+    let [ghost, changelog] = ["gho", "ghc"].map(|suffix| gh_ost::name(table, suffix));
+    if marker == NO_GHOST && connection.catalogue(&changelog, "1").await.is_some() {
+        let sql =
+            format!("DROP TABLE IF EXISTS {}, {}", identifier(&ghost), identifier(&changelog));
+        remove(connection, &ghost, &sql).await?;
     }
     let mut found = triggers(connection, table).await;
     found.retain(|name, _| is_of_tool(name));
@@ -115,20 +155,25 @@ pub(super) async fn clear_table(connection: &mut Connection, table: &str) -> Res
                  longer runs, move the triggers back, and run: {sql}"
             ));
         }
-        if !fs::read_to_string(&path).is_ok_and(|created| created == first.created) {
+        if marker.trim_start_matches(NO_GHOST) != first.created {
             return Err(format!(
                 "pt-online-schema-change is copying it, or was killed; if the tool no longer runs \
                  on any machine, run: {sql}"
             ));
         }
-        if let Some(failure) = connection.query_yielding(&sql).await.error {
-            return Err(format!(
-                "can't remove the unfinished copy `{copy}`: {}",
-                error::describe(&failure)
-            ));
-        }
-        connection.warn(format!("removed the unfinished copy `{copy}` and its triggers"));
+        remove(connection, &copy, &sql).await?;
     }
     let _ = fs::remove_file(path);
+    Ok(())
+}
+
+async fn remove(connection: &mut Connection, copy: &str, sql: &str) -> Result<(), String> {
+    if let Some(failure) = connection.query_yielding(sql).await.error {
+        return Err(format!(
+            "can't remove the unfinished copy `{copy}`: {}",
+            error::describe(&failure)
+        ));
+    }
+    connection.warn(format!("removed the unfinished copy `{copy}`"));
     Ok(())
 }

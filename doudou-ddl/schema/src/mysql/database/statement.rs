@@ -4,10 +4,10 @@ use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::steps::{added_keys, lock_tables};
 use super::{Connection, STRICT, error, wrapper, zone};
 use crate::mysql::diff::Method;
-use crate::mysql::model::Table;
+use crate::mysql::model::{Server, Table};
 use crate::mysql::sql::identifier;
 use crate::plan::blocking::row_beyond;
-use crate::plan::{Allow, ApplyOptions, Change, Object, Sign, Statement, TableLock};
+use crate::plan::{Allow, ApplyOptions, AtStake, Change, Object, Sign, Statement, TableLock};
 
 /// The most rows of a table that is copied in a moment.
 const FEW_ROWS: u64 = 10_000;
@@ -76,8 +76,7 @@ async fn run_lossy(
 ) -> Result<(), String> {
     if let Some(table) = table {
         if apply.lock.is_none() && !is_locked {
-            let parents = added_keys(statement, table).map(key_checks::parent);
-            let sql = lock_tables(parents.chain([identifier(&statement.table)]).collect());
+            let sql = lock_for_loss(statement, table);
             let risk = format!(
                 "rows that were written to `{}` after the last count may have changed too",
                 statement.table
@@ -86,9 +85,7 @@ async fn run_lossy(
         }
         count_again(connection, statement, table).await?;
     }
-    // Otherwise MySQL would zero the invalid dates of other columns.
-    let loose = STRICT.replace("STRICT_ALL_TABLES", "ALLOW_INVALID_DATES");
-    execute(connection, format!("SET sql_mode = '{loose}'")).await?;
+    execute(connection, format!("SET sql_mode = '{}'", loose_mode())).await?;
     run_with_options(connection, statement, apply, is_locked).await
 }
 
@@ -109,24 +106,43 @@ pub(super) async fn lock(
     }
 }
 
+/// Returns the SQL mode that accepts a loss, without zeroing the invalid dates of other columns.
+pub(super) fn loose_mode() -> String {
+    STRICT.replace("STRICT_ALL_TABLES", "ALLOW_INVALID_DATES")
+}
+
+/// Returns the `LOCK TABLES` that keeps writers out between the count and the loss.
+pub(super) fn lock_for_loss(statement: &Statement, table: &Table) -> String {
+    let parents = added_keys(statement, table).map(key_checks::parent);
+    lock_tables(parents.chain([identifier(&statement.table)]).collect())
+}
+
+/// Returns the counted changes of columns, each with the query that counts just before the statement.
+pub(super) fn recounts<'a>(
+    server: &Server,
+    statement: &'a Statement,
+    table: &Table,
+) -> Vec<(&'a Change, &'a AtStake, String)> {
+    let from = |name: &str| format!(" FROM {} WHERE ", identifier(name));
+    // The table has its new name by then.
+    let former = from(&server.table_key(table.renamed_from.as_ref().unwrap_or(&table.name)));
+    let recount = |change: &'a Change| match (change.object(), change.sign(), &change.at_stake) {
+        (Object::Column(_), Sign::Change, Some(stake)) => {
+            Some((change, stake, stake.query.replacen(&former, &from(&statement.table), 1)))
+        }
+        _ => None,
+    };
+    statement.changes.iter().filter_map(recount).collect()
+}
+
 /// Fails if a change of a column affects more rows than the plan says.
 async fn count_again(
     connection: &mut Connection,
     statement: &Statement,
     table: &Table,
 ) -> Result<(), String> {
-    let from = |name: &str| format!(" FROM {} WHERE ", identifier(name));
-    // The table has its new name by now.
-    let former =
-        from(&connection.server().table_key(table.renamed_from.as_ref().unwrap_or(&table.name)));
     let set_zone = statement.setting.as_deref().unwrap_or(zone::SET_UTC);
-    for change in &statement.changes {
-        let (Object::Column(_), Sign::Change, Some(stake)) =
-            (change.object(), change.sign(), &change.at_stake)
-        else {
-            continue;
-        };
-        let query = stake.query.replacen(&former, &from(&statement.table), 1);
+    for (change, stake, query) in recounts(connection.server(), statement, table) {
         let answer = connection
             .query(format!("{set_zone}; {query}"))
             .await

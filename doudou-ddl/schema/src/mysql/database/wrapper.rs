@@ -3,9 +3,10 @@
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
+use super::hazards::Copying;
 use super::leftovers::{self, Marker};
 use super::steps::Altered;
-use super::{Connection, Error, Tls, hazards, inspect};
+use super::{Connection, Error, Tls, gh_ost, inspect};
 use crate::mysql::diff::Method;
 use crate::mysql::model::Table;
 use crate::mysql::sql::identifier;
@@ -13,6 +14,9 @@ use crate::plan::{Conflict, Cost, Statement, TableLock, Work, Wrapper, split_alt
 
 /// The time between two looks at the running tool.
 const POLL: Duration = Duration::from_millis(200);
+
+const IS_UTC: &str = "SELECT 1 FROM DUAL WHERE @@global.time_zone IN ('+00:00', 'UTC') \
+                      OR @@global.time_zone = 'SYSTEM' AND @@system_time_zone = 'UTC'";
 
 /// Fails if the tool could reach another server than the connection's.
 pub(super) fn check(connection: &mut Connection, wrapper: &Wrapper) -> Result<(), Error> {
@@ -31,6 +35,11 @@ pub(super) fn check(connection: &mut Connection, wrapper: &Wrapper) -> Result<()
             "`--alter-wrapper` doesn't get the TLS settings: give the tool its own".to_owned(),
         );
     }
+    if wrapper.mentions("-skip-metadata-lock-check") {
+        let risk = "with `--skip-metadata-lock-check`, gh-ost can lose a write while it swaps the \
+                    tables: turn on `performance_schema` instead";
+        connection.warn(risk.to_owned());
+    }
     Ok(())
 }
 
@@ -42,10 +51,13 @@ pub(super) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     if size.and_then(|row| row.number(0)).is_some_and(|size| size < wrapper.min_size) {
         return Ok(());
     }
+    let is_server_in_utc = !connection.rows(IS_UTC.to_owned()).await.is_empty();
+    let server = &connection.server().clone();
+    let copying = Copying { wrapper: &wrapper, table, server, is_server_in_utc };
     for statement in &table.statements {
         let step = connection.steps.by_sql.get_mut(&statement.sql);
         let Some(step) = step.filter(|step| step.method != Method::Definition) else { continue };
-        match hazards::find(&wrapper, table, statement, step, &connection.session.server) {
+        match copying.hazard(statement, step) {
             None => {
                 let copy = Cost::plain(Some(TableLock::ShareUpdateExclusive), Work::Rewrite, None);
                 step.cost = Cost { is_wrapped: true, ..copy };
@@ -86,6 +98,7 @@ pub(super) async fn run(connection: &mut Connection, statement: &Statement) -> R
     let program = command.get_program().display().to_string();
     let before = definition(connection, table).await?;
     let triggers = leftovers::triggers(connection, table).await;
+    gh_ost::remove_dead_socket(&command, connection.database(), table);
     let status = supervise(connection, table, &mut command).await;
     // The command holds the marker's lock too.
     drop(command);
@@ -135,7 +148,7 @@ async fn supervise(
     table: &str,
     command: &mut Command,
 ) -> std::io::Result<ExitStatus> {
-    let (mut marker, lock) = Marker::create(connection, table)?;
+    let (mut marker, lock) = Marker::create(connection, table).await?;
     let mut tool = command.stdin(lock).spawn()?;
     loop {
         let status = tool.try_wait()?;

@@ -197,8 +197,11 @@ async fn outcome(
     let count = |column: &&Column| {
         let name = identifier(&column.name);
         let value = rounded(&format!("({})", column.generated.as_ref()?.expression), &column.ty);
+        let example =
+            format!(", MIN(CONCAT(CAST({name} AS CHAR), '{ARROW}', CAST({value} AS CHAR)))");
         Some(format!(
-            "SELECT COUNT(*), MIN(CONCAT(CAST({name} AS CHAR), '{ARROW}', CAST({value} AS CHAR))) FROM {table} WHERE {}",
+            "SELECT COUNT(*){} FROM {table} WHERE {}",
+            if options.shows_values { &example } else { "" },
             differ(&name, &value, &column.ty)
         ))
     };

@@ -16,11 +16,22 @@ pub(super) fn across(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
             let place = place.at("name");
             let first = names.insert(key.name.to_lowercase(), place);
             let Some(first) = first.filter(|first| first.table != place.table) else { continue };
-            let help = format!(
+            let mut help = format!(
                 "foreign key names are unique per database: rename one with `name = \"fk_{}_{}\"`",
                 draft.table.name,
                 key.columns.join("_")
             );
+            let is_original = |other: &Draft<'_>| {
+                other.place.table == first.table
+                    && other.declared.key_columns().eq(draft.declared.key_columns())
+                    && other
+                        .table
+                        .foreign_key(&key.name)
+                        .is_some_and(|own| own.columns == key.columns)
+            };
+            if drafts.iter().any(is_original) {
+                help.insert_str(0, "if the table was renamed in SQL, delete the struct with its old name; otherwise, ");
+            }
             found.push(
                 Finding::error(place, format!("two foreign keys are called `{}`", key.name))
                     .also(first, "the first")

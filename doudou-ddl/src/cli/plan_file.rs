@@ -1,0 +1,115 @@
+//! The file of a saved plan: a heading, the plan as text, the data for `sync` as JSON, and a checksum.
+//!
+//! The checksum covers the text too, so that an edited statement is an error instead of being
+//! ignored. While a run is unfinished, `FILE.progress` says so.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use doudou_schema::release::{SavedPlan, Snapshot, fingerprint};
+use serde::{Deserialize, Serialize};
+
+use super::arguments::Compare;
+use super::outcome::Failure;
+use super::output;
+
+const HEADING: &str = "doudou-ddl plan, format ";
+/// Incremented on incompatible changes.
+const FORMAT: &str = "1";
+const DATA: &str = "\nThe rest is for `doudou-ddl sync --plan`.\n";
+const CHECKSUM: &str = "\nchecksum: ";
+
+/// The data of a saved plan.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Content {
+    /// The server and the database, without the account.
+    pub(crate) database: String,
+    pub(crate) prefix: String,
+    pub(crate) options: Compare,
+    /// The tables to create for jobs, logins and topics.
+    pub(crate) own_tables: Vec<String>,
+    pub(crate) plan: SavedPlan,
+}
+
+impl Content {
+    /// Returns the whole file for the plan that people read as `text`.
+    pub(crate) fn write(&self, text: &str) -> serde_json::Result<String> {
+        let data = serde_json::to_string_pretty(self)?;
+        let body = tidy(&format!("{HEADING}{FORMAT}\n{text}{DATA}{data}"));
+        Ok(format!("{body}{CHECKSUM}{}\n", fingerprint(&[&body])))
+    }
+}
+
+/// Removes the white space that editors and mail programs add or remove.
+fn tidy(text: &str) -> String {
+    let lines = text.trim_start_matches('\u{feff}').trim().lines();
+    Vec::from_iter(lines.map(str::trim_end)).join("\n")
+}
+
+/// A saved plan that has been read.
+#[derive(Debug)]
+pub(crate) struct PlanFile {
+    pub(crate) content: Content,
+    checksum: String,
+    pub(crate) path: PathBuf,
+}
+
+impl PlanFile {
+    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+        let fail = |problem: &str| Failure::new(format!("{} {problem}", path.display()));
+        let damaged =
+            |cause: &str| fail(&format!("is damaged: {cause}; restore it, or save a new plan"));
+        let bytes = fs::read(path).map_err(|error| fail(&format!("can't be read: {error}")))?;
+        let text = tidy(&doudou_text::encoding::decode(&bytes).map_err(damaged)?);
+        match text.lines().next().and_then(|line| line.strip_prefix(HEADING)) {
+            Some(FORMAT) => {}
+            Some(other) => {
+                return Err(fail(&format!(
+                    "has the format {other:.9}, but this doudou-ddl reads only {FORMAT}: use the \
+                     version that saved it"
+                )));
+            }
+            None => {
+                return Err(fail(
+                    "is not a saved plan: make one with `plan --out FILE`, without `--format`",
+                ));
+            }
+        }
+        let (body, checksum) =
+            text.rsplit_once(CHECKSUM).ok_or_else(|| damaged("its end is missing"))?;
+        let (_, data) = body
+            .rsplit_once(DATA)
+            .filter(|_| fingerprint(&[body]) == checksum)
+            .ok_or_else(|| damaged("it was changed after it had been saved"))?;
+        let mut content: Content =
+            serde_json::from_str(data).map_err(|error| damaged(&error.to_string()))?;
+        let noted = fs::read(progress_file(path)).unwrap_or_default();
+        if let Ok((owner, tables)) = serde_json::from_slice::<(String, _)>(&noted)
+            && owner == checksum
+        {
+            content.plan.resume(tables);
+        }
+        Ok(Self { content, checksum: checksum.to_owned(), path: path.to_owned() })
+    }
+
+    /// Notes that a run has begun or, with the tables that it leaves, that it has stopped.
+    pub(crate) fn note(&self, tables: Option<&Snapshot>) {
+        let noted = serde_json::json!([self.checksum, tables]).to_string();
+        let progress = progress_file(&self.path);
+        if let Err(error) = fs::write(&progress, noted) {
+            output::warn([format!(
+                "{} can't be written, so an interrupted run may need a new plan: {error}",
+                progress.display()
+            )]);
+        }
+    }
+}
+
+fn progress_file(plan: &Path) -> PathBuf {
+    plan.with_added_extension("progress")
+}
+
+/// Forgets the unfinished run of the plan in this file, if there is one.
+pub(crate) fn forget_progress(plan: &Path) {
+    let _ = fs::remove_file(progress_file(plan));
+}

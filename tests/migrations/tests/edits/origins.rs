@@ -1,0 +1,81 @@
+//! A sync drops only what a struct has made, or what the user names.
+
+use super::consent::declare;
+use super::project::Project;
+use crate::cli::Run;
+
+const PLAIN: &str = "a: i32, b: i32";
+const RULES: &str = r#"#[dd(unique, check = "a > 0")] a: i32, #[dd(references(Item.id))] b: i32"#;
+
+#[tokio::test]
+async fn with_records_a_default_name_proves_nothing() {
+    for mut project in Project::on("map").await {
+        declare(&project, RULES);
+        project.run("history").ended(0).prints("`sync --records`");
+        project.run("sync --records").ended(0);
+        declare(&project, PLAIN);
+        project.run("sync").ended(0);
+        for (letters, clause) in [
+            ("map", "ADD CHECK (b > 5)"),
+            ("map", "ADD UNIQUE (b)"),
+            ("ma", "ADD UNIQUE KEY b_idx (b)"),
+            ("ma", "ADD KEY a_b_idx (a, b)"),
+            ("map", "ADD FOREIGN KEY (a) REFERENCES north_item (id)"),
+            ("map", "ADD g int GENERATED ALWAYS AS (a * 2) STORED"),
+            ("ma", "MODIFY b int NOT NULL CHECK (b > 5)"),
+        ] {
+            if letters.contains(project.letter) {
+                project.sql(&format!("ALTER TABLE north_item {clause}")).await.unwrap();
+                let refusal = project.run("sync").ended(1).err;
+                let flag = refusal.split_whitespace().last().unwrap().replace('\'', "");
+                project.run(&format!("sync {flag}")).ended(0);
+            }
+        }
+        let name = if project.letter == 'p' { "" } else { "b_idx" };
+        project.sql(&format!("CREATE UNIQUE INDEX {name} ON north_item (b)")).await.unwrap();
+        declare(&project, "a: i32, #[dd(index)] b: i32");
+        project.run("sync").ended(1).prints("no struct is known");
+    }
+}
+
+#[tokio::test]
+async fn each_dropped_constraint_is_a_risk() {
+    for mut project in Project::on("maps").await {
+        project.begin(RULES, "SELECT 1").await;
+        declare(&project, PLAIN);
+        for arguments in ["plan", "plan --format sql", "plan --format json", "-q sync"] {
+            let run = project.run(arguments).ended(0).prints("drops a constraint");
+            run.prints("the index `").prints("the check ").prints("the foreign key `");
+        }
+    }
+}
+
+#[tokio::test]
+async fn one_drop_is_allowed_and_another_column_is_kept() {
+    for mut project in Project::on("maps").await {
+        project
+            .begin("a: i32, #[dd(unique)] b: i32", "INSERT INTO north_item VALUES (1, 2, 3)")
+            .await;
+        declare(&project, "c: Option<String>");
+        for names in ["item.a", "item", ""] {
+            project.run(&format!("sync --allow-drop={names}")).ended(1).prints("north_item.b");
+        }
+        project.run("sync --keep-column item.x").ended(2).prints("can't be kept");
+        project.run("sync --allow-drop=item.a --keep-column item.b").ended(0);
+        assert!(project.sql("SELECT a FROM north_item").await.is_err());
+        project.sql("INSERT INTO north_item (id, b) VALUES (2, 4)").await.unwrap();
+        assert!(project.sql("INSERT INTO north_item (id, b) VALUES (3, 3)").await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn a_forgotten_prefix_is_a_warning() {
+    for mut project in Project::on("maps").await {
+        project.begin(PLAIN, "SELECT 1").await;
+        let mut command = std::process::Command::new(crate::cli::executable());
+        command.args(["-q", "plan", "--url", &project.url]).env("DB_PREFIX", "north_");
+        Run::from(command.current_dir(project.root()).output().unwrap())
+            .ended(0)
+            .prints("a second set of tables");
+    }
+}

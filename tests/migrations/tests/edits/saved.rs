@@ -1,0 +1,165 @@
+//! `plan --out` and `sync --plan`.
+
+use std::fs;
+
+use super::consent::declare;
+use super::project::Project;
+
+const SAVE: &str = "plan --out a.plan";
+const APPLY: &str = "sync --plan a.plan";
+
+fn declare_two(project: &Project, item: &str, part: &str) {
+    declare(
+        project,
+        &format!("{item} }} #[derive(Table)] pub struct Part {{ #[dd(pk)] id: i32, {part}"),
+    );
+}
+
+#[tokio::test]
+async fn only_the_reviewed_plan_runs() {
+    const NEW: &str = r#"#[dd(type = "varchar(2)")] s: String"#;
+    for (mut project, other) in Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+    {
+        declare_two(&project, "s: String, old: i32", "#[dd(index(name = \"by_n\"))] n: i32");
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item VALUES (1, 'secret', 1)").await.unwrap();
+        let reviewed = project.text().replace("s: String, old: i32", NEW);
+        project.write("mod.rs", &reviewed);
+        project.run(SAVE).ended(0);
+        let saved = fs::read_to_string(project.root().join("a.plan")).unwrap();
+        assert!(saved.contains("- column `old`") && !saved.contains("secret"), "{saved}");
+        let apply = format!("{APPLY} --allow-drop --allow-data-loss");
+        let before = project.values().await;
+
+        project.run(APPLY).ended(1).prints("--allow-drop=north_item.old");
+        project.run(&format!("{apply} --prune")).ended(1).prints("other options");
+        project.run(&format!("{apply} --pre=south_")).ended(1).prints("another prefix");
+        project.run(&format!("{apply} --url {}", other.url)).ended(1).prints("was saved for");
+        for (old, new, shown) in [("(2)", "(1)", "varchar(1)"), ("n: i32", "n: i64", "north_part")]
+        {
+            project.write("mod.rs", &reviewed.replace(old, new));
+            project.run(&apply).ended(1).prints("+ struct").prints(shown);
+        }
+        project.write("mod.rs", &reviewed);
+        for (letters, change, undo, shown) in [
+            (
+                "maps",
+                "ALTER TABLE north_item ADD mine int",
+                "ALTER TABLE north_item DROP mine",
+                "\"mine\"",
+            ),
+            (
+                "map",
+                "ALTER TABLE north_item ALTER old SET DEFAULT 55",
+                "ALTER TABLE north_item ALTER old DROP DEFAULT",
+                "55",
+            ),
+            (
+                "maps",
+                "INSERT INTO north_item VALUES (2, 'long', 1)",
+                "DELETE FROM north_item WHERE id = 2",
+                ": 2",
+            ),
+        ] {
+            if letters.contains(project.letter) {
+                project.sql(change).await.unwrap();
+                project.run(&apply).ended(1).prints("outdated").prints(shown);
+                project.sql(undo).await.unwrap();
+            }
+        }
+        assert_eq!(project.values().await, before);
+
+        let unrelated = match project.letter {
+            's' => "DROP INDEX \"north_part.by_n\"",
+            _ => "ALTER TABLE north_part ADD mine int",
+        };
+        project.sql(unrelated).await.unwrap();
+        project.run(&apply).ended(0).prints("the saved plan doesn't change it");
+        assert_eq!(project.value("SELECT s FROM north_item").await, "se");
+        project.run(&apply).ended(0).prints("nothing to do");
+        project.run("check").ended(1).prints("north_part");
+    }
+}
+
+#[tokio::test]
+async fn a_stopped_run_continues() {
+    for mut project in Project::on("map").await {
+        declare_two(&project, "a: i32", "a: i32");
+        project.run("sync").ended(0);
+        project
+            .sql("INSERT INTO north_item VALUES (1, 1); INSERT INTO north_part VALUES (1, 1)")
+            .await
+            .unwrap();
+        declare_two(&project, "#[dd(index)] a: i32", "#[dd(index)] a: i32");
+        project.run(SAVE).ended(0);
+        project.sql("BEGIN; UPDATE north_part SET a = 2").await.unwrap();
+        project.run(&format!("{APPLY} --lock-wait-timeout 1")).ended(2).prints("run again");
+        project.sql("COMMIT; ALTER TABLE north_item ADD mine int").await.unwrap();
+        project.run(&format!("{APPLY} --allow-drop")).ended(1).prints("mine");
+        project.sql("ALTER TABLE north_item DROP mine").await.unwrap();
+        let progress = project.root().join("a.plan.progress");
+        // PostgreSQL has left half an index. The others can continue on another machine.
+        if project.letter != 'p' {
+            fs::remove_file(&progress).unwrap();
+        }
+        project.run(APPLY).ended(0);
+        project.run("check").ended(0);
+        assert!(!progress.exists());
+    }
+}
+
+#[tokio::test]
+async fn a_backfill_is_applied_with_its_later_statements() {
+    for mut project in Project::on("maps").await {
+        project.begin("a: i32", "INSERT INTO north_item VALUES (1, 21)").await;
+        declare(&project, r#"#[dd(fill = "a * 2", unique, check = "b > 0")] b: i32"#);
+        project.run(SAVE).ended(0);
+        project.run(APPLY).ended(1).prints("--allow-drop");
+        project.run(&format!("{APPLY} --allow-drop=item.a")).ended(0);
+        assert_eq!(project.value("SELECT b FROM north_item").await, "42");
+        project.run("check").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_file_survives_an_editor_but_no_edit() {
+    let mut project = Project::on("s").await.remove(0);
+    declare(&project, r#"#[dd(default = "'数 é'")] a: String"#);
+    project.run(SAVE).ended(0);
+    let path = project.root().join("a.plan");
+    let saved = fs::read_to_string(&path).unwrap();
+    let windows = format!("\u{feff}{}\r\n", saved.replace('\n', " \r\n"));
+    for (bytes, code, shown) in [
+        (Vec::from_iter(windows.encode_utf16().flat_map(u16::to_le_bytes)), 0, "1 to create"),
+        (windows.into(), 0, "1 to create"),
+        (saved.trim_end().into(), 0, "1 to create"),
+        (saved.replacen("NOT NULL", "NULL", 1).into(), 2, "changed after it had been saved"),
+        (saved.as_bytes()[..saved.len() / 2].into(), 2, "its end is missing"),
+        (saved.replace("format 1", "format 2").into(), 2, "has the format 2"),
+        (project.run("plan --format json").out.into(), 2, "is not a saved plan"),
+        (Vec::new(), 2, "is not a saved plan"),
+    ] {
+        fs::write(&path, bytes).unwrap();
+        project.run(&format!("{APPLY} --dry-run")).ended(code).prints(shown);
+    }
+}
+
+#[tokio::test]
+async fn the_review_of_the_guide_works() {
+    let guide = include_str!("../../../../docs/guides/reviewing-migrations.md");
+    let commands =
+        Vec::from_iter(guide.lines().filter_map(|line| line.strip_prefix("$ doudou ddl ")));
+    assert_eq!(commands.len(), 4);
+    for mut project in Project::on("maps").await {
+        let book = "#[derive(Table)] pub struct Book { #[dd(pk)] id: i32, author: Option<String> }";
+        project.write("mod.rs", book);
+        project.run("sync").ended(0);
+        project.write(
+            "mod.rs",
+            &book.replace("author: Option<String>", "#[dd(default = 0)] stock: u32"),
+        );
+        fs::write(project.root().join(".env.prod"), format!("DATABASE_URL={}", project.url))
+            .unwrap();
+        commands.iter().for_each(|command| _ = project.run(command).ended(0));
+    }
+}

@@ -113,9 +113,9 @@ fn review(
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }
-    let mut refusals = compared.refusals(session, &pass.allow)?;
+    let refusals = compared.refusals(session, &pass.allow)?;
     if !refusals.is_empty() {
-        refusals.extend(single_drops(pass));
+        output::print(&single_drops(pass).filter(|_| !quiet).unwrap_or_default())?;
         return Ok(Break(refused(&refusals)));
     }
     if arguments.dry_run {
@@ -149,7 +149,7 @@ fn single_drops(pass: &Pass) -> Option<String> {
         .map(|(table, change)| change.path(table))
         .reduce(|all, path| format!("{all},{path}"))?;
     Some(output::tame(&format!(
-        "to allow only these drops: --allow-drop={}",
+        "to allow only these drops: --allow-drop={}\n",
         shlex::try_quote(&paths).ok()?
     )))
 }

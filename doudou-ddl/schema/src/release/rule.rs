@@ -168,6 +168,10 @@ pub(super) fn remove_column(table: &mut Table, column: &str) {
 
 /// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
 pub(super) fn mentions(sql: &str, name: &str) -> bool {
+    // The text of a rule has such a name without quotes.
+    if name.contains(|letter: char| !letter.is_alphanumeric() && letter != '_') {
+        return sql.contains(name);
+    }
     lexer::code(sql, Syntax::COMMON)
         .filter_map(|token| token.name())
         .any(|word| same_name(&word, name))

@@ -78,7 +78,9 @@ impl Records {
         let declared = own.partition_by.as_ref().filter(|clause| !clause.is_empty())?;
         let recorded =
             self.declarations(own).filter_map(|used| used.meanings.as_ref()?.get(meaning::TABLE));
-        let known = Vec::from_iter(recorded.chain([declared]));
+        // A record has the clause as an escaped string in double quotes.
+        let recorded = recorded.map(|text| text.replace("\\n", " ").replace('"', " "));
+        let known = Vec::from_iter(recorded.chain([declared.clone()]));
         let words = Vec::from_iter(
             actual
                 .partition_by

@@ -26,7 +26,7 @@ async fn with_records_a_default_name_proves_nothing() {
         ] {
             if letters.contains(project.letter) {
                 project.sql(&format!("ALTER TABLE north_item {clause}")).await.unwrap();
-                let refusal = project.run("sync").ended(1).err;
+                let refusal = project.run("sync").ended(1).out;
                 let flag = refusal.split_whitespace().last().unwrap().replace('\'', "");
                 project.run(&format!("sync {flag}")).ended(0);
             }

@@ -15,7 +15,8 @@ use super::project::Project;
 use super::replicated::start_version;
 use super::wrapper::{GUIDE, tool, with_wrapper, wrapped};
 
-/// The tools that copy (`g`, `p`), two values of `v`, and the fields before and after.
+/// The tools that copy (`g`, `p`, or `a` for `p` on MariaDB alone),
+/// two values of `v`, and the fields before and after.
 const CASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/edits/tools.txt");
 const ROWS: usize = 200;
 
@@ -51,7 +52,7 @@ async fn try_case(
     let [tools, one, other, before, after] = Vec::from_iter(case.split(" | "))[..] else {
         panic!("{case}")
     };
-    let is_accepted = tools.contains(letter);
+    let is_accepted = tools.contains([letter, project.letter]);
     // The two tables would get different times.
     if is_accepted && (!copies || after.contains("CURRENT_TIMESTAMP")) {
         return false;

@@ -170,6 +170,9 @@ async fn a_handmade_partition_does_not_go_unasked() {
             .unwrap();
         expect_refusal(&mut project, "sync", "`high`").await;
         project.run("sync --allow-drop").ended(0);
+        project.run("sync --records").ended(0);
+        project.write("mod.rs", &project.text().replace("low", "small"));
+        project.run("sync").ended(0);
     }
 }
 

@@ -86,8 +86,11 @@ impl Copying<'_> {
             "the tool needs a primary key, or a unique index without NULL, that stays as it is"
         } else if stored.columns.iter().any(is_shown_wrongly) {
             "the tool would misread an emoji or a byte in a variant or a default"
+        } else if has_foreign_text(old) {
+            "the tool would misread a text in an expression, beside a column that isn't UTF-8"
         } else if !self.may_be_gh_ost() {
-            return None;
+            let mut key = row_keys(old).next()?.columns().filter_map(|name| old.column(name));
+            return key.find_map(|column| self.of_chunk_key(column));
         } else if is_gh_ost && self.server.is_mariadb() {
             "gh-ost needs MySQL; use pt-online-schema-change on MariaDB"
         } else if is_gh_ost && !key_columns.is_empty() {
@@ -101,6 +104,19 @@ impl Copying<'_> {
         } else {
             return None;
         })
+    }
+
+    /// Judges a column of the key by which pt-online-schema-change divides the rows.
+    fn of_chunk_key(&self, column: &Column) -> Option<&'static str> {
+        match &column.ty {
+            ColumnType::Enum(labels) if !labels.is_sorted() => {
+                Some("pt-online-schema-change needs the variants of a key in alphabetical order")
+            }
+            ColumnType::Binary(_) | ColumnType::Varbinary(_) if !self.server.is_mariadb() => {
+                Some("pt-online-schema-change sends a binary key as text; use gh-ost")
+            }
+            _ => None,
+        }
     }
 
     fn of_change(&self, change: &Change) -> Option<&'static str> {
@@ -216,4 +232,13 @@ fn is_shown_wrongly(column: &Column) -> bool {
             Some(DefaultValue::Bytes(bytes)) => !bytes.is_ascii(),
             _ => false,
         }
+}
+
+/// Whether the server may show an expression of the table in another charset than UTF-8.
+fn has_foreign_text(table: &Table) -> bool {
+    let generated =
+        table.columns.iter().filter_map(|column| Some(&column.generated.as_ref()?.expression));
+    let mut expressions = table.checks.iter().map(|check| &check.expression).chain(generated);
+    let mut charsets = table.columns.iter().filter_map(|column| column.charset.as_ref());
+    expressions.any(|sql| !sql.is_ascii()) && charsets.any(|name| !name.starts_with("utf8"))
 }

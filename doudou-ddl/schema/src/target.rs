@@ -111,10 +111,9 @@ impl Target {
             #[cfg(feature = "sqlite")]
             Self::Sqlite(url) => {
                 let path = url.trim_start_matches("sqlite:").trim_start_matches("//");
-                path.split_once('?')
-                    .map_or(path, |(path, _)| path)
-                    .trim_start_matches("./")
-                    .to_owned()
+                let path = path.split_once('?').map_or(path, |(path, _)| path);
+                let whole = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path));
+                whole.map_or_else(|_| path.to_owned(), |whole| whole.display().to_string())
             }
         }
     }

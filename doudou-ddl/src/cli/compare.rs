@@ -28,7 +28,7 @@ pub(crate) struct Compared<'a> {
     pub(crate) release: Release,
     pub(crate) pass: Pass,
     /// The statements that follow those of the pass.
-    forecast: Forecast,
+    pub(crate) forecast: Forecast,
     /// The tables that the package's jobs lack.
     pub(crate) for_jobs: Vec<Missing>,
     /// The warnings that have been printed.
@@ -290,8 +290,10 @@ async fn write_plan(
     let mut refusals = Vec::new();
     let shown = match arguments.format {
         PlanFormat::Text => {
-            let mut text = format!("{}{}\n", compared.text(), compared.summary());
+            let drops = pending::later_drops(&compared.forecast);
+            let mut text = format!("{}{drops}{}\n", compared.text(), compared.summary());
             if let Some(file) = &arguments.out {
+                output::warn(compared.refusals(session, Allow::ALL)?);
                 let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
                 let content = Content {
                     database: session.database()?.place(),
@@ -309,6 +311,12 @@ async fn write_plan(
         }
         PlanFormat::Sql => {
             refusals = compared.script_refusals(session).await?;
+            if arguments.out.is_some() && !compared.pass.survey.has_only_statements() {
+                output::warn([
+                    "no script can make these changes, so it has only comments; use a saved plan"
+                        .to_owned(),
+                ]);
+            }
             let script = compared.script();
             if refusals.is_empty() { script } else { script::refused(&refusals, &script) }
         }

@@ -1,7 +1,7 @@
 //! Formats the part of a sync that isn't in its statements: further work, and postponed changes.
 
 use doudou_schema::plan::Allow;
-use doudou_schema::release::{Difference, Pass, Survey, Verdict};
+use doudou_schema::release::{Difference, Forecast, Pass, Survey, Verdict};
 use serde::Serialize;
 
 use super::output::tame;
@@ -79,6 +79,14 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
         section("refused", lines(survey, |it| matches!(it.verdict, Verdict::Refused(_)))),
     ]
     .concat()
+}
+
+/// Formats the drops that follow a backfill, with their risks.
+pub(crate) fn later_drops(forecast: &Forecast) -> String {
+    let lines = forecast.drops.iter().map(|(table, change)| {
+        format!("{table}: {change} ({})", super::text::risk(change).unwrap_or_default())
+    });
+    section("dropped at the end, with --allow-drop", lines)
 }
 
 /// Returns one line per change that would break a version, or that is refused under `allowed`.

@@ -53,7 +53,14 @@ impl Variables {
     /// Describes how the environment overrides the database or the prefix of the file in `--env`.
     pub(crate) fn disagreement(&self, common: &Common, used: &Target) -> Option<String> {
         let file = common.env.as_ref()?.display();
-        let in_file = |name: &str| Variable::find(name, &|_| None, &self.files);
+        // The environment can also override a variable that the file's own URL refers to.
+        let others =
+            |name: &str| dotenv::process(name).filter(|_| !self.files.entries.contains_key(name));
+        // A pipe can't be read again.
+        let alone =
+            common.env.as_ref().filter(|it| it.is_file()).map(|it| Files::of_file(it, &others));
+        let in_file =
+            |name: &str| Variable::find(name, &|_| None, alone.as_ref().unwrap_or(&self.files));
         let has_parts = ["DB_HOST", "DB_SCHEMA"].into_iter().any(|name| in_file(name).is_some());
         let file_first = |name: &str| {
             let is_hidden = has_parts && name == "DATABASE_URL";

@@ -1,12 +1,13 @@
 //! The `sync` command: structs → tables.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 use doudou_schema::connection::Connection;
 use doudou_schema::plan::rendered::Plan;
-use doudou_schema::plan::{Allow, ApplyOptions, Error, RefusedChange, Report};
+use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Report};
 use doudou_schema::release::{Locking, Pass, Release, Turn, Verdict, records};
 
 use super::arguments::{Compare, Sync};
@@ -113,9 +114,16 @@ fn review(
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }
-    let refusals = compared.refusals(session, &pass.allow)?;
+    let mut refusals = compared.refusals(session, &pass.allow)?;
+    // A saved plan is applied whole or not at all.
+    let later = if arguments.plan.is_some() { &compared.forecast.drops[..] } else { &[] };
+    refusals.extend(later.iter().filter(|(_, change)| change.is_refused(&pass.allow)).map(
+        |(table, change)| {
+            text::refusal(&RefusedChange { table: table.clone(), change: change.render() })
+        },
+    ));
     if !refusals.is_empty() {
-        output::print(&single_drops(pass).filter(|_| !quiet).unwrap_or_default())?;
+        output::print(&single_drops(pass, later).filter(|_| !quiet).unwrap_or_default())?;
         return Ok(Break(refused(&refusals)));
     }
     if arguments.dry_run {
@@ -139,15 +147,13 @@ fn review(
     ))
 }
 
-/// Returns the flag that allows only the refused drops, if there are any.
-fn single_drops(pass: &Pass) -> Option<String> {
-    let drops = pass
-        .plan
-        .changes_by_table()
-        .filter(|(_, change)| change.allow == Some(Allow::Drop) && change.is_refused(&pass.allow));
-    let paths = drops
-        .map(|(table, change)| change.path(table))
-        .reduce(|all, path| format!("{all},{path}"))?;
+/// Returns the flag that allows only the plan's drops, if one of them is refused.
+fn single_drops(pass: &Pass, later: &[(String, Change)]) -> Option<String> {
+    let all = pass.plan.changes_by_table().chain(later.iter().map(|(table, it)| (&**table, it)));
+    let drops = Vec::from_iter(all.filter(|(_, change)| change.allow == Some(Allow::Drop)));
+    drops.iter().find(|(_, change)| change.is_refused(&pass.allow))?;
+    let paths = BTreeSet::from_iter(drops.iter().map(|(table, change)| change.path(table)));
+    let paths = Vec::from_iter(paths).join(",");
     Some(output::tame(&format!(
         "to allow only these drops: --allow-drop={}\n",
         shlex::try_quote(&paths).ok()?

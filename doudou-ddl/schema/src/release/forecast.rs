@@ -7,7 +7,9 @@ use super::{Pass, Release};
 use crate::Connection;
 use crate::declared::Table;
 use crate::declared::names::same_name;
-use crate::plan::{Error, Plan, Statement, Work, split_alter};
+use crate::plan::{
+    Allow, Change, Edit, Error, Object, Plan, Statement, Work, refused, split_alter,
+};
 
 /// The maximum number of passes that a forecast simulates.
 const HORIZON: usize = 24;
@@ -19,6 +21,8 @@ pub struct Forecast {
     pub statements: Vec<String>,
     /// The changes from the present tables to the final ones.
     pub(super) whole: Plan,
+    /// The columns that are dropped after the first plan and need a permission, with their tables.
+    pub drops: Vec<(String, Change)>,
 }
 
 impl Release {
@@ -36,13 +40,18 @@ impl Release {
     ) -> Result<Forecast, Error> {
         let mut statements = Vec::new();
         let mut whole = Plan::default();
-        if pass.survey.has_only_statements() || pass.is_refused() {
+        let mut drops = Vec::new();
+        // A plan that only lacks a flag is reviewed, and then applied with it.
+        let is_hopeless =
+            !pass.survey.refusals().is_empty() || !refused(&pass.plan, Allow::ALL).is_empty();
+        if pass.survey.has_only_statements() || is_hopeless {
             return Ok(Forecast::default());
         }
         let dialect = connection.dialect();
         let mut release = self.clone();
         let mut facts = pass.survey.facts.clone();
         let mut bridge = release.decide(&facts);
+        let mut stale = bridge.stale.clone();
         for _ in 0..HORIZON {
             facts.actual = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
@@ -66,6 +75,7 @@ impl Release {
                 }
             }
             bridge = release.decide(&facts);
+            stale.extend(bridge.stale.clone());
             if bridge.tasks.is_empty() {
                 break;
             }
@@ -85,6 +95,20 @@ impl Release {
                         .find(|table| same_name(&table.full_name().to_string(), &later.table));
                     statements.extend(remainder(connection, later, &pass.plan, table));
                 }
+                for (table, change) in plan.changes_by_table() {
+                    if let (Object::Column(name), Edit::Drop(_)) = (change.object(), &change.edit)
+                        && change.allow == Some(Allow::Drop)
+                        && !stale.contains(&(table.to_lowercase(), name.to_lowercase()))
+                        && !pass.plan.changes_by_table().any(|it| {
+                            it.0 == table
+                                && it.1.object == change.object
+                                && it.1.edit == change.edit
+                        })
+                    {
+                        let is_permitted = self.allows_drop(table, change);
+                        drops.push((table.to_owned(), Change { is_permitted, ..change.clone() }));
+                    }
+                }
                 whole = plan;
             }
             Err(error) => {
@@ -95,7 +119,7 @@ impl Release {
         // plan, and the caller needs those of the first pass.
         connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
         connection.take_warnings();
-        Ok(Forecast { statements, whole })
+        Ok(Forecast { statements, whole, drops })
     }
 }
 

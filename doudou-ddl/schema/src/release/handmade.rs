@@ -184,8 +184,9 @@ impl Origins<'_> {
                 | Object::Exclusion(name),
                 Edit::Drop(_) | Edit::Index { .. },
             ) => {
+                let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
                 !self.is_own_rule(change, name)
-                    && !history::has_created(connection, &actual.name, name).await?
+                    && !history::has_created(connection, &actual.name, name, is_unique).await?
             }
             _ => false,
         };
@@ -231,7 +232,16 @@ impl Origins<'_> {
                     .iter()
                     .any(|column| name.ends_with(&format!("_{}_range", column.name))),
                 Some(rule) => !rule.restricts() && name.starts_with("fk_") && self.had_key(rule),
-                None => Rule::all(self.actual).filter(may_be_it).all(|rule| self.is_declared(rule)),
+                None => {
+                    let mut all = Vec::from_iter(Rule::all(self.actual).filter(may_be_it));
+                    let is_it = |rule: &Rule<'_>| {
+                        rule.name().is_some_and(|own| name == format!("{}_{own}", self.actual.name))
+                    };
+                    if all.iter().any(is_it) {
+                        all.retain(is_it);
+                    }
+                    all.into_iter().all(|rule| self.is_declared(rule))
+                }
             }
     }
 
@@ -320,10 +330,14 @@ fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
             planned.columns.iter().find(|field| field.renamed_from.as_deref() == Some(name));
         field.map_or(name, |field| &field.name).to_owned()
     };
-    // Compare without quotes, parentheses and spaces, because the server adds its own to
-    // expressions.
-    let bare =
-        |text: &str| text.to_lowercase().replace(['`', '"', '(', ')', ' '], "").replace("!=", "<>");
+    // Compare without quotes, parentheses, spaces and casts to text, because the server adds its own
+    // to expressions.
+    let bare = |text: &str| {
+        text.to_lowercase()
+            .replace(['`', '"', '(', ')', ' '], "")
+            .replace("!=", "<>")
+            .replace("::text", "")
+    };
     let text = rule.text();
     let future = bare(&rule.text_with(&renamed, &str::to_owned));
     Rule::all(planned).any(|own| bare(&own.text()) == future && of_rule(own) == of_rule(rule))

@@ -48,11 +48,12 @@ pub async fn read(connection: &mut Connection, limit: u32) -> Result<Vec<Event>,
 }
 
 /// Whether the migration history shows that a sync created the index or constraint `name` on
-/// `table`.
+/// `table`. A plain index is no evidence for a unique one of the same name.
 pub(super) async fn has_created(
     connection: &mut Connection,
     table: &str,
     name: &str,
+    is_unique: bool,
 ) -> Result<bool, Error> {
     if !store::exists(connection, HISTORY).await? {
         return Ok(false);
@@ -80,7 +81,10 @@ pub(super) async fn has_created(
             pair[0].is("KEY INDEX CONSTRAINT CHECK CONCURRENTLY") && pair[1].text == name
         })
     });
-    Ok(own.next().is_some_and(|clause| !clause.iter().any(|token| token.is("DROP"))))
+    Ok(own.next().is_some_and(|clause| {
+        let has = |words| clause.iter().any(|token| token.is(words));
+        !has("DROP") && (!is_unique || has("UNIQUE EXCLUDE"))
+    }))
 }
 
 pub(super) async fn prepare(connection: &mut Connection) -> Result<(), Error> {

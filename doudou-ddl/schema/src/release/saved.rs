@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 use super::handmade::is_helper;
 use super::rule::Rule;
 use super::usage::former_names;
-use super::{Forecast, Pass, Release, fingerprint};
+use super::{Forecast, Pass, Release, fingerprint, history};
 use crate::Connection;
 use crate::declared::Table;
 use crate::lexer::{self, Syntax};
-use crate::plan::{Allow, Change, Error, Kept, Object, Risk, Statement};
+use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement};
 
 /// The definitions of tables by their names, with a line for each column, index and constraint.
 pub type Snapshot = BTreeMap<String, Vec<String>>;
@@ -47,11 +47,15 @@ struct SavedStatement {
     sql: String,
     blocks_writes: bool,
     is_wrapped: bool,
+    /// How often the history shows that it has run, if it is destructive.
+    runs: Option<usize>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct SavedChange {
     object: String,
+    /// A hash of the edit, or `None` for a new object.
+    edit: Option<String>,
     is_destructive: bool,
     /// The rows that lose values, if the change needs a permission.
     lost_rows: Option<u64>,
@@ -62,6 +66,8 @@ impl SavedChange {
         let rows = change.at_stake.as_ref().and_then(|stake| stake.rows);
         Self {
             object: change.object().to_string(),
+            edit: (!matches!(change.edit, Edit::Add(_)))
+                .then(|| fingerprint(&[&format!("{:?}", change.edit)])),
             is_destructive: change.is_destructive(),
             lost_rows: change.allow.map(|_| rows.unwrap_or(0)),
         }
@@ -108,7 +114,7 @@ impl Release {
             changes.entry(keys.of(table)).or_default().push(SavedChange::of(change));
         }
         let mut saved = SavedPlan {
-            statements: statements(connection, pass),
+            statements: statements(connection, pass).await,
             later: without_costs(forecast),
             changes,
             structs: Snapshot::new(),
@@ -134,15 +140,20 @@ impl Release {
         let mut tables = self.tables_of(connection, saved).await?;
         tables.retain(|name, _| saved.tables.contains_key(name));
         let pass = self.plan_affected(connection, saved, allow).await?;
-        let now = statements(connection, &pass);
+        let now = statements(connection, &pass).await;
         let sql = |all: &[SavedStatement]| Vec::from_iter(all.iter().map(|one| one.sql.clone()));
         let [before, after] = [sql(&saved.statements), sql(&now)];
-        let later = without_costs(&self.forecast(connection, &pass).await?);
+        let forecast = self.forecast(connection, &pass).await?;
+        let later = without_costs(&forecast);
         // A run that stopped between two statements can be recognised on any machine.
-        let is_rest = before.ends_with(&after) && (later == saved.later || pass.is_empty());
-        let has_advanced = is_rest && (after.len() < before.len() || pass.is_empty());
+        let is_rest = (before == after || before.ends_with(&after) && tables != saved.tables)
+            && (later == saved.later || pass.is_empty());
+        let has_advanced = match saved.is_begun {
+            true => pass.is_empty(),
+            false => is_rest && (after.len() < before.len() || pass.is_empty()),
+        };
         let mut differences = Vec::new();
-        if !has_advanced || saved.is_begun && !pass.is_empty() {
+        if !has_advanced {
             differences = compare("table", &saved.tables, &tables);
         }
         if !is_rest && !saved.is_begun {
@@ -155,12 +166,31 @@ impl Release {
         for statement in &now {
             let reviewed = saved.statements.iter().find(|one| one.sql == statement.sql);
             let problem = match reviewed {
+                Some(one) if one.runs.is_some() && statement.runs > one.runs => "has run already",
                 Some(one) if one.is_wrapped && !statement.is_wrapped => "without --alter-wrapper",
                 Some(one) if !one.is_wrapped && statement.is_wrapped => "through --alter-wrapper",
                 Some(one) if !one.blocks_writes && statement.blocks_writes => "blocks writes",
                 _ => continue,
             };
             differences.push(format!("+ {problem}: {}", statement.sql));
+        }
+        let keys = Keys::new(&self.tables);
+        let reviewed = |table: &str| saved.changes.get(&keys.of(table)).into_iter().flatten();
+        let drops = forecast
+            .drops
+            .iter()
+            .filter(|(table, change)| !reviewed(table).any(|one| one.covers(change)));
+        differences.extend(drops.map(|(table, change)| difference(table, change)));
+        // A killed run leaves no snapshot, so only its edits show whether someone else was at work.
+        for (table, change) in pass.plan.changes_by_table().filter(|_| saved.tables.is_empty()) {
+            let SavedChange { object, edit, .. } = SavedChange::of(change);
+            if matches!(change.object, Object::Column(_))
+                && !matches!(change.edit, Edit::Step(_) | Edit::Verify(_))
+                && !reviewed(table)
+                    .any(|one| one.object == object && (one.edit.is_none() || one.edit == edit))
+            {
+                differences.push(difference(table, change));
+            }
         }
         Error::unless_saved(differences)?;
         // From now on, the first pass must stay as it is.
@@ -215,13 +245,7 @@ impl Release {
             let is_covered = saved.changes.get(&keys.of(table)).is_some_and(|reviewed| {
                 reviewed.iter().any(|one| one.covers(change)) || is_incidental(change, reviewed)
             });
-            if !is_covered {
-                let rows = change
-                    .at_stake
-                    .as_ref()
-                    .and_then(|stake| Some(format!("; {}: {}", stake.cause, stake.rows?)));
-                differences.push(format!("+ {table}: {change}{}", rows.unwrap_or_default()));
-            }
+            differences.extend((!is_covered).then(|| difference(table, change)));
         }
         Error::unless_saved(differences)
     }
@@ -259,6 +283,14 @@ impl Release {
     }
 }
 
+fn difference(table: &str, change: &Change) -> String {
+    let rows = change
+        .at_stake
+        .as_ref()
+        .and_then(|stake| Some(format!("; {}: {}", stake.cause, stake.rows?)));
+    format!("+ {table}: {change}{}", rows.unwrap_or_default())
+}
+
 /// Whether a change that needs no permission only serves the reviewed ones, as the removal of a
 /// half-built index does.
 fn is_incidental(change: &Change, reviewed: &[SavedChange]) -> bool {
@@ -291,13 +323,23 @@ impl Keys {
     }
 }
 
-fn statements(connection: &Connection, pass: &Pass) -> Vec<SavedStatement> {
+async fn statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatement> {
+    // The account may lack the right to read it.
+    let events = history::read(connection, u32::MAX).await.ok();
     let save = |statement: &Statement| {
         let cost = connection.cost(statement);
         SavedStatement {
             sql: statement.sql.clone(),
             blocks_writes: cost.is_some_and(|cost| cost.blocks_writes()),
             is_wrapped: cost.is_some_and(|cost| cost.is_wrapped),
+            runs: events
+                .as_ref()
+                .filter(|_| statement.changes.iter().any(|change| change.allow.is_some()))
+                .map(|all| {
+                    all.iter()
+                        .filter(|it| it.outcome == "done" && it.statements.contains(&statement.sql))
+                        .count()
+                }),
         }
     };
     pass.plan.statements.iter().map(save).collect()

@@ -39,6 +39,39 @@ async fn with_records_a_default_name_proves_nothing() {
 }
 
 #[tokio::test]
+async fn an_index_that_was_made_unique_by_hand_stays_unique() {
+    for mut project in Project::on("ma").await {
+        declare(&project, PLAIN);
+        project.run("sync --records").ended(0);
+        declare(&project, "a: i32, #[dd(index)] b: i32");
+        project.run("sync").ended(0);
+        project.sql("ALTER TABLE north_item DROP KEY b_idx, ADD UNIQUE b_idx (b)").await.unwrap();
+        project.run("sync").ended(1).prints("no struct is known");
+    }
+}
+
+#[tokio::test]
+async fn a_handmade_index_does_not_disown_the_declared_rules() {
+    for mut project in Project::on("p").await {
+        declare(&project, r#"#[dd(index, check = "a <> ''")] a: String, b: i32"#);
+        project.run("sync --records").ended(0);
+        project.sql("CREATE INDEX ON north_item (b)").await.unwrap();
+        declare(&project, "a: String, b: i32");
+        project.run("sync --allow-drop=item.north_item_b_idx").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_table_is_left_to_a_paused_gh_ost() {
+    for mut project in Project::on("m").await {
+        project.begin("a: i32", "CREATE TABLE _north_item_ghc (hint text, value text)").await;
+        declare(&project, PLAIN);
+        project.run("sync").ended(2).prints("gh-ost is paused");
+        project.run("plan --format sql").ended(1).prints("an online tool");
+    }
+}
+
+#[tokio::test]
 async fn each_dropped_constraint_is_a_risk() {
     for mut project in Project::on("maps").await {
         project.begin(RULES, "SELECT 1").await;

@@ -195,6 +195,11 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
                 project.run(&format!("--env staging {SYNC}")).ended(1).prints("disagree");
             }
         }
+        let nested = project.root().join("nested");
+        std::fs::write(nested, format!("OWN={}\nDATABASE_URL=${{OWN}}", staging.url)).unwrap();
+        let mut command = project.command(&format!("--env nested {SYNC}"));
+        let output = command.env_remove("DATABASE_URL").env("OWN", &project.url).output();
+        crate::cli::Run::from(output.unwrap()).ended(1).prints("disagree");
         project.run("--env staging forget shop").ended(2).prints("disagree");
         project.run("--env staging sync -r --overwrite").ended(2).prints("disagree");
         assert_eq!(project.value("SELECT a FROM north_item").await, "7");

@@ -111,14 +111,67 @@ async fn a_stopped_run_continues() {
 #[tokio::test]
 async fn a_backfill_is_applied_with_its_later_statements() {
     for mut project in Project::on("maps").await {
-        project.begin("a: i32", "INSERT INTO north_item VALUES (1, 21)").await;
+        project.begin("a: i32, old: String", "INSERT INTO north_item VALUES (1, 21, '')").await;
         declare(&project, r#"#[dd(fill = "a * 2", unique, check = "b > 0")] b: i32"#);
         project.run(SAVE).ended(0);
-        project.run(APPLY).ended(1).prints("--allow-drop");
-        project.run(&format!("{APPLY} --allow-drop=item.a")).ended(0);
+        project.run("plan").ended(0).prints("dropped at the end");
+        project
+            .run(&format!("{APPLY} --allow-drop=item.old"))
+            .ended(1)
+            .prints("north_item.a,north_item.old");
+        assert!(project.sql("SELECT b FROM north_item").await.is_err());
+        project.run(&format!("{APPLY} --allow-drop=item.a,item.old")).ended(0);
         assert_eq!(project.value("SELECT b FROM north_item").await, "42");
         project.run("check").ended(0);
     }
+}
+
+#[tokio::test]
+async fn a_killed_run_makes_no_other_edit() {
+    for mut project in Project::on("map").await {
+        project.begin("a: i32", "SELECT 1").await;
+        declare(&project, "#[dd(default = 1)] a: i32");
+        project.run(SAVE).ended(0);
+        let saved = fs::read_to_string(project.root().join("a.plan")).unwrap();
+        let begun = format!("[{:?},null]", saved.split_whitespace().last().unwrap());
+        fs::write(project.root().join("a.plan.progress"), begun).unwrap();
+        project.run(&format!("{APPLY} --dry-run")).ended(0);
+        let edit = if project.letter == 'p' {
+            "ALTER a TYPE smallint"
+        } else {
+            "MODIFY a smallint NOT NULL"
+        };
+        project.sql(&format!("ALTER TABLE north_item {edit}")).await.unwrap();
+        project.run(APPLY).ended(1).prints("outdated").prints("smallint");
+    }
+}
+
+#[tokio::test]
+async fn a_drop_is_neither_skipped_silently_nor_applied_twice() {
+    let apply = format!("{APPLY} --allow-drop");
+    for mut project in Project::on("maps").await {
+        declare(&project, "a: Option<i32>");
+        project.run("sync --records").ended(0);
+        declare(&project, "");
+        project.run(SAVE).ended(0);
+        project.sql("CREATE VIEW v AS SELECT a FROM north_item").await.unwrap();
+        project.run(&apply).ended(1);
+        project.sql("DROP VIEW v").await.unwrap();
+        project.run(&apply).ended(0);
+        declare(&project, "a: Option<i32>");
+        project.run("sync").ended(0);
+        declare(&project, "");
+        project.run(&apply).ended(1).prints("has run already");
+    }
+}
+
+#[tokio::test]
+async fn a_relative_path_binds_a_plan_to_one_file() {
+    let mut project = Project::on("s").await.remove(0);
+    declare(&project, "a: i32");
+    project.run(&format!("{SAVE} --url sqlite://b.db?mode=rwc")).ended(0);
+    let url = format!("sqlite://{}/b.db?mode=rwc", project.root().display());
+    project.run(&format!("{APPLY} --url {url}")).ended(0);
 }
 
 #[tokio::test]

@@ -74,6 +74,7 @@ impl Copying<'_> {
 
     fn may_be_gh_ost(&self) -> bool {
         !self.wrapper.mentions("pt-online-schema-change")
+            && (!self.server.is_mariadb() || self.wrapper.mentions("gh-ost"))
     }
 
     fn of_table(&self, statement: &Statement) -> Option<&'static str> {
@@ -88,9 +89,15 @@ impl Copying<'_> {
             "the tool would misread an emoji or a byte in a variant or a default"
         } else if has_foreign_text(old) {
             "the tool would misread a text in an expression, beside a column that isn't UTF-8"
+        } else if !is_gh_ost
+            && let Some(reason) = row_keys(old)
+                .next()?
+                .columns()
+                .find_map(|name| self.of_chunk_key(old.column(name)?))
+        {
+            reason
         } else if !self.may_be_gh_ost() {
-            let mut key = row_keys(old).next()?.columns().filter_map(|name| old.column(name));
-            return key.find_map(|column| self.of_chunk_key(column));
+            return None;
         } else if is_gh_ost && self.server.is_mariadb() {
             "gh-ost needs MySQL; use pt-online-schema-change on MariaDB"
         } else if is_gh_ost && !key_columns.is_empty() {

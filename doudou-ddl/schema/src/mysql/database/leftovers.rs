@@ -110,7 +110,7 @@ pub(super) async fn clear(connection: &mut Connection, plan: &Plan) -> Result<()
 pub(super) async fn refuse(connection: &mut Connection, plan: &Plan) -> Result<(), Error> {
     for table in suspects(connection, plan).await {
         if triggers(connection, &table).await.keys().any(|name| is_of_tool(name))
-            || gh_ost::is_copying(connection, &table).await
+            || connection.catalogue(&gh_ost::name(&table, "ghc"), "1").await.is_some()
         {
             let message = "an online tool is copying it, or was killed; use `sync`".to_owned();
             return Err(Error::Conflicts(vec![Conflict { table, message }]));
@@ -134,9 +134,15 @@ pub(super) async fn clear_table(connection: &mut Connection, table: &str) -> Res
     }
     let marker = fs::read_to_string(&path).unwrap_or_default();
     let [ghost, changelog] = ["gho", "ghc"].map(|suffix| gh_ost::name(table, suffix));
-    if marker == NO_GHOST && connection.catalogue(&changelog, "1").await.is_some() {
+    if connection.catalogue(&changelog, "1").await.is_some() {
         let sql =
             format!("DROP TABLE IF EXISTS {}, {}", identifier(&ghost), identifier(&changelog));
+        // A gh-ost that its user has throttled writes no heartbeats.
+        if marker != NO_GHOST {
+            return Err(format!(
+                "gh-ost is paused, or was killed; if it no longer runs on any machine, run: {sql}"
+            ));
+        }
         remove(connection, &ghost, &sql).await?;
     }
     let mut found = triggers(connection, table).await;

@@ -80,7 +80,23 @@ fn is_relevant(change: &Change, table: &Table) -> bool {
         | Object::Option => true,
         Object::Index(name) => (table.index(name))
             .is_some_and(|index| matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)),
-        _ => false,
+        Object::Column(_)
+        | Object::PrimaryKey
+        | Object::FullText
+        | Object::ForeignKey(_)
+        | Object::Check(_)
+        | Object::Exclusion(_)
+        | Object::Charset
+        | Object::Comment(_)
+        | Object::Parent
+        | Object::Placement
+        | Object::Schema(_)
+        | Object::Type(_)
+        | Object::Sequence(_)
+        | Object::Rows
+        | Object::Columns
+        | Object::Constraints
+        | Object::Attached(_) => false,
     }
 }
 

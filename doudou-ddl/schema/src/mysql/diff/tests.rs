@@ -181,3 +181,11 @@ fn a_type_that_holds_every_value_is_no_loss() {
         );
     }
 }
+
+#[test]
+fn another_default_engine_converts_no_innodb_table() {
+    let server = Server { engine: "MyISAM".to_owned(), ..mysql9() };
+    let table = "CREATE TABLE `t` (`id` int NOT NULL)";
+    let plan = plan_on(&server, &[&format!("{table} ENGINE=InnoDB")], &[table]);
+    assert_eq!(plan, Plan::default());
+}

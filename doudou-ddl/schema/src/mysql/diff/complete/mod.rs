@@ -57,8 +57,15 @@ pub fn complete<'a>(
             Some(name) => by_name.get(name.as_str()).copied(),
             None => existing(table).filter(|old| !vacated.contains(&old.name)),
         };
-        let table =
+        let mut table =
             old.map_or(Cow::Borrowed(table), |old| keep_former_collations(table, old, server));
+        // A struct without an engine never gives up transactions for the server's default.
+        let engine = old
+            .and_then(|old| old.options.engine.as_ref())
+            .filter(|it| *it == "InnoDB" && **it != server.engine);
+        if changing == Changing::Tables && table.options.engine.is_none() && engine.is_some() {
+            table.to_mut().options.engine = engine.cloned();
+        }
         Entry { table, old }
     };
     let mut entries: Vec<_> = declared.tables.iter().map(entry).collect();

@@ -130,8 +130,7 @@ async fn a_sql_proxy_gets_no_id_to_kill_and_blocks_no_connection() {
 #[tokio::test]
 async fn a_statement_is_found_behind_a_load_balancer() {
     let other = postgres_server::private("", &[]);
-    let postgres =
-        [&postgres_server::servers()[0], &other].map(|it| format!("{}postgres", it.url));
+    let postgres = [&postgres_server::servers()[0], &other].map(|it| format!("{}postgres", it.url));
     let mysql = mysql_server::mysql().zip(counter::mysql());
     let mysql = mysql.map(|(a, b)| [a, b].map(|it| format!("{}mysql", it.url)));
     for [own, other] in mysql.into_iter().chain([postgres]) {

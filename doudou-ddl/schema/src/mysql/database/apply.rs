@@ -24,6 +24,8 @@ const UNGUARDED: &str = "other sessions could write while a foreign key was drop
 /// Fails as [`plan()`] does, or if the lock can't be taken, a change is refused, or the plan is
 /// riskier than the confirmed one. No statement has run in these cases. A failing statement is
 /// returned in [`Report::failed`] instead.
+///
+/// [`plan()`]: super::plan()
 pub async fn apply(
     connection: &mut Connection,
     desired: &Schema,

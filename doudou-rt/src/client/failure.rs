@@ -8,7 +8,7 @@ use http::{Method, StatusCode};
 
 use crate::overload::{HERE, STARTED, X_HANDLER_BEGAN, X_OVERLOADED};
 
-/// How a request may be repeated.
+/// The retry policy of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Repeat {
     /// Only if its handler has not begun.

@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::proxy::address;
 
-/// What a proxy does with MySQL's `KILL`.
+/// A proxy's handling of MySQL's `KILL`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Kills {
     Pass,

@@ -25,7 +25,7 @@ thread_local! {
 }
 
 /// Returns the waker of a write that has waited in the poll which has just ended on this thread.
-/// Inside a combinator such as `buffered`, waking its task wouldn't tell it of a disconnect.
+/// Inside a combinator such as `buffered`, waking its task wouldn't poll the write again.
 pub fn take_waiter() -> Option<Waker> {
     WAITER.take()
 }

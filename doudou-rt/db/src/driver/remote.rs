@@ -68,7 +68,7 @@ pub(crate) enum Kill {
     Session,
 }
 
-/// What an attempt to kill a session has found.
+/// The result of an attempt to kill a session.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sighting {
     /// The session existed, and the server got the request.

@@ -43,6 +43,7 @@ pub(super) fn remove_dead_socket(command: &Command, database: &str, table: &str)
         let mut rest = words
             .flat_map(|word| word.splitn(2, '='))
             .skip_while(|word| word.trim_start_matches('-') != "serve-socket-file");
+        // gh-ost's own default for `--serve-socket-file`.
         let default = format!("/tmp/gh-ost.{database}.{table}.sock");
         let path = rest.nth(1).unwrap_or(&default);
         if fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket())

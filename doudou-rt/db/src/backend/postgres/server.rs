@@ -53,7 +53,7 @@ pub(super) struct Server {
 pub(super) struct Identity {
     process: i32,
     start: i64,
-    /// The start time of the server, which tells it from others behind a load balancer. It is
+    /// The start time of the server, which identifies it behind a load balancer. It is
     /// `None` behind a pooler.
     server: Option<i64>,
 }

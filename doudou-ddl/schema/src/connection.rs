@@ -154,6 +154,20 @@ impl Connection {
         each!(self, own => own.attempt(doing, sql).await)
     }
 
+    /// Fails or warns if a table lock can't keep all writers away from `work`, as in some clusters.
+    #[cfg_attr(
+        not(feature = "mysql"),
+        allow(unused_variables, clippy::unnecessary_wraps, clippy::unused_self)
+    )]
+    pub(crate) fn admit_table_lock(&mut self, work: &str) -> Result<(), Error> {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return crate::mysql::database::admit_lock(&mut own.0, work);
+        }
+        Ok(())
+    }
+
     /// Returns the statements that make those after them compute values as the service's writes do.
     pub(crate) fn like_writers(&self) -> String {
         #[cfg(feature = "postgres")]

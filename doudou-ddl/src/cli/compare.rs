@@ -58,11 +58,11 @@ impl Compared<'_> {
 
     /// Formats the plan for the database's own client.
     fn script(&self) -> String {
-        let Self { connection, pass: Pass { plan, survey, .. }, .. } = self;
+        let Self { connection, pass: pass @ Pass { plan, .. }, .. } = self;
         let statements = connection.script(plan, &|statement, sql| {
             script::statement(statement, sql, connection.cost(statement))
         });
-        let body = script::body(survey, &self.forecast.statements, &statements);
+        let body = script::body(pass, &self.forecast.statements, &statements);
         let jobs =
             String::from_iter(self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)));
         format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(plan))
@@ -88,12 +88,7 @@ impl Compared<'_> {
             let vetted = self.connection.vet(plan, self.release.tables()).await;
             refusals.extend(vetted.err().map(|error| output::tame(&error.to_string())));
             output::warn(self.connection.take_warnings());
-            let losses = plan
-                .changes_by_table()
-                .filter(|(_, change)| refusals.is_empty() && change.is_refused(&[]));
-            output::warn(losses.map(|(table, change)| {
-                format!("the script loses data, for which `sync` needs a flag: {table}: {change}")
-            }));
+            output::warn(script::losses(plan).filter(|_| refusals.is_empty()));
         }
         Ok(refusals)
     }
@@ -173,6 +168,7 @@ pub(crate) async fn compare(
     release.ignores_versions = compare.ignore_versions;
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
+    release.begins_records = sync.is_some_and(|sync| sync.records);
     release.replicas = session.variables.replicas()?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {

@@ -3,9 +3,19 @@
 use std::fmt::Write as _;
 
 use doudou_schema::plan::{Cost, Plan, Statement};
-use doudou_schema::release::Survey;
+use doudou_schema::release::Pass;
 
 use super::{pending, text};
+
+/// Returns a warning for each change that `sync` makes only with a flag.
+pub(crate) fn losses(plan: &Plan) -> impl Iterator<Item = String> {
+    let losses = plan
+        .changes_by_table()
+        .filter(|(_, change)| change.allow.is_some() && change.is_refused(&[]));
+    losses.map(|(table, change)| {
+        format!("the script loses data, for which `sync` needs a flag: {table}: {change}")
+    })
+}
 
 /// Formats the summary and the kept differences as comments.
 pub(crate) fn head(plan: &Plan) -> String {
@@ -16,14 +26,19 @@ pub(crate) fn head(plan: &Plan) -> String {
     script
 }
 
-/// Puts the work and the changes that a script lacks before its statements.
-pub(crate) fn body(survey: &Survey, forecast: &[String], statements: &str) -> String {
+/// Puts the losses of a script, and the work and the changes that it lacks, before its statements.
+pub(crate) fn body(
+    Pass { plan, survey, .. }: &Pass,
+    forecast: &[String],
+    statements: &str,
+) -> String {
     let mut script = String::new();
     pending::text(survey, forecast)
         .lines()
         .filter(|it| !it.is_empty())
         .for_each(|it| comment(&mut script, it));
     if survey.has_only_statements() {
+        losses(plan).for_each(|loss| comment(&mut script, &format!("warning: {loss}")));
         return script + statements;
     }
     // Without that work, a renamed column would stay empty and count as done.

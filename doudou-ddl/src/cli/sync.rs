@@ -131,7 +131,7 @@ fn review(
     }
 
     if quiet {
-        output::warn(text::constraint_risks(&pass.plan));
+        output::warn(text::constraint_risks(&pass.plan).into_iter().chain(pass.survey.cautions()));
     }
     if asks && (quiet || !io::stdout().is_terminal()) {
         // The question must follow the plan on the same terminal.

@@ -52,7 +52,25 @@ impl Change {
         match self.edit {
             Edit::Add(_) | Edit::Index { from: None, .. } => Sign::Add,
             Edit::Drop(_) | Edit::Index { to: None, .. } => Sign::Remove,
-            _ => Sign::Change,
+            Edit::Index { .. }
+            | Edit::Rename { .. }
+            | Edit::Move { .. }
+            | Edit::Type { .. }
+            | Edit::Collation { .. }
+            | Edit::Default { .. }
+            | Edit::Nullability { .. }
+            | Edit::NotNull { .. }
+            | Edit::FillNulls(_)
+            | Edit::Expression { .. }
+            | Edit::Check { .. }
+            | Edit::Attribute(_)
+            | Edit::Relabel { .. }
+            | Edit::Suspend(_)
+            | Edit::Restore(_)
+            | Edit::Constraints { .. }
+            | Edit::Set { .. }
+            | Edit::Verify(_)
+            | Edit::Step(_) => Sign::Change,
         }
     }
 }
@@ -156,7 +174,7 @@ pub enum Edit {
     /// Moves a column behind another one, or to the front.
     Move { after: Option<String> },
     /// Converts a column. `charsets` are the old and the new charset, if they differ.
-    Type { from: String, to: String, charsets: Option<[String; 2]> },
+    Type { from: String, to: String, charsets: Option<[String; 2]>, changes_collation: bool },
     /// Gives a column another collation of its charset.
     Collation { from: Option<String>, to: Option<String> },
     /// Changes the default of a column.

@@ -69,6 +69,8 @@ pub struct Statement {
     pub alter: bool,
     /// Whether the change may be metadata-only, so that `ALGORITHM=INSTANT` is tried first.
     pub instant: bool,
+    /// Whether an `ALTER TABLE` builds an index or enforces a check, which reads all rows.
+    pub adds_rule: bool,
     /// The server's estimate of the table's current size.
     pub estimate: Option<Estimate>,
     /// The session setting with which `sql` begins, if the statement needs one.

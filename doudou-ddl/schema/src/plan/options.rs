@@ -43,6 +43,9 @@ pub struct Options {
     pub(crate) replaced_keys: Vec<ReplacedKey>,
     /// The only statements that may run, if a saved plan is applied.
     pub(crate) reviewed_sql: Option<BTreeSet<String>>,
+    /// The tables that a saved plan leaves alone. They are declared as they exist, but a planner may
+    /// still want to convert their handwritten columns.
+    pub(crate) untouched_tables: BTreeSet<String>,
 }
 
 /// An index or a foreign key whose successor includes the tenant column.

@@ -1,4 +1,7 @@
-//! The released form of a plan, in which a change is text. It is only output: no rule reads it.
+//! The released form of a plan, in which a change is text.
+//!
+//! Two released interfaces take it as input: a confirmed plan is compared with the new one for
+//! equality, and [`Change::advice`] recovers the cause from its text. No other rule reads it.
 
 use super::wording::SUCH_AS;
 use super::{Allow, Cause, Estimate, Kept, Risk, Sign, policy};

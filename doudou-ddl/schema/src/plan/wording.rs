@@ -72,10 +72,10 @@ impl fmt::Display for Edit {
             Self::Rename { from } => write!(f, "renamed from `{from}`"),
             Self::Move { after: Some(column) } => write!(f, "moved after `{column}`"),
             Self::Move { after: None } => f.write_str("moved to the front"),
-            Self::Type { from, to, charsets: None } | Self::Set { from: Some(from), to } => {
+            Self::Type { from, to, charsets: None, .. } | Self::Set { from: Some(from), to } => {
                 write!(f, "{from} → {to}")
             }
-            Self::Type { from, to, charsets: Some([old, new]) } => {
+            Self::Type { from, to, charsets: Some([old, new]), .. } => {
                 if from != to {
                     write!(f, "{from} → {to}, ")?;
                 }

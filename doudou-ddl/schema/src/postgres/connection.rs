@@ -199,6 +199,9 @@ impl Connection {
         }
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
+            script.extend(
+                group.iter().flat_map(|statement| &statement.changes).filter_map(run::recount),
+            );
             let statements: String =
                 group.iter().map(|statement| write(statement, &statement.sql)).collect();
             script += &match transaction(&group[0]) {

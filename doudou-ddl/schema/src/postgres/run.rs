@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::catalog::list;
 use super::diff::Step;
+use super::names::string;
 use super::session::{Fault, Session};
 use super::{connect, monitor};
 use crate::plan::{
@@ -254,6 +255,16 @@ impl Run<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the statement with which a script repeats the count of a lossy change.
+pub(super) fn recount(change: &Change) -> Option<String> {
+    let stake = change.at_stake.as_ref().filter(|_| change.allow == Some(Allow::DataLoss))?;
+    let block = format!(
+        "BEGIN IF ({}) > {} THEN RAISE 'more rows lose values than were counted'; END IF; END",
+        stake.query, stake.rows?
+    );
+    Some(format!("\nDO {};\n", string(&block)))
 }
 
 /// Describes a refusal that no count has foreseen.

@@ -12,6 +12,8 @@ pub(super) struct Attachment {
     /// The object's kind and name, for messages: ``the view `sales` ``.
     pub(super) title: String,
     pub(super) tie: Tie,
+    /// Whether the object is a privilege, on a column or on the whole table.
+    pub(super) is_grant: bool,
     /// The object's SQL source or, if it depends on one particular column, that column's name.
     text: String,
 }
@@ -73,7 +75,12 @@ pub(super) async fn read(
             } else {
                 text
             };
-            attachments.push(Attachment { title: format!("the {kind} `{name}`"), tie, text });
+            attachments.push(Attachment {
+                title: format!("the {kind} `{name}`"),
+                tie,
+                is_grant: kind == "grant",
+                text,
+            });
         }
     }
     Ok(attachments)
@@ -126,10 +133,6 @@ pub(super) fn fires(name: &str, definition: &str, column: &str) -> bool {
 }
 
 impl Attachment {
-    pub(super) fn is_grant(&self) -> bool {
-        self.title.starts_with("the grant ")
-    }
-
     /// Whether the object's SQL contains `text` as a quoted string, ignoring case.
     pub(super) fn quotes(&self, text: &str) -> bool {
         let (code, text) = (self.text.to_lowercase(), text.to_lowercase());

@@ -365,7 +365,10 @@ impl Release {
             let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
             let is_complete = task.run(connection, table, &self.replicas, progress).await;
             entry.end(connection, is_complete.as_ref().copied().map_err(Error::to_string)).await;
-            if !is_complete? {
+            if !is_complete?
+                || !Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
+                    .await?
+            {
                 return Ok(false);
             }
             if let Action::Fill(_) = task.action {

@@ -9,10 +9,13 @@ use std::collections::{BTreeSet, HashMap};
 use super::attachment::{self, Attachment};
 use super::bridge::{self, Role, without_history};
 use super::link::{Link, Stage};
+use super::meaning::{self, Aspect};
+use super::rule::mentions;
 use super::store::{self, Records};
 use super::usage::{former_name, former_names};
 use super::{Mode, Release};
-use crate::declared::{Table, TableName};
+use crate::capacity::Capacity;
+use crate::declared::{Column, IndexKind, Table, TableName};
 use crate::dialect::Health;
 use crate::matching::{Fate, Name, Scope};
 use crate::plan::Error;
@@ -66,6 +69,45 @@ impl Facts {
                 .find(|table| table.name == name.name && table.namespace == name.namespace)
         };
         find(own.full_name()).or_else(|| find(former_name(own)?))
+    }
+
+    /// Whether a text column of `actual` has a charset or a collation that neither its struct `own`
+    /// nor a recorded one accounts for.
+    pub(super) fn has_undeclared_collation(&self, own: &Table, actual: &Table, name: &str) -> bool {
+        let Some((field, column)) = own.column(name).zip(actual.column(name)) else { return false };
+        let states_one = |column: &Column| {
+            let mut sql = column.sql_type.iter().chain(&column.extra);
+            column.collation.is_some()
+                || column.charset.is_some()
+                || sql
+                    .any(|sql| ["collate", "charset", "set"].iter().any(|word| mentions(sql, word)))
+        };
+        let converts_table = [(&own.charset, &actual.charset), (&own.collation, &actual.collation)]
+            .iter()
+            .any(|(new, old)| new.is_some() && new != old);
+        let options = Aspect::Options.of(field);
+        let names = field.renamed_from.iter().chain(&field.earlier_names).chain([&field.name]);
+        states_one(column)
+            && !states_one(field)
+            && !converts_table
+            && !self.kind.checks_unmanaged()
+            && matches!(self.kind.capacity(own, field), Capacity::Text(_) | Capacity::Labels(_))
+            && field.ty == column.ty
+            && !self.shares_collation(own, &field.name)
+            && self.records.declarations(own).all(|used| {
+                let mut known = names.clone().filter(|name| used.column(name).is_some());
+                used.means(meaning::TABLE, &meaning::of_table(own))
+                    && known.all(|name| used.means(&Aspect::Options.key(name), &options))
+            })
+    }
+
+    /// Whether a column follows the collation of other columns, in a foreign key or a full-text index.
+    fn shares_collation(&self, own: &Table, name: &String) -> bool {
+        let mut keys = self.wanted.iter().flat_map(|table| &table.foreign_keys);
+        let mut searches = own.indexes.iter().filter(|index| index.kind == IndexKind::Fulltext);
+        own.foreign_keys.iter().any(|key| key.columns.contains(name))
+            || keys.any(|key| key.parent == own.full_name() && key.references.contains(name))
+            || searches.any(|index| index.parts.len() > 1 && index.columns().any(|it| it == name))
     }
 
     /// Returns the links (doudou's triggers and views) of the existing table `actual`, whose struct

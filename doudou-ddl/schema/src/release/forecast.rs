@@ -141,16 +141,22 @@ fn remainder(
     let Some((head, clauses)) = split_alter(&later.sql) else {
         return Some(cost.unwrap_or_default() + &later.sql);
     };
+    let changes = earlier.clone().flat_map(|first| &first.changes);
+    let added = Vec::from_iter(changes.filter_map(|change| {
+        let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) else {
+            return None;
+        };
+        table?.column(name)
+    }));
     let done = Vec::from_iter(
         earlier.filter_map(|first| split_alter(&first.sql)).flat_map(|(_, clauses)| clauses),
     );
     let mut rest = Vec::new();
     for clause in clauses.into_iter().filter(|clause| !done.contains(clause)) {
-        let added = table.iter().flat_map(|table| &table.columns).find(|column| {
-            let start = format!("ADD COLUMN {} ", dialect.identifier(&column.name));
-            clause.starts_with(&start) && done.iter().any(|first| first.starts_with(&start))
-        });
-        let Some(column) = added else {
+        // The first plan has added the column in a provisional form, so this clause is rewritten.
+        let is_its_clause =
+            |name| clause.starts_with(&format!("ADD COLUMN {} ", dialect.identifier(name)));
+        let Some(column) = added.iter().find(|column| is_its_clause(&column.name)) else {
             rest.push(clause.to_owned());
             continue;
         };

@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use super::meaning::of_rule;
+use super::removal::Removal;
 use super::rule::{Rule, may_be, mentions};
 use super::store::Records;
 use super::unmanaged::{TableStatements, describe};
@@ -29,9 +30,8 @@ pub(super) async fn review(
         let changes = Vec::from_iter(
             subject.statements.iter().flat_map(|at| plan.statements[*at].changes.clone()),
         );
-        let drops = changes
-            .iter()
-            .any(|change| change.is_destructive() || change.object() == Object::Partitions);
+        let drops =
+            changes.iter().any(|change| change.is_destructive() || Removal::of(change).is_some());
         dropping.extend(
             subject.planned.as_ref().filter(|_| drops).map(|planned| (subject, planned, changes)),
         );
@@ -46,10 +46,11 @@ pub(super) async fn review(
         described.iter().chain(&survey.facts.actual).map(|table| (table.full_name(), table)),
     );
     let unknown = Table::default();
+    let has_records = survey.facts.records.has_versions || release.begins_records;
     let mut notes = Vec::new();
     for (subject, planned, all) in dropping {
         let actual = existing.get(&subject.stored).copied().unwrap_or(&unknown);
-        let origins = Origins { survey, actual, planned, all: &all };
+        let origins = Origins { survey, actual, planned, all: &all, has_records };
         for &at in &subject.statements {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
@@ -70,6 +71,14 @@ pub(super) async fn review(
                              `inspect --format rust` shows"
                         );
                     }
+                } else if let Some(Removal::Collation(name)) = Removal::of(change)
+                    && survey.facts.has_undeclared_collation(planned, actual, name)
+                {
+                    notes.push(format!(
+                        "{}: `{name}` loses its collation, which changes how its texts compare; to \
+                         keep it, declare it as `inspect --format rust` shows",
+                        planned.name
+                    ));
                 } else if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                     && let Some(new) = lookalike(kind, [actual, planned], old, &all)
                 {
@@ -96,6 +105,8 @@ struct Origins<'a> {
     planned: &'a Table,
     /// All changes of the table.
     all: &'a [Change],
+    /// Whether the database has records, or gets them with this sync.
+    has_records: bool,
 }
 
 impl Origins<'_> {
@@ -112,18 +123,24 @@ impl Origins<'_> {
 
     fn lost_constraints(&self, change: &Change) -> Vec<String> {
         let object = change.object();
-        let is_lost = match (object, &change.edit) {
-            _ if object.kind_and_name().1.is_some_and(is_helper) => false,
-            (_, Edit::Constraints { dropped }) => return dropped.clone(),
-            (_, Edit::Check { to: None, .. }) => return vec![format!("check of the {object}")],
-            (_, Edit::Index { from: Some(old), .. }) => old.is_constraint
-                && !self.edits(change).any(
-                    |edit| matches!(edit, Edit::Index { to: Some(new), .. } if new.is_constraint),
-                ),
-            (Object::PrimaryKey | Object::ForeignKey(_) | Object::Check(_), Edit::Drop(_)) => {
-                !self.returns(change)
+        let is_temporary = object.kind_and_name().1.is_some_and(is_helper);
+        let is_lost = match Removal::of(change).filter(|_| !is_temporary) {
+            Some(Removal::Constraints(dropped)) => return dropped.to_vec(),
+            Some(Removal::ColumnCheck(_)) => {
+                let is_lost = matches!(change.edit, Edit::Check { to: None, .. });
+                return Vec::from_iter(is_lost.then(|| format!("check of the {object}")));
             }
-            _ => false,
+            Some(Removal::PrimaryKey | Removal::Rule(_)) => {
+                if let Edit::Index { from: Some(old), .. } = &change.edit {
+                    let constrains = |edit: &Edit| matches!(edit, Edit::Index { to: Some(new), .. } if new.is_constraint);
+                    old.is_constraint && !self.edits(change).any(constrains)
+                } else {
+                    change.sign() == Sign::Remove
+                        && !matches!(object, Object::Index(_))
+                        && !self.returns(change)
+                }
+            }
+            Some(Removal::Partitions | Removal::Column(_) | Removal::Collation(_)) | None => false,
         };
         Vec::from_iter(is_lost.then(|| object.to_string()))
     }
@@ -148,21 +165,29 @@ impl Origins<'_> {
         let Self { actual, planned, .. } = *self;
         let records = &self.survey.facts.records;
         let mut declared = records.declarations(planned);
-        let is_handmade = match (change.object(), &change.edit) {
-            (Object::Partitions, Edit::Set { .. }) => {
+        let Some(removal) = Removal::of(change) else { return Ok(None) };
+        if connection.kind().checks_unmanaged() {
+            return Ok(None);
+        }
+        let is_handmade = match removal {
+            Removal::Partitions => {
                 let names = records.handmade_partitions(planned, actual);
                 return Ok(names.map(|names| format!("the partitions {names}")));
             }
-            _ if connection.kind().checks_unmanaged() || !change.is_destructive() => false,
-            (Object::PrimaryKey, _) => planned.primary_key.is_none(),
+            Removal::Collation(name) => {
+                let is_handmade = self.has_records
+                    && self.survey.facts.has_undeclared_collation(planned, actual, name);
+                return Ok(is_handmade.then(|| "the collation".to_owned()));
+            }
+            Removal::PrimaryKey => planned.primary_key.is_none(),
             // Any other column needs the permission for its values.
-            (Object::Column(name), Edit::Drop(_)) => {
-                records.has_versions
+            Removal::Column(name) => {
+                self.has_records
                     && actual.column(name).is_some_and(|column| column.generated.is_some())
                     && declared.all(|used| used.column(name).is_none())
             }
             // A column has only one check of its own, which the server may have respelled.
-            (Object::Column(name), Edit::Check { .. }) => {
+            Removal::ColumnCheck(name) => {
                 let name = planned
                     .column(name)
                     .and_then(|field| field.renamed_from.as_deref())
@@ -171,24 +196,18 @@ impl Origins<'_> {
                 let mut checks = declared
                     .flat_map(|used| &used.rules)
                     .filter_map(|rule| rule.strip_prefix("check "));
-                records.has_versions
+                self.has_records
                     && actual.checks.iter().any(|check| {
                         mentions(&check.expression, name) && !self.is_declared(Rule::Check(check))
                     })
                     && !checks.any(|check| mentions(check, name))
             }
-            (
-                Object::Index(name)
-                | Object::ForeignKey(name)
-                | Object::Check(Some(name))
-                | Object::Exclusion(name),
-                Edit::Drop(_) | Edit::Index { .. },
-            ) => {
+            Removal::Rule(Some(name)) => {
                 let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
                 !self.is_own_rule(change, name)
                     && !history::has_created(connection, &actual.name, name, is_unique).await?
             }
-            _ => false,
+            Removal::Rule(None) | Removal::Constraints(_) => false,
         };
         Ok(is_handmade.then(|| "it".to_owned()))
     }
@@ -211,17 +230,19 @@ impl Origins<'_> {
         {
             return true;
         }
-        if !self.survey.facts.records.has_versions {
+        if !self.has_records {
             return is_edited || has_default_name;
         }
         // A description omits default names, so each unnamed rule of the same kind may be this one.
-        let may_be_it = |rule: &Rule<'_>| match (rule, change.object()) {
-            (Rule::Index(index), Object::Index(_)) => {
-                !index.is_named && self.actual.indexes.contains(index)
+        let may_be_it = |rule: &Rule<'_>| match rule {
+            Rule::Index(index) => {
+                matches!(change.object, Object::Index(_))
+                    && !index.is_named
+                    && self.actual.indexes.contains(index)
             }
-            (Rule::Foreign(key), Object::ForeignKey(_)) => !key.is_named,
-            (Rule::Check(check), Object::Check(_)) => check.name.is_none(),
-            _ => false,
+            Rule::Foreign(key) => matches!(change.object, Object::ForeignKey(_)) && !key.is_named,
+            Rule::Check(check) => matches!(change.object, Object::Check(_)) && check.name.is_none(),
+            Rule::Exclusion(_) => false,
         };
         has_default_name
             && match rule {

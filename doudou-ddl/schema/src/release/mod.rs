@@ -66,6 +66,7 @@ mod attachment;
 mod backfill;
 mod bridge;
 mod compare;
+mod definition;
 mod difference;
 mod driver;
 mod facts;
@@ -79,9 +80,11 @@ mod operations;
 mod pass;
 pub mod records;
 mod rehearsal;
+mod removal;
 mod replicas;
 mod rule;
 mod saved;
+mod sources;
 mod store;
 mod survey;
 mod tasks;
@@ -135,6 +138,9 @@ pub struct Release {
     /// The objects that may be dropped without the permission for all drops, each as its
     /// [path](crate::plan::Change::path). The table's prefix may be left out.
     pub allowed_drops: Vec<String>,
+    /// Whether the caller creates the records after this sync. As with existing records, a default
+    /// name then doesn't prove that a struct has made an object.
+    pub begins_records: bool,
     /// The saved plan that this sync must keep to.
     saved: Option<SavedPlan>,
     tables: Vec<Table>,
@@ -191,6 +197,7 @@ impl Release {
             blocking_rows: None,
             replicas: Replicas::default(),
             allowed_drops: Vec::new(),
+            begins_records: false,
             saved: None,
             tables,
             options,

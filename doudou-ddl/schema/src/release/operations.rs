@@ -10,6 +10,8 @@ use crate::dialect::{Dialect, Health};
 /// One step of a task. A task's last operation always updates or deletes the record of its link.
 pub(super) enum Operation {
     Run(String),
+    /// Replaces a trigger that is in use, which must keep all writers out meanwhile.
+    ReplaceTrigger(String),
     Update(Backfill),
     /// Runs `query`, and fails with the message `problem` if it returns a row.
     ExpectNone {
@@ -84,7 +86,9 @@ impl Task {
     pub(super) fn statements(&self, dialect: &dyn Dialect, table: &Table) -> Vec<String> {
         let statements =
             self.operations(dialect, table).into_iter().filter_map(|operation| match operation {
-                Operation::Run(sql) | Operation::Try { query: sql, .. } => Some(sql),
+                Operation::Run(sql)
+                | Operation::ReplaceTrigger(sql)
+                | Operation::Try { query: sql, .. } => Some(sql),
                 Operation::Update(backfill) => Some(backfill.statement(dialect, table)),
                 Operation::ExpectNone { query, .. } => {
                     Some(format!("/* must find no row */ {query}"))
@@ -240,33 +244,14 @@ impl Writer<'_> {
         down.chain([trial(&filling.value, condition)]).collect()
     }
 
-    /// Returns the SQL condition that a column's value differs from the result of its formula.
-    /// Numbers are compared numerically, because equal numbers can have different texts.
-    fn disagrees(&self, formula: &Formula) -> String {
-        use Type::{BigDecimal, Decimal, Double, Float, Int};
-        let column = self.dialect.identifier(&formula.column);
-        let value = formula.enclosed();
-        match self.table.column(&formula.column).map(|column| &column.ty) {
-            Some(ty @ (Int { .. } | Float | Double | Decimal | BigDecimal)) => {
-                // The server rounds a result when it stores it in an integer column, so allow a
-                // difference of 0.5.
-                let differs = match ty {
-                    Int { .. } => format!("{column} NOT BETWEEN {value} - 0.5 AND {value} + 0.5"),
-                    _ => format!("{column} <> {value}"),
-                };
-                format!("coalesce({differs}, ({column} IS NULL) <> ({value} IS NULL))")
-            }
-            _ => self.dialect.disagrees(&column, &value, formula.is_text),
-        }
-    }
-
     /// Returns a check that, in every row, either the new column equals its `fill` expression or
     /// the old columns equal their `down` expressions. Returns `None` if there is no `down`.
     fn expect_way_back(&self, Filling { value, down, .. }: &Filling) -> Option<Operation> {
-        let old_disagrees = any(down.iter().map(|formula| self.disagrees(formula)));
+        let old_disagrees =
+            any(down.iter().map(|formula| disagrees(self.dialect, self.table, formula)));
         Some(self.expect_agreement(
             &down.first()?.column,
-            &format!("{} AND {old_disagrees}", self.disagrees(value)),
+            &format!("{} AND {old_disagrees}", disagrees(self.dialect, self.table, value)),
         ))
     }
 
@@ -311,7 +296,8 @@ impl Writer<'_> {
     fn create(&self, source: Source<'_>, replaces: bool) -> Operation {
         let Task { table, link, .. } = self.task;
         let key = self.table.key_columns().collect();
-        Operation::Run(self.dialect.create(&Trigger {
+        let operation = if replaces { Operation::ReplaceTrigger } else { Operation::Run };
+        operation(self.dialect.create(&Trigger {
             name: link.name(),
             table,
             key,
@@ -334,4 +320,24 @@ impl Writer<'_> {
 
 fn update(column: &str, value: &str, condition: String) -> Operation {
     Operation::Update(Backfill { column: column.to_owned(), value: value.to_owned(), condition })
+}
+
+/// Returns the SQL condition that a column's value differs from the result of its formula.
+/// Numbers are compared numerically, because equal numbers can have different texts.
+pub(super) fn disagrees(dialect: &dyn Dialect, table: &Table, formula: &Formula) -> String {
+    use Type::{BigDecimal, Decimal, Double, Float, Int};
+    let column = dialect.identifier(&formula.column);
+    let value = formula.enclosed();
+    match table.column(&formula.column).map(|column| &column.ty) {
+        Some(ty @ (Int { .. } | Float | Double | Decimal | BigDecimal)) => {
+            // The server rounds a result when it stores it in an integer column, so allow a
+            // difference of 0.5.
+            let differs = match ty {
+                Int { .. } => format!("{column} NOT BETWEEN {value} - 0.5 AND {value} + 0.5"),
+                _ => format!("{column} <> {value}"),
+            };
+            format!("coalesce({differs}, ({column} IS NULL) <> ({value} IS NULL))")
+        }
+        _ => dialect.disagrees(&column, &value, formula.is_text),
+    }
 }

@@ -121,6 +121,7 @@ impl Release {
                 }
             }
             if self.learned.obstacles.len() == known {
+                Box::pin(self.compare_sources(connection, &mut pass)).await;
                 return Ok(pass);
             }
         }

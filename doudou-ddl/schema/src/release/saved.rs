@@ -8,12 +8,11 @@
 //! table or column, no other drop, and no loss in more rows.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
+use super::definition::definition;
 use super::handmade::is_helper;
-use super::rule::Rule;
 use super::usage::former_names;
 use super::{Forecast, Pass, Release, fingerprint, history};
 use crate::Connection;
@@ -221,6 +220,7 @@ impl Release {
                 *own = actual;
             }
         }
+        self.options.untouched_tables.clone_from(&drifted);
         let mut pass = self.plan(connection, allow).await?;
         let reason = "it differs from its struct, but the saved plan doesn't change it";
         pass.plan
@@ -275,7 +275,10 @@ impl Release {
             let name = table.full_name().to_string();
             let mut lines = definition(table);
             if !saved.changes.contains_key(&name) {
-                lines = vec![format!("hash {}", fingerprint(&[&lines.concat()]))];
+                lines = vec![format!(
+                    "definition with the checksum {}",
+                    fingerprint(&[&lines.concat()])
+                )];
             }
             (name, lines)
         };
@@ -351,21 +354,6 @@ fn without_costs(forecast: &Forecast) -> Vec<String> {
         sql[lexer::code(sql, Syntax::COMMON).next().map_or(0, |first| first.start)..].to_owned()
     };
     forecast.statements.iter().map(bare).collect()
-}
-
-/// Returns the lines of a [`Snapshot`]. They come from `Debug`, so that no attribute is forgotten.
-fn definition(table: &Table) -> Vec<String> {
-    let line = |part: &dyn Debug| {
-        let text = format!("{part:#?}");
-        let is_set = |line: &&str| {
-            ![": None,", ": false,", ": [],", ": \"\","].iter().any(|end| line.ends_with(end))
-        };
-        Vec::from_iter(text.lines().filter(is_set).map(str::trim)).join(" ")
-    };
-    let mut options = Table { columns: Vec::new(), primary_key: None, ..table.clone() };
-    Rule::all(table).for_each(|rule| rule.remove_from(&mut options));
-    let rules = BTreeSet::from_iter(Rule::all(table).map(|rule| line(&rule)));
-    table.columns.iter().map(|column| line(column)).chain(rules).chain([line(&options)]).collect()
 }
 
 fn compare(kind: &str, saved: &Snapshot, now: &Snapshot) -> Vec<String> {

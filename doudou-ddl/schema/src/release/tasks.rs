@@ -11,7 +11,7 @@ use crate::dialect::{Health, Right};
 use crate::plan::{Allow, Conflict, Error, Object, Options, Progress, refused};
 
 impl Task {
-    fn conflict(&self, message: String) -> Error {
+    pub(super) fn conflict(&self, message: String) -> Error {
         Error::Conflicts(vec![Conflict { table: self.table.to_string(), message }])
     }
 
@@ -139,8 +139,11 @@ impl Task {
     ) -> Result<bool, Error> {
         let subject = format!("`{}`.`{}`", self.table, self.link.target);
         for operation in operations {
+            if let Operation::ReplaceTrigger(_) = operation {
+                connection.admit_table_lock("replacing a trigger")?;
+            }
             match operation {
-                Operation::Run(sql) => {
+                Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
                     connection
                         .query(&format!("changing the trigger or view for {subject}"), &sql)
                         .await?;

@@ -73,7 +73,7 @@ impl TableStatements {
         Some(match (change.object(), &change.edit) {
             _ if kind.checks_unmanaged() => return None,
             (Object::Table, Edit::Drop(_)) => {
-                Box::new(|object| object.tie == Tie::Code && !object.is_grant())
+                Box::new(|object| object.tie == Tie::Code && !object.is_grant)
             }
             (Object::Table, Edit::Rename { .. }) => {
                 Box::new(move |object| object.is_code() && object.uses(table))

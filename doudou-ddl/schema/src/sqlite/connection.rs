@@ -8,6 +8,7 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnection};
 
 use super::dialect::Sqlite;
+use super::script::{self, Basis};
 use super::tokens::identifier;
 use super::{lock, run, work};
 use crate::declared::{Described, Table};
@@ -37,6 +38,8 @@ pub struct Connection {
     link: Link,
     /// The present name of each table that the latest plan renames, by its new name.
     renamed: BTreeMap<String, String>,
+    /// The state for which the latest plan was made.
+    basis: Box<Basis>,
 }
 
 enum Link {
@@ -76,13 +79,13 @@ impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
         let link = Link::Own(super::open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
-        Ok(Self { link, renamed: BTreeMap::new() })
+        Ok(Self { link, renamed: BTreeMap::new(), basis: Box::default() })
     }
 
     /// Uses the connection of `lender`.
     #[must_use]
     pub fn borrow(lender: Box<dyn Lender>) -> Self {
-        Self { link: Link::Lent(lender), renamed: BTreeMap::new() }
+        Self { link: Link::Lent(lender), renamed: BTreeMap::new(), basis: Box::default() }
     }
 
     pub(crate) fn driver(&mut self) -> Result<&mut SqliteConnection, Error> {
@@ -147,7 +150,8 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let desired = model(tables)?;
-        let plan = run::typed_plan(self.driver()?, &desired, options).await?;
+        let (plan, basis) = run::typed_plan(self.driver()?, &desired, options).await?;
+        *self.basis = basis;
         let former = |table: model::Table| Some((table.name, table.renamed_from?));
         let mut former = BTreeMap::from_iter(desired.tables.into_iter().filter_map(former));
         let renames =
@@ -238,13 +242,7 @@ impl Connection {
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
-        let statements: String =
-            plan.statements.iter().map(|statement| show(statement, &statement.sql)).collect();
-        // Without `.bail`, the shell would drop a table after failing to copy it.
-        let wait = WAIT.as_millis();
-        format!(
-            ".bail on\n.timeout {wait}\nPRAGMA foreign_keys = OFF;\nBEGIN IMMEDIATE;\n{statements}\nCOMMIT;\n"
-        )
+        script::write(plan, &self.basis, &self.renamed, WAIT, show)
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

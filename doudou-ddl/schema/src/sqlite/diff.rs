@@ -30,6 +30,7 @@ pub(super) fn diff(
     let renames = paired.tables.renames.iter().enumerate();
     let turns: HashMap<_, _> = renames.map(|(turn, rename)| (&rename.to, turn)).collect();
     let mut tables: Vec<_> = desired.tables.iter().collect();
+    tables.retain(|table| !options.untouched_tables.contains(&table.name));
     tables.sort_by_key(|table| turns.get(&table.name));
     for table in tables {
         match catalog.get(&table.name.to_ascii_lowercase()) {

@@ -28,6 +28,7 @@ mod lock;
 mod open;
 mod renames;
 mod run;
+mod script;
 #[doc(hidden)]
 pub mod search;
 mod tokens;

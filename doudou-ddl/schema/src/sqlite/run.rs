@@ -6,12 +6,14 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnec
 
 use super::definition::Definition;
 use super::error::{Error, conflict, first};
+use super::script::Basis;
 use super::verify::Baseline;
 use super::{catalog, diff, renames};
 use crate::mysql::model::Schema;
 use crate::plan::wording::example;
 use crate::plan::{
-    Allow, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused, rendered,
+    Allow, AtStake, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused,
+    rendered,
 };
 
 /// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
@@ -113,20 +115,21 @@ pub async fn plan(
     desired: &Schema,
     options: &Options,
 ) -> Result<rendered::Plan, Error> {
-    Ok(typed_plan(connection, desired, options).await?.render())
+    Ok(typed_plan(connection, desired, options).await?.0.render())
 }
 
 pub(super) async fn typed_plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
-) -> Result<Plan, Error> {
-    let renames = !renames::pair(desired, &catalog::read(connection).await?)?.steps.is_empty();
+) -> Result<(Plan, Basis), Error> {
+    let mut basis = Basis { catalog: catalog::read(connection).await?, losses: Vec::new() };
+    let renames = !renames::pair(desired, &basis.catalog)?.steps.is_empty();
     let mut transaction =
         connection.begin_with(if renames { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
-    let (plan, _) = rename_and_plan(&mut transaction, desired, options).await?;
+    let (plan, _) = rename_and_plan(&mut transaction, desired, options, &mut basis.losses).await?;
     transaction.rollback().await?;
-    Ok(plan)
+    Ok((plan, basis))
 }
 
 /// Brings the database to the declared state and returns the applied plan.
@@ -167,7 +170,8 @@ pub(super) async fn execute<E>(
     connection.execute("PRAGMA foreign_keys = OFF").await?;
     let result = async {
         let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
-        let (plan, renames) = rename_and_plan(&mut transaction, desired, options).await?;
+        let (plan, renames) =
+            rename_and_plan(&mut transaction, desired, options, &mut Vec::new()).await?;
         if let Err(refusal) = admit(&plan) {
             return Ok(Err(refusal));
         }
@@ -204,12 +208,14 @@ pub(super) async fn rehearse(connection: &mut SqliteConnection, plan: &Plan) -> 
 }
 
 /// Runs the pending renames and plans the rest. Returns the whole plan and each rename's duration.
+/// `losses` receives the entries of [`Basis::losses`].
 ///
 /// SQLite rewrites views, triggers and foreign keys in a rename, and a rebuild needs the new text.
 async fn rename_and_plan(
     connection: &mut SqliteConnection,
     desired: &Schema,
     options: &Options,
+    losses: &mut Vec<(String, AtStake)>,
 ) -> Result<(Plan, Vec<Duration>), Error> {
     let (mut statements, mut renames) = (Vec::new(), Vec::new());
     let mut catalog = catalog::read(connection).await?;
@@ -232,6 +238,9 @@ async fn rename_and_plan(
             let row = row.map_err(|error| rejected(&statement.table, error))?;
             stake.rows = Some(row.try_get(0)?);
             stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
+            if change.allow == Some(Allow::DataLoss) {
+                losses.push((statement.table.clone(), stake.clone()));
+            }
         }
         // A redefined column is listed once, plus once for each check that found rows.
         statement.changes.retain(|change| {

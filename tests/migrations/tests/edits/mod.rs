@@ -14,6 +14,7 @@ mod replicated;
 mod routes;
 mod saved;
 mod selection;
+mod sources;
 mod tools;
 mod trial;
 mod unmanaged;

@@ -112,3 +112,35 @@ async fn a_forgotten_prefix_is_a_warning() {
             .prints("a second set of tables");
     }
 }
+
+#[tokio::test]
+async fn the_first_sync_with_records_drops_no_handmade_index() {
+    for mut project in Project::on("map").await {
+        let name = if project.letter == 'p' { "" } else { "b_idx" };
+        project.begin(PLAIN, &format!("CREATE INDEX {name} ON north_item (b)")).await;
+        project.run("sync --records").ended(1).prints("no struct is known");
+        project.run("sync --records --allow-drop").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn only_a_declared_collation_is_removed_without_a_flag() {
+    for mut project in Project::on("map").await {
+        let by_hand = match project.letter {
+            'p' => r#"ALTER TABLE north_item ALTER s TYPE text COLLATE "C""#,
+            _ => "ALTER TABLE north_item MODIFY s varchar(255) COLLATE utf8mb4_bin NOT NULL",
+        };
+        project.begin("s: String", by_hand).await;
+        project.run("sync --records").ended(1).prints("known to have made the collation");
+        // Without records, it can't be told from an attribute that was removed.
+        project.run("-q sync").ended(0).prints("`s` loses its collation");
+        project.run("sync --records").ended(0);
+        project.sql(by_hand).await.unwrap();
+        project.run("sync").ended(1).prints("known to have made the collation");
+        project.run("sync --allow-drop=item.s").ended(0);
+        for fields in [r#"#[dd(collation = "utf8mb4_bin")] s: String"#, "s: String"] {
+            declare(&project, fields);
+            project.run("sync").ended(0).prints("1 to change");
+        }
+    }
+}

@@ -1,5 +1,7 @@
 //! `sync`, a script and a saved plan have one policy, and one result.
 
+use doudou_test_support::mysql_server;
+
 use super::consent::declare;
 use super::project::Project;
 use super::trial::{HEAD, Trial};
@@ -166,10 +168,11 @@ async fn a_script_has_a_lock_timeout_and_no_refused_statement() {
 
 #[tokio::test]
 async fn a_script_cuts_only_as_many_values_as_it_says() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on("maps").await {
         project.begin("s: String", "INSERT INTO north_item VALUES (1, 'long')").await;
         declare(&project, r#"#[dd(type = "varchar(2)")] s: String"#);
         let script = project.run("plan --format sql").ended(0).prints("the script loses data").out;
+        assert!(script.contains("-- warning: the script loses data"), "{script}");
         project.sql("INSERT INTO north_item VALUES (2, 'later')").await.unwrap();
         let error = project.script(&script).await.unwrap_err().to_string();
         assert!(error.contains("more rows lose values"), "{error}");
@@ -207,5 +210,64 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
         std::fs::write(&file, format!("DATABASE_URL={}", project.url.replace("secret", "other")))
             .unwrap();
         assert!(!project.run("--env staging sync").ended(0).err.contains("overrides"));
+    }
+}
+
+#[tokio::test]
+async fn a_script_that_announces_no_loss_rounds_no_value() {
+    for mut project in Project::on("maps").await {
+        project.begin("n: f64", "INSERT INTO north_item VALUES (1, 1)").await;
+        declare(&project, "n: i32");
+        let script = project.run("plan --format sql").ended(0).out;
+        project.sql("UPDATE north_item SET n = 1.25").await.unwrap();
+        let error = project.script(&script).await.unwrap_err().to_string();
+        assert!(error.contains("more rows lose values"), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
+    let mut project = Project::on("s").await.remove(0);
+    project.begin("a: i32, b: i32", "INSERT INTO north_item VALUES (1, 2, 3)").await;
+    declare(&project, r#"#[dd(check = "a > 0")] a: i32"#);
+    let script = project.run("plan --format sql").ended(0).out;
+    let lines = script.split_inclusive('\n');
+    let script = String::from_iter(lines.filter(|line| !line.starts_with('.')));
+    for (change, undo) in [
+        ("UPDATE north_item SET a = 0", "UPDATE north_item SET a = 2"),
+        ("CREATE INDEX mine ON north_item (a)", "DROP INDEX mine"),
+        ("ALTER TABLE north_item ADD mine int", "ALTER TABLE north_item DROP mine"),
+    ] {
+        project.sql(change).await.unwrap();
+        let before = project.values().await;
+        let mut errors = String::new();
+        for statement in script.split(";\n") {
+            errors.extend(project.sql(statement).await.err().map(|error| error.to_string()));
+        }
+        assert!(errors.contains("nothing was changed"), "{errors}");
+        assert_eq!(project.values().await, before);
+        project.sql(undo).await.unwrap();
+    }
+    project.script(&script.replace('\n', "\r\n")).await.unwrap();
+    project.run("check").ended(0);
+}
+
+#[tokio::test]
+async fn no_route_gives_a_timestamp_an_implicit_default_or_removes_one() {
+    const AT: &str = r#"#[dd(type = "timestamp")] at: chrono::NaiveDateTime"#;
+    const TOUCHED: &str = "SELECT count(*) FROM information_schema.columns \
+                           WHERE table_schema = DATABASE() AND extra LIKE 'on update%'";
+    let server = mysql_server::private("-implicit", &["--explicit-defaults-for-timestamp=0"], &[]);
+    let mut project = Project::on_mysql(Box::leak(Box::new(server))).await;
+    let by_hand = "CREATE TABLE north_item (id int PRIMARY KEY, at timestamp NOT NULL)";
+    project.sql(by_hand).await.unwrap();
+    declare(&project, AT);
+    project.run("check").ended(0);
+    assert_eq!(project.value(TOUCHED).await, "1");
+    for route in 0..3 {
+        project.sql("DROP TABLE north_item").await.unwrap();
+        assert!(apply(&mut project, route).await, "{}", project.log);
+        assert_eq!(project.value(TOUCHED).await, "0");
+        project.run("check").ended(0);
     }
 }

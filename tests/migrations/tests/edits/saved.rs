@@ -46,13 +46,13 @@ async fn only_the_reviewed_plan_runs() {
                 "maps",
                 "ALTER TABLE north_item ADD mine int",
                 "ALTER TABLE north_item DROP mine",
-                "\"mine\"",
+                "+ table `north_item`: column `mine`: i",
             ),
             (
                 "map",
                 "ALTER TABLE north_item ALTER old SET DEFAULT 55",
                 "ALTER TABLE north_item ALTER old DROP DEFAULT",
-                "55",
+                "column `old`: i32, default = 55",
             ),
             (
                 "maps",
@@ -69,11 +69,7 @@ async fn only_the_reviewed_plan_runs() {
         }
         assert_eq!(project.values().await, before);
 
-        let unrelated = match project.letter {
-            's' => "DROP INDEX \"north_part.by_n\"",
-            _ => "ALTER TABLE north_part ADD mine int",
-        };
-        project.sql(unrelated).await.unwrap();
+        project.sql("ALTER TABLE north_part ADD mine int").await.unwrap();
         project.run(&apply).ended(0).prints("the saved plan doesn't change it");
         assert_eq!(project.value("SELECT s FROM north_item").await, "se");
         project.run(&apply).ended(0).prints("nothing to do");

@@ -1,8 +1,11 @@
 //! A running version's statements keep their effect, or fail.
 
+use std::cell::Cell;
+
 use doudou_migration_tests::{after, after_dao, before, before_dao};
 use doudou_schema::Kind;
-use doudou_schema::release::compare;
+use doudou_schema::plan::{Allow, ApplyOptions, Progress};
+use doudou_schema::release::{Locking, Turn, compare};
 
 use super::shop::{item, on_all, refused, remains};
 use super::{release, tables};
@@ -423,6 +426,61 @@ async fn a_startup_does_not_replace_a_handmade_unique_index_with_a_plain_one() {
         let outcome = shop.start("2.0", &item("#[dd(index)] n: i32")).await;
         assert!(outcome.err().is_none_or(|error| error.contains("no struct is known")));
         shop.fails("INSERT INTO item (id, n) VALUES (1, 1), (2, 1)").await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_new_version_keeps_a_handmade_collation() {
+    on_all(async |shop| {
+        let by_hand = match shop.kind {
+            Kind::Sqlite => return,
+            Kind::Postgres => r#"ALTER TABLE item ALTER name TYPE text COLLATE "C""#,
+            Kind::MySql => "ALTER TABLE item MODIFY name varchar(255) COLLATE utf8mb4_bin NOT NULL",
+        };
+        shop.start("1.0", &item("name: String")).await.unwrap();
+        shop.run(by_hand).await;
+        let next = item("name: String, note: Option<i32>");
+        shop.start("2.0", &next).await.unwrap();
+        refused(shop.command(&next).await, "known to have made the collation");
+    })
+    .await;
+}
+
+/// Interrupts a sync during the first batch of its backfill.
+#[derive(Default)]
+struct DuringBackfill {
+    has_begun: bool,
+    is_in_batch: Cell<bool>,
+}
+
+impl Progress for DuringBackfill {
+    fn noted(&mut self, text: &str) {
+        self.has_begun |= text.contains("fill `");
+    }
+
+    fn interrupted(&self) -> bool {
+        self.has_begun && self.is_in_batch.replace(true)
+    }
+}
+
+#[tokio::test]
+async fn a_backfill_that_is_interrupted_in_its_last_batch_is_repeated() {
+    let new = item(r#"#[dd(fill = "a * 2")] b: i32"#);
+    on_all(async |shop| {
+        shop.command(&item("a: i32")).await.unwrap();
+        shop.run("INSERT INTO item VALUES (1, 1)").await;
+        let mut release = shop.release("", "command", &new);
+        let connection = &mut shop.connection().await;
+        let apply = ApplyOptions { allow: vec![Allow::Drop], ..ApplyOptions::default() };
+        let pass = release.plan(connection, &apply.allow).await.unwrap();
+        let (turn, mut progress) = (Turn::new(Locking::Never), DuringBackfill::default());
+        let run = release.run(connection, &turn, pass, &apply, &mut progress);
+        assert!(Box::pin(run).await.unwrap().0.interrupted);
+        shop.expect("b", &[2]).await;
+        shop.run("UPDATE item SET a = 5").await;
+        remains(shop.command(&new).await, "--allow-drop");
+        shop.expect("b", &[10]).await;
     })
     .await;
 }

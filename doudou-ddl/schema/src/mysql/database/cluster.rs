@@ -68,7 +68,7 @@ pub(super) fn admit_tables(
 
 /// Fails or warns if `LOCK TABLES` can't keep all writers away from some work. With a host list, the
 /// service writes to the node of this session.
-pub(super) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), Error> {
+pub(crate) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), Error> {
     let galera = connection.session.node.galera.as_ref();
     if connection.is_listed || galera.is_none_or(|galera| galera.size < 2) {
         return Ok(());

@@ -138,6 +138,7 @@ pub(super) mod script;
 mod session;
 mod statement;
 mod steps;
+mod timestamps;
 mod trial;
 mod unicode;
 mod waits;
@@ -145,6 +146,7 @@ mod wrapper;
 mod zone;
 
 pub use apply::{apply, apply_without_lock};
+pub(crate) use cluster::admit_lock;
 pub use connection::Connection;
 pub use inspect::{Inspected, inspect};
 #[doc(hidden)]

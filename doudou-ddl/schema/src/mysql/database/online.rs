@@ -216,16 +216,15 @@ impl Connection {
                 Some(_) => return None,
                 None => {}
             }
-            let builds = clauses
-                .iter()
-                .any(|clause| has_word(clause, 0, "ADD") && !has_word(clause, 1, "COLUMN"));
+
             // MariaDB builds a column's indexes anew for another collation.
             let sorts = algorithm == NO_COPY
                 && statement
                     .changes
                     .iter()
                     .any(|change| matches!(change.edit, Edit::Collation { .. }));
-            let in_place = if builds || sorts { Method::Scan } else { Method::Definition };
+            let in_place =
+                if statement.adds_rule || sorts { Method::Scan } else { Method::Definition };
             // InnoDB gives a rebuilt table a new id.
             let is_rebuilt =
                 before.zip(self.innodb(SCRATCH, "table_id").await).map(|(old, new)| old != new);
@@ -271,7 +270,7 @@ fn predicted_algorithm(
         Method::BlockingScan | Method::Copy => return None,
         Method::Definition | Method::Scan if server.is_mariadb() => NO_COPY,
         Method::Definition if changes_layout(statement) => INSTANT,
-        _ => IN_PLACE,
+        Method::Definition | Method::Scan | Method::Rebuild => IN_PLACE,
     })
 }
 

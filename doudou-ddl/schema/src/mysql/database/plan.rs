@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use super::steps::Steps;
+use super::timestamps::keep_implicit;
 use super::{Connection, Error, error, inspect, link::Row, preflight, trial, zone};
 use crate::mysql::diff::{Changing, complete, diff_completed};
 use crate::mysql::model::by_name;
@@ -55,6 +56,7 @@ pub(crate) async fn typed_plan(
         return Err(Error::Unreadable(unreadable));
     }
     zone::check(connection, desired, &inspected.schema, options).await?;
+    let desired = &*keep_implicit(connection, desired, &inspected.schema);
     let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
     completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
     let options = &options.ignoring(&desired.views);

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::lease::Lease;
 use super::link::Row;
-use super::{Connection, Error, cluster, error, lock};
+use super::{Connection, Error, error, lock};
 use crate::dialect::Rows;
+use crate::lexer::{self, Syntax};
 use crate::mysql::sql::string;
 
 /// Triggers need more rights while the binary log is on.
@@ -44,15 +45,11 @@ impl Connection {
 
     /// Returns the rows of the last statement, or `None` if another session held a lock.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
-        if sql.starts_with("LOCK TABLES") && sql.contains("CREATE TRIGGER") {
-            cluster::admit_lock(self, "replacing a trigger")?;
-        }
         // A read that waits keeps no request waiting.
-        let mut answer =
-            match (sql.starts_with("SELECT") || sql == "SHOW WARNINGS") && !sql.contains(';') {
-                true => self.query(sql.to_owned()).await,
-                false => self.query_briefly(sql).await,
-            };
+        let mut answer = match is_single_read(sql) {
+            true => self.query(sql.to_owned()).await,
+            false => self.query_briefly(sql).await,
+        };
         let Some(failure) = answer.error else {
             let rows = answer.sets.pop().unwrap_or_default();
             return Ok(Some(rows.iter().map(Row::texts).collect()));
@@ -67,4 +64,10 @@ impl Connection {
         let (doing, code) = (doing.to_owned(), error::code(&failure));
         Err(Error::Server { doing, code, message: error::describe(&failure) + cure })
     }
+}
+
+/// Whether SQL is one statement that only reads. Callers outside this crate pass SQL of their own.
+fn is_single_read(sql: &str) -> bool {
+    let mut tokens = lexer::code(sql, Syntax::BACKTICKS);
+    tokens.next().is_some_and(|first| first.is("SELECT SHOW")) && !tokens.any(|token| token.is(";"))
 }

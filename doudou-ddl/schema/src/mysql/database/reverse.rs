@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::inspect::{Inspected, read};
+use super::timestamps::keep_implicit;
 use super::{Connection, Error, foreign_keys, trial};
 use crate::declared::{self, Described};
 use crate::mysql::describe::{self, Structs};
@@ -25,6 +26,7 @@ pub async fn describe_declared(
         &Schema { tables: declared.iter().map(lower::lenient).collect(), views: Vec::new() };
     let Inspected { schema: actual, inexpressible: mut omitted } =
         inspect_for_structs(connection, lowered, prefix).await?;
+    let lowered = &*keep_implicit(connection, lowered, &actual);
     let server = &connection.server().clone();
     omitted.retain(|kept| server.has_prefix(&kept.table, prefix));
     let describe = |understood: &[Table]| {

@@ -4,14 +4,18 @@ use std::collections::BTreeSet;
 
 use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::statement::{is_lossy, lock_for_loss, loose_mode, recounts};
+use super::timestamps::SET_EXPLICIT;
 use super::zone::SET_UTC;
 use super::{Connection, Error, STRICT, cluster, leftovers, scratch};
 use crate::mysql::model::Schema;
-use crate::plan::{Plan, Statement};
+use crate::plan::{Allow, Object, Plan, Statement};
 
 /// A script can't drop a key again when it finds an orphan, so it leaves the check to the server.
 const CHECKED_BY_COPY: &str =
     "Unlike `sync`, this script blocks writes and copies the table to check the next foreign key.";
+
+/// SQL has no assertion outside routines, but an invalid `sql_mode` fails with its own text.
+const UNCOUNTED: &str = "more rows lose values than were counted";
 
 /// See [`crate::Connection::vet`]. A script may be written on a replica.
 pub(crate) async fn vet(
@@ -37,6 +41,8 @@ pub(crate) fn write(
     let mut script = format!(
         "SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\nSET lock_wait_timeout = {wait};\n{SET_UTC};\n"
     );
+    script.extend(connection.session.overrides_timestamps.then(|| format!("{SET_EXPLICIT};\n")));
+    script.extend(plan.statements.iter().flat_map(expect_no_loss));
     let steps = &connection.steps;
     let mut converted = BTreeSet::new();
     for group in plan.statements.chunk_by(|one, next| steps.is_locked(one) == steps.is_locked(next))
@@ -66,6 +72,26 @@ pub(crate) fn write(
     script
 }
 
+/// Returns the checks that a statement's conversions still change no value, where the plan has
+/// counted none. Strict mode alone would let the server round numbers and times.
+fn expect_no_loss(statement: &Statement) -> impl Iterator<Item = String> {
+    let conversions = statement.changes.iter().filter(|change| {
+        change.allow == Some(Allow::DataLoss) && matches!(change.object, Object::Column(_))
+    });
+    let stakes = conversions.filter_map(|change| change.at_stake.as_ref());
+    stakes.filter(|stake| stake.rows == Some(0)).map(|stake| {
+        let check = format!(
+            "SET @doudou_counted = ({}) = 0;\n\
+             SET sql_mode = IF(@doudou_counted, '{STRICT}', '{UNCOUNTED}');\n",
+            stake.query
+        );
+        match &statement.setting {
+            Some(zone) => format!("{zone};\n{check}{SET_UTC};\n"),
+            None => check,
+        }
+    })
+}
+
 /// Lifts strict mode for a statement, if no more rows lose values than the plan has counted.
 fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str) -> String {
     let Some(table) = connection.steps.altered.get(&statement.table) else {
@@ -79,10 +105,9 @@ fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str
             stake.rows.unwrap_or(0)
         )
     });
-    // SQL has no assertion outside routines. An invalid mode fails with its own text.
     let guarded = format!(
         "\n{};\nSET @doudou_counted = TRUE;{}\n\
-         SET sql_mode = IF(@doudou_counted, '{}', 'more rows lose values than were counted');\
+         SET sql_mode = IF(@doudou_counted, '{}', '{UNCOUNTED}');\
          {shown}SET sql_mode = '{STRICT}';\n",
         statement.setting.as_deref().unwrap_or(SET_UTC),
         String::from_iter(conditions),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::link::{Link, Row};
+use super::timestamps::SET_EXPLICIT;
 use super::{Error, Node, error};
 use crate::mysql::model::{Charsets, Flavor, Server};
 
@@ -70,6 +71,8 @@ pub(super) struct Session {
     pub(super) id: u64,
     pub(super) policy: Policy,
     pub(super) node: Node,
+    /// Whether this session has turned on `explicit_defaults_for_timestamp`.
+    pub(super) overrides_timestamps: bool,
 }
 
 /// Sets up a new session in two round trips. Settings that the server rejects are added to
@@ -146,7 +149,18 @@ pub(super) async fn configure(
         // This needs a privilege. Without it the server adds keys, which the comparison ignores.
         set(link, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
     }
-    Ok(Session { server, database: facts.text(2), id: facts.number(9).unwrap_or(0), policy, node })
+    // Older versions of MariaDB can't set it for a session. The comparison then expects their defaults.
+    let overrides_timestamps =
+        !server.explicit_timestamps && link.query(SET_EXPLICIT.to_owned()).await.error.is_none();
+    server.explicit_timestamps |= overrides_timestamps;
+    Ok(Session {
+        server,
+        database: facts.text(2),
+        id: facts.number(9).unwrap_or(0),
+        policy,
+        node,
+        overrides_timestamps,
+    })
 }
 
 /// Returns the nearest `lock_wait_timeout` that the server accepts.

@@ -163,7 +163,12 @@ impl Changes<'_> {
         if desired.ty == actual.ty && charsets.is_none() {
             return;
         }
-        let edit = Edit::Type { from: actual.ty.to_string(), to: desired.ty.to_string(), charsets };
+        let edit = Edit::Type {
+            from: actual.ty.to_string(),
+            to: desired.ty.to_string(),
+            changes_collation: charsets.is_some(),
+            charsets,
+        };
         // A service's start must not undo a widening that was made with SQL.
         let is_asked = !self.pair.options.keep_undeclared
             || self.pair.field(desired).is_some_and(|field| !field.renamed_labels.is_empty());

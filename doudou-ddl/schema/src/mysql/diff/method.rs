@@ -24,7 +24,7 @@ pub(crate) enum Method {
 
 impl Method {
     /// Returns the method for the changes of one `ALTER TABLE`, if no foreign key is checked.
-    /// `tables` are the canonical table before and after them. An unknown change is a copy.
+    /// `tables` are the canonical table before and after them.
     pub(crate) fn of<'a>(
         changes: impl IntoIterator<Item = &'a Change>,
         tables: [&Table; 2],
@@ -36,21 +36,41 @@ impl Method {
         // MySQL adds or drops a column instantly only beside other instant changes.
         let mut is_mixed = false;
         for change in changes {
-            is_mixed |= match change.object() {
-                Object::Column(name) => (old.column(name).zip(new.column(name)))
-                    .is_some_and(|(before, after)| before.ty != after.ty),
-                _ => true,
-            };
+            is_mixed |= !matches!(change.object, Object::Column(_));
+            let unless_safe =
+                |method| if change.risk == Risk::Safe { Self::Definition } else { method };
             method = method.max(match change.object() {
                 Object::Column(name) => {
+                    is_mixed |= (old.column(name).zip(new.column(name)))
+                        .is_some_and(|(before, after)| before.ty != after.ty);
                     changes_layout |= change.sign() != Sign::Change;
                     Self::of_column(change, name, tables, server)
                 }
                 Object::ForeignKey(_) => Self::Definition,
-                _ if change.risk == Risk::Safe => Self::Definition,
-                Object::Index(name) if !new.index(name).is_some_and(is_special) => Self::Scan,
-                Object::RowFormat => Self::Rebuild,
-                _ => Self::Copy,
+                Object::Index(name) if !new.index(name).is_some_and(is_special) => {
+                    unless_safe(Self::Scan)
+                }
+                Object::RowFormat => unless_safe(Self::Rebuild),
+                Object::Table
+                | Object::PrimaryKey
+                | Object::Index(_)
+                | Object::FullText
+                | Object::Check(_)
+                | Object::Exclusion(_)
+                | Object::Engine
+                | Object::Charset
+                | Object::Option
+                | Object::Comment(_)
+                | Object::Partitions
+                | Object::Parent
+                | Object::Placement
+                | Object::Schema(_)
+                | Object::Type(_)
+                | Object::Sequence(_)
+                | Object::Rows
+                | Object::Columns
+                | Object::Constraints
+                | Object::Attached(_) => unless_safe(Self::Copy),
             });
         }
         let rebuilds_online = !old.indexes.iter().any(is_special);
@@ -83,7 +103,7 @@ impl Method {
             Risk::Safe => Self::Definition,
             Risk::Rebuild if keeps_values => Self::Rebuild,
             Risk::MayFail if keeps_values && before.nullable != after.nullable => Self::Rebuild,
-            _ => Self::Copy,
+            Risk::Rebuild | Risk::MayFail | Risk::LosesData => Self::Copy,
         }
     }
 }

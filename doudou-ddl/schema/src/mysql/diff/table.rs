@@ -408,6 +408,12 @@ fn split_fulltext(pair: &Pair<'_>, delta: &mut Delta) {
 
 /// Joins clauses into one `ALTER TABLE`. Returns `None` if they contain no SQL.
 pub(super) fn alter(table: &str, mut clauses: Vec<Clause>) -> Option<Statement> {
+    let adds_rule = clauses.iter().any(|clause| {
+        matches!(
+            clause.group,
+            Group::AddIndex | Group::AddFulltext | Group::AddFulltextAgain | Group::AddCheck
+        )
+    });
     clauses.sort_by_key(|clause| clause.group);
     let texts: Vec<&str> =
         clauses.iter().map(|clause| &*clause.sql).filter(|sql| !sql.is_empty()).collect();
@@ -422,6 +428,7 @@ pub(super) fn alter(table: &str, mut clauses: Vec<Clause>) -> Option<Statement> 
         sql,
         changes,
         alter: true,
+        adds_rule,
         instant,
         ..Statement::default()
     })

@@ -73,6 +73,13 @@ impl<'a> TableDiff<'a> {
         let mut column = own.clone();
         self.change_type(&mut column, actual);
         self.change_options(&mut column, actual);
+        // A service keeps a handmade collation. `doudou ddl sync` reports it, and asks for a flag.
+        if self.situation.role == Role::Recorded
+            && self.situation.facts.has_undeclared_collation(self.own, self.actual, &own.name)
+        {
+            column.charset.clone_from(&actual.charset);
+            column.collation.clone_from(&actual.collation);
+        }
         let mut links = self.links.iter().copied().filter(|link| link.stage > Stage::Abandoned);
         if let Some(link) =
             links.find(|link| link.twin() == Some(&own.name) || link.down.contains(&own.name))

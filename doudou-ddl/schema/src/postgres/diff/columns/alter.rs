@@ -131,7 +131,12 @@ impl Diff<'_> {
         let spell = |it: &Column| format!("{}{}", it.ty.sql, write::collate(it.collation.as_ref()));
         let changed = Change::new(
             Object::Column(name),
-            Edit::Type { from: spell(old), to: spell(new), charsets: None },
+            Edit::Type {
+                from: spell(old),
+                to: spell(new),
+                charsets: None,
+                changes_collation: old.collation != new.collation,
+            },
         );
         let blocked = self.blocked(&changed, Needed::ColumnType(table, old));
         let changed = match conversion.is_exact {

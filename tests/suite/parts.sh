@@ -7,7 +7,8 @@ FIRST=(fmt core clippy)
 COMPILING=(command packages typescript deploy defaults)
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
-QUEUED=(doc orm releases distributed simulator migrations processes contract runtime orm-sqlx growth import apps
+# The tests of timeouts and overload come after those, because the compilers would starve them.
+QUEUED=(doc orm releases simulator migrations growth distributed processes runtime contract orm-sqlx import apps
     schemathesis clients tokens grpc documents site repository deny workflows)
 PARTS=("${FIRST[@]}" "${COMPILING[@]}" "${QUEUED[@]}")
 

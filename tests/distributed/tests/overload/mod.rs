@@ -9,7 +9,7 @@ use std::time::Duration;
 use doudou_distributed_tests::busy::api::BusyServer;
 use doudou_distributed_tests::busy::{App, client};
 use doudou_distributed_tests::dao::{self, entry};
-use doudou_rt::client::reqwest::{self, Response};
+use doudou_rt::client::reqwest::{self, RequestBuilder, Response};
 use doudou_rt::db::{self, Db, Options};
 use doudou_rt::{Config, Server, layer};
 use futures_util::future::join_all;
@@ -60,10 +60,25 @@ impl Node {
         node
     }
 
-    /// Sends a request whose deadline has passed.
+    /// Returns a request whose deadline has passed.
+    fn expired(&self, steps: &str) -> RequestBuilder {
+        self.http.post(format!("{}/run/{steps}/{steps}", self.url)).header("x-request-timeout", 0)
+    }
+
+    /// Takes such a request to its handler. On a busy machine, the CPU's queue rightly refuses some
+    /// before that, and a client then sends them again.
     fn late(&self, steps: &str) -> JoinHandle<Response> {
-        let request = self.http.post(format!("{}/run/{steps}/{steps}", self.url));
-        tokio::spawn(async { request.header("x-request-timeout", 0).send().await.unwrap() })
+        let request = self.expired(steps);
+        tokio::spawn(async move {
+            for _ in 0..100 {
+                let response = request.try_clone().unwrap().send().await.unwrap();
+                if has_begun(&response) {
+                    return response;
+                }
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            panic!("the handler never began");
+        })
     }
 
     async fn page(&self, path: &str) -> String {
@@ -85,6 +100,10 @@ impl Node {
         self.app.blocked.lock().unwrap().clear();
         response.await.unwrap()
     }
+}
+
+fn has_begun(response: &Response) -> bool {
+    response.headers().get("x-handler-began").is_none_or(|began| began == "true")
 }
 
 #[track_caller]
@@ -123,6 +142,7 @@ async fn the_queue_of_writers_sheds_too() {
             assert_shed(&node.late(steps).await.unwrap(), "started");
         }
         let both = node.late("both");
+        until("the handler", async || node.calls() == 5).await;
         node.late("read").await.unwrap().error_for_status().unwrap();
         Ok::<_, db::Error>(both)
     });
@@ -161,16 +181,13 @@ async fn a_saturated_cpu_sheds_through_the_layers() {
     let count = std::thread::available_parallelism().unwrap().get() + 20;
     for steps in ["compute", "spin"] {
         let before = node.calls();
-        let responses = join_all((0..count).map(|_| node.late(steps))).await;
+        let responses = join_all((0..count).map(|_| node.expired(steps).send())).await;
         let mut responses = responses.iter().flatten();
         assert!(responses.clone().any(|response| response.status().is_success()));
-        let unbegun = responses
-            .clone()
-            .filter(|it| it.headers().get("x-handler-began").is_some_and(|it| it == "false"));
+        let unbegun = responses.clone().filter(|response| !has_begun(response));
         assert_eq!(unbegun.count() + (node.calls() - before) as usize, count);
         let refusal = responses.find(|response| !response.status().is_success()).expect(steps);
-        let began = refusal.headers()["x-handler-began"] == "true";
-        assert_shed(refusal, if began { "started" } else { "node" });
+        assert_shed(refusal, if has_begun(refusal) { "started" } else { "node" });
         assert!(refusal.headers().contains_key("access-control-allow-origin"));
     }
     assert!(node.page("status.json").await.contains("overloads the CPU"));
@@ -265,12 +282,12 @@ async fn a_pile_of_started_requests_throttles_their_method() {
     let mut refusals = 0;
     while refusals == 0 {
         assert!(node.calls() < 900, "no request was refused");
-        sent.extend([(); 3].map(|()| node.late("mail.hold")));
+        sent.extend([(); 3].map(|()| tokio::spawn(node.expired("mail.hold").send())));
         tokio::time::sleep(Duration::from_millis(20)).await;
         let ended = join_all(sent.extract_if(.., |call| call.is_finished())).await;
         refusals += ended
             .iter()
-            .flatten()
+            .map(|call| call.as_ref().unwrap().as_ref().unwrap())
             .filter(|response| response.status() == 503)
             .inspect(|response| assert_shed(response, "node"))
             .count();

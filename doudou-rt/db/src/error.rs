@@ -108,7 +108,8 @@ pub enum Error {
          transaction's `db` to the tasks that it waits for"
     )]
     LockTimeout,
-    /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped. It has no effect.
+    /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped. It has no effect, with the rare
+    /// exceptions in `docs/reference/databases.md`, such as a table without transactions.
     #[error("the statement took longer than DB_TIMEOUT_MS; make it faster, or raise that limit")]
     Timeout,
     /// A commit, or a write outside a transaction, lost its connection, or exceeded `DB_TIMEOUT_MS`

@@ -154,8 +154,8 @@ where
     /// made with other parameters than the current ones is replaced.
     ///
     /// An unknown account causes the same work and the same errors as a wrong password. Call this
-    /// method outside of transactions, because a rollback would erase the record of a failed
-    /// attempt.
+    /// method outside of transactions, because it records a failed attempt on another connection.
+    /// On SQLite, that write would wait for the transaction.
     ///
     /// # Errors
     ///

@@ -19,7 +19,7 @@
 //! }
 //! ```
 //!
-//! The guide `docs/guides/events.md` in the repository states each guarantee and its limit.
+//! The page `docs/reference/events.md` in the repository states each guarantee and its limit.
 //!
 //! # Operating limits
 //!

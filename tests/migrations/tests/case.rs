@@ -1,8 +1,9 @@
 //! Reads the inputs and expected results of the cases in `ddl/`.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
-use doudou_ddl::{Allow, Options};
+use doudou_ddl::{Allow, Options, Schema};
 use doudou_test_support::mysql_server::{Database, TestServer};
 
 /// A case.
@@ -12,6 +13,8 @@ pub(crate) struct Case {
     pub(crate) name: String,
     /// Its folder.
     dir: PathBuf,
+    /// The parsed structs or their diagnostics, which all runs of the case share.
+    pub(crate) structs: OnceLock<Result<Schema, String>>,
     /// The granted permissions.
     pub(crate) allowed: Vec<Allow>,
     /// The comparison options.
@@ -62,7 +65,7 @@ impl Case {
                 _ => panic!("{name}: there is no option `{word}`"),
             }
         }
-        Self { name, dir, allowed, options, database, spelling, servers }
+        Self { name, dir, allowed, options, database, spelling, servers, structs: OnceLock::new() }
     }
 
     /// Creates an empty database. Its default collation is one that new tables inherit, so that

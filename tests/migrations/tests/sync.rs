@@ -75,6 +75,10 @@ pub(crate) async fn left(case: &Case, database: &Database) -> Outcome {
 }
 
 pub(crate) fn structs(case: &Case) -> Result<Schema, String> {
+    case.structs.get_or_init(|| parse_structs(case)).clone()
+}
+
+fn parse_structs(case: &Case) -> Result<Schema, String> {
     let parsed = parse(&case.domain(), &case.options.prefix).unwrap();
     let mut findings = String::new();
     for finding in parsed.diagnostics.iter() {

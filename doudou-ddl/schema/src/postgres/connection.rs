@@ -199,11 +199,9 @@ impl Connection {
         }
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
-            script.extend(
-                group.iter().flat_map(|statement| &statement.changes).filter_map(run::recount),
-            );
-            let statements: String =
-                group.iter().map(|statement| write(statement, &statement.sql)).collect();
+            let changes = group.iter().flat_map(|statement| &statement.changes);
+            let mut statements = String::from_iter(changes.filter_map(run::recount));
+            statements.extend(group.iter().map(|statement| write(statement, &statement.sql)));
             script += &match transaction(&group[0]) {
                 Some(_) => format!("\n{begin}{statements}\nCOMMIT;\n"),
                 None => statements,

@@ -357,22 +357,36 @@ impl Release {
         pass: &Pass,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
-        for (task, table) in pass.survey.bridge.due_tasks() {
-            if let Some(text) = task.describe() {
-                progress.noted(&text);
+        let tasks = pass.survey.bridge.due_tasks();
+        // A write during one backfill may outdate an earlier one too, so they are confirmed
+        // together, before their table is renamed.
+        for group in tasks.chunk_by(|_, (next, _)| !matches!(next.action, Action::ReplaceAlias)) {
+            let (mut finished, mut result) = (0, Ok(true));
+            for (task, table) in group {
+                if let Some(text) = task.describe() {
+                    progress.noted(&text);
+                }
+                let statements = task.statements(connection.dialect(), table);
+                let entry =
+                    Entry::begin(self, &pass.survey, connection, statements, progress).await;
+                result = task.run(connection, table, &self.replicas, progress).await;
+                entry.end(connection, result.as_ref().copied().map_err(Error::to_string)).await;
+                if !matches!(result, Ok(true)) {
+                    break;
+                }
+                finished += 1;
             }
-            let statements = task.statements(connection.dialect(), table);
-            let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
-            let is_complete = task.run(connection, table, &self.replicas, progress).await;
-            entry.end(connection, is_complete.as_ref().copied().map_err(Error::to_string)).await;
-            if !is_complete?
-                || !Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
-                    .await?
-            {
+            for (task, table) in &group[..finished] {
+                let confirmed =
+                    Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
+                        .await;
+                if let (Ok(true), Action::Fill(_)) = (&confirmed, &task.action) {
+                    self.learned.filled.insert((task.table.name.clone(), task.link.target.clone()));
+                }
+                result = result.and_then(|is_complete| Ok(confirmed? && is_complete));
+            }
+            if !result? {
                 return Ok(false);
-            }
-            if let Action::Fill(_) = task.action {
-                self.learned.filled.insert((task.table.name.clone(), task.link.target.clone()));
             }
         }
         Ok(true)

@@ -5,6 +5,7 @@
 //! looks for unmanaged objects.
 
 use std::collections::{BTreeSet, HashMap};
+use std::mem::discriminant;
 
 use super::attachment::{self, Attachment};
 use super::bridge::{self, Role, without_history};
@@ -74,7 +75,9 @@ impl Facts {
     /// Whether a text column of `actual` has a charset or a collation that neither its struct `own`
     /// nor a recorded one accounts for.
     pub(super) fn has_undeclared_collation(&self, own: &Table, actual: &Table, name: &str) -> bool {
-        let Some((field, column)) = own.column(name).zip(actual.column(name)) else { return false };
+        let Some(field) = own.column(name) else { return false };
+        let stored = actual.column(name).or_else(|| actual.column(field.renamed_from.as_deref()?));
+        let Some(column) = stored else { return false };
         let states_one = |column: &Column| {
             let mut sql = column.sql_type.iter().chain(&column.extra);
             column.collation.is_some()
@@ -92,7 +95,7 @@ impl Facts {
             && !converts_table
             && !self.kind.checks_unmanaged()
             && matches!(self.kind.capacity(own, field), Capacity::Text(_) | Capacity::Labels(_))
-            && field.ty == column.ty
+            && discriminant(&field.ty) == discriminant(&column.ty)
             && !self.shares_collation(own, &field.name)
             && self.records.declarations(own).all(|used| {
                 let mut known = names.clone().filter(|name| used.column(name).is_some());

@@ -8,6 +8,7 @@ use super::difference::{Unreadable, Verdict};
 use super::facts::Facts;
 use super::link::Action;
 use super::rule::Rule;
+use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
 use super::unmanaged::TableStatements;
 use super::{Mode, Release, handmade};
@@ -121,6 +122,9 @@ impl Release {
                 }
             }
             if self.learned.obstacles.len() == known {
+                if self.role == Role::Command {
+                    refuse_lossy_sources(&pass)?;
+                }
                 Box::pin(self.compare_sources(connection, &mut pass)).await;
                 return Ok(pass);
             }

@@ -1,4 +1,5 @@
-//! Protects the sources of a backfill: the old columns that its `fill` reads and that a sync drops.
+//! Protects the sources of a backfill: the old columns that its `fill` reads and that a sync drops
+//! or converts.
 //!
 //! Only recorded versions get a trigger. If another program changes a source after the backfill has
 //! passed that row, the write would be lost with the source. So the rows are compared first.
@@ -15,8 +16,32 @@ use crate::dialect::trigger::{Filling, Formula};
 use crate::plan::{Allow, Change, Edit, Error, Object, Progress};
 
 /// Words that can give an expression another result for an unchanged row.
-const VOLATILE: [&str; 6] =
-    ["select", "now", "current_timestamp", "current_date", "current_time", "nextval"];
+const VOLATILE: &str = "select nextval now sysdate current_timestamp current_date current_time \
+                        localtime localtimestamp utc_timestamp utc_date utc_time rand random \
+                        randomblob random_bytes gen_random_bytes gen_salt pgp_sym_encrypt";
+
+/// Fails if the statements of a pass would truncate or round a source before its backfill reads it.
+pub(super) fn refuse_lossy_sources(Pass { survey, plan, .. }: &Pass) -> Result<(), Error> {
+    let is_lossy =
+        |change: &Change| change.allow == Some(Allow::DataLoss) && change.is_refused(&[]);
+    for (table, change) in plan.changes_by_table().filter(|(_, change)| is_lossy(change)) {
+        for task in &survey.bridge.tasks {
+            if let (Object::Column(source), Action::Fill(Filling { value, .. })) =
+                (change.object(), &task.action)
+                && same_name(&task.table.to_string(), table)
+                && !same_name(&value.column, source)
+                && value.inputs.iter().any(|input| same_name(input, source))
+            {
+                return Err(task.conflict(format!(
+                    "the `fill` of `{}` would read `{source}` after its values were truncated or \
+                     rounded; make the two changes in separate syncs",
+                    value.column
+                )));
+            }
+        }
+    }
+    Ok(())
+}
 
 impl Release {
     /// Checks a finished backfill without a trigger, if this sync is going to drop one of its
@@ -48,8 +73,9 @@ impl Release {
                         .as_ref()
                         .is_none_or(|sql| mentions(sql, "varchar") || mentions(sql, "text"))
         });
-        let is_volatile =
-            value.sql.contains("()") || VOLATILE.iter().any(|word| mentions(&value.sql, word));
+        let is_volatile = value.sql.contains("()")
+            || value.sql.to_lowercase().contains("'now'")
+            || VOLATILE.split(' ').any(|word| mentions(&value.sql, word));
         let mut missed = 0;
         if is_exact && !is_volatile && !allow.contains(&Allow::DataLoss) && !progress.interrupted()
         {
@@ -65,7 +91,7 @@ impl Release {
         Err(task.conflict(format!(
             "`{source}` is not dropped, because another program has written during the backfill \
              (rows in which `{}` differs from its `fill`: {missed}); stop that program and run \
-             again, or pass --allow-data-loss",
+             again, or pass --allow-data-loss, which a `fill` with changing results also needs",
             value.column
         )))
     }

@@ -75,13 +75,16 @@ pub(super) fn write(
 }
 
 /// Returns a query that tells whether a table, its indexes and its triggers still have these
-/// definitions. It ignores line breaks, because an editor may convert those of the script.
+/// definitions. It ignores line breaks, because an editor may convert those of the script, and the
+/// indentation that a column lacks after `ADD COLUMN`.
 fn is_unchanged(actual: &Actual) -> String {
     let attached = actual.indexes.iter().chain(&actual.triggers).map(|(_, sql)| sql);
     let all = [&actual.sql].into_iter().chain(attached);
-    let known = Vec::from_iter(all.map(|sql| string(&sql.replace(['\r', '\n'], ""))));
+    let known =
+        Vec::from_iter(all.map(|sql| string(&sql.replace(['\r', '\n'], "").replace(",  ", ", "))));
     format!(
-        "SELECT count(*) = {} AND min(replace(replace(sql, char(13), ''), char(10), '') IN (\n  {}\n\
+        "SELECT count(*) = {} AND \
+         min(replace(replace(replace(sql, char(13), ''), char(10), ''), ',  ', ', ') IN (\n  {}\n\
          )) FROM main.sqlite_schema WHERE sql NOT NULL AND tbl_name = {} COLLATE NOCASE",
         known.len(),
         known.join(",\n  "),

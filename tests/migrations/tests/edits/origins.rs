@@ -137,6 +137,9 @@ async fn only_a_declared_collation_is_removed_without_a_flag() {
         project.run("sync --records").ended(0);
         project.sql(by_hand).await.unwrap();
         project.run("sync").ended(1).prints("known to have made the collation");
+        declare(&project, r#"#[dd(rename_from = "s")] t: String"#);
+        project.run("sync").ended(1).prints("known to have made the collation");
+        declare(&project, "s: String");
         project.run("sync --allow-drop=item.s").ended(0);
         for fields in [r#"#[dd(collation = "utf8mb4_bin")] s: String"#, "s: String"] {
             declare(&project, fields);

@@ -6,6 +6,7 @@ use super::consent::declare;
 use super::project::Project;
 use super::trial::{HEAD, Trial};
 use super::unmanaged::trigger;
+use super::wrapper::{ECHO, wrapped};
 
 const SYNC: &str = "sync --allow-drop --allow-data-loss";
 
@@ -228,8 +229,9 @@ async fn a_script_that_announces_no_loss_rounds_no_value() {
 #[tokio::test]
 async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
     let mut project = Project::on("s").await.remove(0);
-    project.begin("a: i32, b: i32", "INSERT INTO north_item VALUES (1, 2, 3)").await;
-    declare(&project, r#"#[dd(check = "a > 0")] a: i32"#);
+    project.begin("a: i32, b: Option<i32>", "INSERT INTO north_item VALUES (1, 2, 3)").await;
+    let checked = r#"#[dd(check = "a > 0")] a: i32"#;
+    declare(&project, checked);
     let script = project.run("plan --format sql").ended(0).out;
     let lines = script.split_inclusive('\n');
     let script = String::from_iter(lines.filter(|line| !line.starts_with('.')));
@@ -248,6 +250,12 @@ async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
         assert_eq!(project.values().await, before);
         project.sql(undo).await.unwrap();
     }
+    // The same table with another history.
+    for fields in ["a: i32", "a: i32, b: Option<i32>"] {
+        declare(&project, fields);
+        project.run(SYNC).ended(0);
+    }
+    declare(&project, checked);
     project.script(&script.replace('\n', "\r\n")).await.unwrap();
     project.run("check").ended(0);
 }
@@ -270,4 +278,6 @@ async fn no_route_gives_a_timestamp_an_implicit_default_or_removes_one() {
         assert_eq!(project.value(TOUCHED).await, "0");
         project.run("check").ended(0);
     }
+    declare(&project, &AT.replace("timestamp", "timestamp(6)"));
+    wrapped(&project, "sync", ECHO).ended(2).prints("would give a timestamp a default");
 }

@@ -37,3 +37,62 @@ async fn a_write_after_the_backfill_is_reported_before_the_drop() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_write_during_one_backfill_repeats_the_earlier_ones_too() {
+    for mut project in Project::on("mas").await {
+        project.begin("a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
+        project.sql("CREATE TABLE updates (n int)").await.unwrap();
+        // Only the second update changes `a`.
+        let writer = match project.letter {
+            's' => "AFTER UPDATE ON north_item BEGIN UPDATE north_item SET a",
+            _ => "BEFORE UPDATE ON north_item FOR EACH ROW BEGIN SET NEW.a",
+        };
+        let rest = "coalesce((SELECT max(n) FROM updates), 1); INSERT INTO updates VALUES (5); END";
+        project.sql(&format!("CREATE TRIGGER watch {writer} = {rest}")).await.unwrap();
+        declare(&project, &format!(r#"{FILLED}, #[dd(fill = "a * 3")] c: i32"#));
+        project.run("sync --allow-drop --ignore-mentions").ended(2).prints("`a` is not dropped");
+        project.sql("DROP TRIGGER watch").await.unwrap();
+        project.run("sync --allow-drop").ended(0);
+        assert_eq!(project.value("SELECT b + c FROM north_item").await, "25");
+    }
+}
+
+#[tokio::test]
+async fn random_and_existing_values_are_not_taken_for_missed_writes() {
+    for mut project in Project::on("maps").await {
+        project
+            .begin(
+                "a: i32, o: Option<i32>",
+                "INSERT INTO north_item VALUES (1, 1, 7), (2, 2, NULL)",
+            )
+            .await;
+        let random = match project.letter {
+            's' => "a || hex(randomblob(8))",
+            'p' => "concat(a, random())",
+            _ => "concat(a, hex(random_bytes(8)))",
+        };
+        declare(
+            &project,
+            &format!(r#"#[dd(fill = "a")] o: i32, #[dd(fill = "{random}")] s: String"#),
+        );
+        project.run("sync --allow-drop").ended(0);
+        assert_eq!(project.value("SELECT sum(o) FROM north_item").await, "9");
+    }
+}
+
+#[tokio::test]
+async fn a_source_is_not_truncated_before_its_backfill() {
+    const COPY: &str = r#"#[dd(fill = "s")] whole: String"#;
+    let both = format!(r#"#[dd(type = "varchar(2)")] s: String, {COPY}"#);
+    for mut project in Project::on("maps").await {
+        project.begin("s: String", "INSERT INTO north_item VALUES (1, 'long')").await;
+        declare(&project, &both);
+        project.run("sync --allow-data-loss").ended(2).prints("in separate syncs");
+        for fields in [&format!("s: String, {COPY}"), &both] {
+            declare(&project, fields);
+            project.run("sync --allow-data-loss").ended(0);
+        }
+        assert_eq!(project.value("SELECT whole FROM north_item WHERE s = 'lo'").await, "long");
+    }
+}

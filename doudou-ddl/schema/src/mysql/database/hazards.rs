@@ -26,6 +26,8 @@ pub(super) struct Copying<'a> {
     pub(super) table: &'a Altered,
     pub(super) server: &'a Server,
     pub(super) is_server_in_utc: bool,
+    /// Whether `explicit_defaults_for_timestamp` is off in the tool's session, but on in ours.
+    pub(super) has_implicit_timestamps: bool,
 }
 
 impl Copying<'_> {
@@ -82,11 +84,18 @@ impl Copying<'_> {
         let is_gh_ost = self.wrapper.mentions("gh-ost");
         let numbered = format!("{}_chk_", stored.name);
         let mut checks = stored.checks.iter().filter_map(|check| check.name.as_ref());
+        let is_bare_timestamp = |column: &Column| {
+            matches!(column.ty, ColumnType::Timestamp(_))
+                && !column.nullable
+                && column.default.is_none()
+        };
         let mut texts = lexer::with_comments(&statement.sql, Syntax::BACKTICKS);
         Some(if !row_keys(old).any(|key| row_keys(new).any(|kept| kept.parts == key.parts)) {
             "the tool needs a primary key, or a unique index without NULL, that stays as it is"
         } else if stored.columns.iter().any(is_shown_wrongly) {
             "the tool would misread an emoji or a byte in a variant or a default"
+        } else if self.has_implicit_timestamps && new.columns.iter().any(is_bare_timestamp) {
+            "without `explicit_defaults_for_timestamp`, the tool would give a timestamp a default"
         } else if has_foreign_text(old) {
             "the tool would misread a text in an expression, beside a column that isn't UTF-8"
         } else if !is_gh_ost

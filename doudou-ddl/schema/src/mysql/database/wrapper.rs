@@ -53,7 +53,9 @@ pub(super) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     }
     let is_server_in_utc = !connection.rows(IS_UTC.to_owned()).await.is_empty();
     let server = &connection.server().clone();
-    let copying = Copying { wrapper: &wrapper, table, server, is_server_in_utc };
+    let has_implicit_timestamps = connection.session.overrides_timestamps;
+    let copying =
+        Copying { wrapper: &wrapper, table, server, is_server_in_utc, has_implicit_timestamps };
     for statement in &table.statements {
         let step = connection.steps.by_sql.get_mut(&statement.sql);
         let Some(step) = step.filter(|step| step.method != Method::Definition) else { continue };

@@ -265,7 +265,12 @@ pub(crate) mod tests {
             at_stake: stake("rows longer than 40 characters", 1_234_567),
             ..change(
                 Object::Column("name"),
-                Edit::Type { from: "varchar(80)".into(), to: "varchar(40)".into(), charsets: None },
+                Edit::Type {
+                    from: "varchar(80)".into(),
+                    to: "varchar(40)".into(),
+                    charsets: None,
+                    changes_collation: false,
+                },
                 Risk::LosesData,
             )
         };

@@ -101,10 +101,11 @@ impl Prepared {
         context.failures = failures(&job) + 1;
         context.tally.limited += u32::from(limit.is_some());
         // Another job may have killed the worker, so lost attempts don't count.
+        let counted = attempt.saturating_sub(context.tally.lost);
         let has_next = !is_permanent
-            && attempt.saturating_sub(context.tally.lost) < kind.attempts
+            && counted < kind.attempts
             && limit.is_none_or(|limit| context.tally.limited < limit);
-        let pause = has_next.then(|| kind.pause(attempt).max(least_pause));
+        let pause = has_next.then(|| kind.pause(counted).max(least_pause));
         count(if has_next { "retry" } else { "failed" });
         span.in_scope(|| match pause {
             Some(pause) => tracing::warn!(error, ?pause, "the job will be retried"),

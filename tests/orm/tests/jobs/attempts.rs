@@ -13,6 +13,7 @@ on_each_url!(
     work_in_the_transaction_of_a_failed_attempt_is_undone,
     a_payload_that_cannot_be_decoded_fails_alone,
     a_job_that_kills_its_workers_ends_as_failed,
+    lost_attempts_do_not_lengthen_the_backoff,
     the_request_id_and_the_trace_continue,
 );
 
@@ -94,6 +95,16 @@ async fn a_job_that_kills_its_workers_ends_as_failed(url: &str) {
             .await;
     }
     assert_eq!(effects(&db).await, [1, 4]);
+}
+
+async fn lost_attempts_do_not_lengthen_the_backoff(url: &str) {
+    let db = open(url).await;
+    job(1).later(&db).await.unwrap();
+    let sql = "UPDATE doudou_jobs SET attempts = 12, context = ?";
+    db.execute(sql, (r#"{"tally":{"lost":12}}"#,)).await.unwrap();
+    let kind = Kind::new("work", async |_| Err(Failure::retry("down"))).attempts(2);
+    let jobs = TestWorker::new(worker(kind), &db).await;
+    assert_eq!(errors(&jobs.advance(SECOND * 60).await), ["down"; 2]);
 }
 
 async fn the_request_id_and_the_trace_continue(url: &str) {

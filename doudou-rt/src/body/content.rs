@@ -1,5 +1,6 @@
 //! Random-access content of uploads and downloads, in memory or in a file.
 
+use super::replace::replace;
 use crate::{Body, BoxError};
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt};
@@ -20,13 +21,51 @@ pub(crate) const MEMORY_LIMIT: usize = 256 * 1024;
 /// Chunk size for reading files, in bytes.
 const READ_SIZE: usize = 64 * 1024;
 
+/// Number of bytes at the end of a file that are compared to detect that it was overwritten.
+const TAIL_SIZE: usize = 1024;
+
+/// An open file, with a copy of its last bytes if other code can write to it.
+///
+/// The modification time is no sign of an overwrite, because it also changes when a file grows.
+pub(crate) struct Opened {
+    file: Arc<File>,
+    tail: Vec<u8>,
+    tail_offset: u64,
+}
+
+impl Opened {
+    /// Fails if the last bytes have changed since the file was opened.
+    fn check_tail(&self) -> io::Result<()> {
+        if self.tail.is_empty() || read_tail(&self.file, self.tail_offset)?.starts_with(&self.tail)
+        {
+            return Ok(());
+        }
+        Err(io::Error::other(
+            "the file was overwritten while it was read; write a new file, and rename it",
+        ))
+    }
+}
+
+impl fmt::Debug for Opened {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}", self.file)
+    }
+}
+
+fn read_tail(file: &File, offset: u64) -> io::Result<Vec<u8>> {
+    let mut tail = vec![0; TAIL_SIZE];
+    let count = read_at(file, &mut tail, offset)?;
+    tail.truncate(count);
+    Ok(tail)
+}
+
 /// Bytes in memory or in a file. A clone shares them.
 #[derive(Clone)]
 pub(crate) enum Content {
     Memory(Bytes),
     /// Read only with positional reads, so concurrent readers share no cursor.
     File {
-        file: Arc<File>,
+        file: Arc<Opened>,
         size: u64,
     },
 }
@@ -89,14 +128,15 @@ impl Content {
     /// Writes all bytes to a file, replacing its content.
     pub(crate) async fn save_as(&self, path: &Path) -> io::Result<()> {
         let (content, path) = (self.clone(), path.to_owned());
-        blocking(move || match content {
-            Self::Memory(bytes) => std::fs::write(path, bytes),
-            Self::File { file, size } => {
-                let mut target = File::create(path)?;
-                let copied =
-                    io::copy(&mut Reader { file, offset: 0, remaining: size }, &mut target)?;
-                if copied == size { Ok(()) } else { Err(shorter()) }
-            }
+        blocking(move || {
+            replace(&path, |mut target| match &content {
+                Self::Memory(bytes) => io::Write::write_all(&mut target, bytes),
+                Self::File { file, size } => {
+                    let mut reader = Reader { file: file.clone(), offset: 0, remaining: *size };
+                    let copied = io::copy(&mut reader, &mut target)?;
+                    if copied == *size { Ok(()) } else { Err(shorter()) }
+                }
+            })
         })
         .await
     }
@@ -127,6 +167,8 @@ pub(crate) async fn open(path: &Path) -> io::Result<(Content, std::fs::Metadata)
                 "the path isn't a regular file",
             ));
         }
+        let tail_offset = metadata.len().saturating_sub(TAIL_SIZE as u64);
+        let file = Opened { tail: read_tail(&file, tail_offset)?, tail_offset, file: file.into() };
         Ok((Content::File { file: Arc::new(file), size: metadata.len() }, metadata))
     })
     .await
@@ -159,7 +201,10 @@ impl Spool {
             self.flush().await?;
         }
         Ok(match self.file {
-            Some(file) => Content::File { file, size: self.written },
+            Some(file) => {
+                let file = Arc::new(Opened { file, tail: Vec::new(), tail_offset: 0 });
+                Content::File { file, size: self.written }
+            }
             None => Content::Memory(self.buffer.freeze()),
         })
     }
@@ -200,7 +245,7 @@ fn no_temporary_file(error: &io::Error) -> io::Error {
 /// Reads a byte range of a file.
 #[derive(Debug, Clone)]
 struct Reader {
-    file: Arc<File>,
+    file: Arc<Opened>,
     offset: u64,
     remaining: u64,
 }
@@ -230,13 +275,16 @@ impl io::Read for Reader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let room = buffer.len().min(usize::try_from(self.remaining).unwrap_or(usize::MAX));
         let count = loop {
-            match read_at(&self.file, &mut buffer[..room], self.offset) {
+            match read_at(&self.file.file, &mut buffer[..room], self.offset) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 result => break result?,
             }
         };
         self.offset += count as u64;
         self.remaining -= count as u64;
+        if count > 0 && self.remaining == 0 {
+            self.file.check_tail()?;
+        }
         Ok(count)
     }
 }

@@ -13,6 +13,7 @@ mod incoming;
 pub(crate) mod maybe;
 pub(crate) mod media_type;
 mod pace;
+mod replace;
 pub(crate) mod shape;
 pub(crate) mod tee;
 pub(crate) mod upload;

@@ -110,13 +110,16 @@ impl Upload {
         content::pieces(self.content.whole())
     }
 
-    /// Writes all bytes to a file, replacing its content.
+    /// Writes all bytes to a file, which appears or is replaced only when it is complete.
+    ///
+    /// The file is written under a temporary name in the same folder, and then renamed. A target
+    /// that can't be replaced in this way, such as a pipe or a mount point, is written in place.
     ///
     /// When the future is dropped the writing goes on in the background.
     ///
     /// # Errors
     ///
-    /// Fails if the file can't be created or written. A partial file may remain.
+    /// Fails if the file can't be created or written.
     pub async fn save_as(&self, path: impl AsRef<Path>) -> io::Result<()> {
         self.content.save_as(path.as_ref()).await
     }

@@ -10,6 +10,7 @@ use tempfile::NamedTempFile;
 use super::Download;
 use crate::body::content::blocking;
 use crate::body::file_name;
+use crate::body::replace::new_file;
 use crate::config;
 
 /// File name of a download without a usable name.
@@ -70,14 +71,6 @@ impl Download {
         }
         blocking(move || keep(file, &folder, &name)).await
     }
-}
-
-/// Creates a temporary file with the default permissions of ordinary files.
-fn new_file(folder: &Path) -> io::Result<NamedTempFile> {
-    let builder = &mut tempfile::Builder::new();
-    #[cfg(unix)]
-    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666));
-    builder.tempfile_in(folder)
 }
 
 async fn append(mut file: NamedTempFile, bytes: Bytes) -> io::Result<NamedTempFile> {

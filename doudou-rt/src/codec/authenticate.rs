@@ -144,6 +144,10 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
                     cookie(&parts.headers, name).map(|key| key.filter(|key| !key.is_empty()))
                 }
             };
+            // Shared caches know only the header `authorization` (RFC 9111, section 3.5).
+            if !matches!(key, Ok(None)) && parts.method.is_safe() {
+                crate::context::input::mark_private();
+            }
             Ok(key.map_err(|_| Malformed)?.map(Credentials::ApiKey))
         }
     }

@@ -68,6 +68,7 @@ struct Buffers {
     fields: Vec<Fields>,
     /// Log messages and texts of panics and of errors of layers, until the server logs them.
     failures: Vec<(&'static str, String)>,
+    is_private: bool,
 }
 
 impl Input {
@@ -80,6 +81,7 @@ impl Input {
             buffers.names = names.clone();
         }
         buffers.route = None;
+        buffers.is_private = false;
         buffers.target.push_str(target);
         Self(Some(buffers))
     }
@@ -128,6 +130,12 @@ impl Input {
         {
             buffers.fields = Vec::new();
         }
+    }
+
+    /// Whether [`mark_private`] was called for this request.
+    #[inline]
+    pub(crate) fn is_private(&self) -> bool {
+        self.0.as_ref().is_some_and(|buffers| buffers.is_private)
     }
 
     /// Whether [`keep_failure`] has stored anything.
@@ -247,6 +255,11 @@ fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
 
 fn keep(add: impl FnOnce(&mut Buffers)) {
     with_active(|input| input.0.as_deref_mut().map(add));
+}
+
+/// Records that the current request has credentials which a shared cache doesn't recognise.
+pub(crate) fn mark_private() {
+    keep(|buffers| buffers.is_private = true);
 }
 
 /// Adds a body of the given format to the current request's input, without copying it.

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 
 use doudou_context::overload::{Backlog, Ticket, finish_abandoned, take_waiter};
 use doudou_context::recording::{Outcome, Root};
-use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
+use http::header::{CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue};
 use http::{Method, StatusCode, Version};
 use http_body::Body as _;
 
@@ -188,6 +188,9 @@ impl State {
             let caller = self.arrival.current.caller.as_deref();
             bookmark::send(caller, &self.method, response.headers_mut());
         }
+        if self.input.is_private() {
+            keep_private(response);
+        }
         let mut is_last = shared.draining.load(Ordering::Relaxed);
         if let Some(special) = &mut self.special {
             is_last |= special.is_bad_head;
@@ -288,6 +291,17 @@ impl State {
             });
         }
         observers
+    }
+}
+
+/// Keeps a response out of shared caches, unless the service has chosen how it is cached.
+#[inline(never)]
+fn keep_private(response: &mut Response) {
+    let headers = response.headers_mut();
+    // An event stream gets `no-cache` later.
+    if !headers.contains_key(CACHE_CONTROL) && !is_event_stream(headers) {
+        // Fails only if the header map is full.
+        let _ = headers.try_insert(CACHE_CONTROL, HeaderValue::from_static("private"));
     }
 }
 

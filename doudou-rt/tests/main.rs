@@ -6,11 +6,13 @@ mod bodies;
 mod client;
 #[cfg(feature = "etcd")]
 mod etcd;
+mod ignored_input;
 mod layers;
 mod log;
 #[cfg(all(feature = "client", feature = "otel"))]
 mod otel;
 mod registry;
+mod replaced_files;
 mod server;
 mod signals;
 #[cfg(feature = "tls")]

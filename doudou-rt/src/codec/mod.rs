@@ -39,6 +39,7 @@ mod untagged;
 mod urlencoded;
 #[cfg(feature = "garde")]
 pub(crate) mod valid;
+pub(crate) mod warnings;
 
 pub use crate::body::BodyError;
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use super::fields::slots::conflict;
 use super::text::{self, TextError};
-use super::{Rejection, urlencoded};
+use super::{Rejection, urlencoded, warnings};
 use crate::Problem;
 use crate::body::shape::{Member, find_member};
 use crate::path::template::check_rest;
@@ -56,7 +56,19 @@ impl fmt::Display for Place {
 ///
 /// 404 for an empty segment, 400 for one that isn't a `T`.
 pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejection> {
-    required(Place::Path, name, Some(decode_segment(name, segment)?))
+    let text = decode_segment(name, segment)?;
+    let has_parent = has_parent_segment(&text);
+    let value = required(Place::Path, name, Some(text));
+    if has_parent && value.is_ok() {
+        warnings::parent_segment(name);
+    }
+    value
+}
+
+fn has_parent_segment(text: &str) -> bool {
+    text.len() >= 2
+        && memchr::memchr(b'.', text.as_bytes()).is_some()
+        && text.split(['/', '\\']).any(|segment| segment == "..")
 }
 
 /// Like [`path`], for a rest parameter.

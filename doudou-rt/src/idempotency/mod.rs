@@ -24,6 +24,7 @@ use std::time::Duration;
 use http::HeaderName;
 use http::request::Parts;
 
+use crate::codec::warnings::KeyedDecoding;
 use crate::codec::{Envelope, Rejection};
 use crate::context::idempotency_key::{self, IDEMPOTENCY_KEY};
 use crate::db::Db;
@@ -170,7 +171,9 @@ impl Policy {
     ) -> Result<Keyed, Rejection> {
         let mut values = parts.headers.get_all(IDEMPOTENCY_KEY).iter();
         let key = match (values.next(), values.next()) {
-            (None, _) if !self.required => return Ok(Keyed { policy: self, key: None }),
+            (None, _) if !self.required => {
+                return Ok(Keyed { policy: self, key: None, decoding: None });
+            }
             (None, _) => return Err(invalid("is missing; send a unique text, such as a UUID")),
             (Some(value), None) => idempotency_key::decode(value),
             (Some(_), Some(_)) => return Err(invalid("is given twice")),
@@ -186,7 +189,9 @@ impl Policy {
             fingerprint: fingerprint::of_request(&self, &key, parts, body),
             retry: parts.headers.get(RERUN).and_then(|value| value.to_str().ok()?.parse().ok()),
         };
-        Ok(Keyed { policy: self, key: Some(key) })
+        // Locating a skipped JSON value would fail the request if that value isn't UTF-8.
+        let decoding = str::from_utf8(body).is_ok().then(|| KeyedDecoding::begin(self.route));
+        Ok(Keyed { policy: self, key: Some(key), decoding })
     }
 }
 

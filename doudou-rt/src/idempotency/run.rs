@@ -13,6 +13,7 @@ use http_body_util::BodyExt as _;
 use super::record::{self, Found, Key};
 use super::{CallerTenant, HasDatabase, Policy, REPLAYED, is_transient};
 use crate::codec::Rejection;
+use crate::codec::warnings::KeyedDecoding;
 use crate::context::bookmark;
 use crate::db::{self, Db};
 use crate::{Problem, Response};
@@ -31,6 +32,8 @@ type Work<'a> = Pin<Box<dyn Future<Output = Outcome> + Send + 'a>>;
 pub struct Keyed {
     pub(super) policy: Policy,
     pub(super) key: Option<Key>,
+    /// Lasts while generated code decodes the parameters, which it does without an `await`.
+    pub(super) decoding: Option<KeyedDecoding>,
 }
 
 /// The reason for a rollback.
@@ -53,7 +56,8 @@ impl From<db::Error> for Undo {
 impl Keyed {
     /// Runs `work`, which calls the method and encodes its result, unless a response is already
     /// recorded for the key.
-    pub fn run<'a>(self, service: &'a impl HasDatabase, work: Work<'a>) -> Work<'a> {
+    pub fn run<'a>(mut self, service: &'a impl HasDatabase, work: Work<'a>) -> Work<'a> {
+        drop(self.decoding.take());
         match service.database() {
             Some(db) => self.boxed(db, work),
             None => work,

@@ -4,6 +4,7 @@
 //! name for a sent one, [`values`] adapts a text to its shape, and [`slots`] collects the results.
 //! [`nested`](super::nested) applies the same rules at each level of a `#[body]` form.
 
+mod ignored;
 mod index;
 mod misplaced;
 pub(super) mod names;
@@ -17,7 +18,7 @@ use std::ops::Range;
 use serde::de::DeserializeOwned;
 
 use super::parameter::{invalid, not_utf8, read_struct};
-use super::{Place, Rejection, urlencoded};
+use super::{Place, Rejection, urlencoded, warnings};
 use crate::body::shape::Member;
 use index::Index;
 pub use misplaced::unread_body;
@@ -83,7 +84,12 @@ impl Fields {
                     .try_for_each(|field| self.add(Place::Form, field, slots, &mut spellings))?,
             }
         }
-        spellings.settle(self, slots)
+        let has_unknown = spellings.has_unknown;
+        spellings.settle(self, slots)?;
+        if has_unknown && (slots.iter().any(Slot::is_absent) || warnings::is_keyed()) {
+            self.report_ignored([query.unwrap_or_default().as_bytes(), form], slots);
+        }
+        Ok(())
     }
 
     /// Takes the fields that need no change, skips unrelated ones, and adds the rest.
@@ -114,6 +120,8 @@ impl Fields {
                 // The value needed only its escapes decoded.
             } else if found.is_some() || self.is_closed || self.index.may_mean(field) {
                 self.add(place, field.as_bytes(), slots, spellings)?;
+            } else {
+                spellings.has_unknown = true;
             }
             text = later.get(1..).unwrap_or_default();
         }
@@ -170,6 +178,7 @@ impl Fields {
             let known = Vec::from_iter(self.members.iter().map(|(names, _)| names[0])).join("`, `");
             return Err(invalid(place, name, &format!("unknown field, expected one of `{known}`")));
         }
+        spellings.has_unknown = true;
         Ok(())
     }
 

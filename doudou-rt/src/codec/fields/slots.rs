@@ -106,7 +106,11 @@ impl<T> Slot<T> {
 }
 
 /// The fields whose names aren't spelled as declared.
-pub(in crate::codec) struct Spellings<T>(Vec<Spelled<T>>);
+pub(in crate::codec) struct Spellings<T> {
+    spelled: Vec<Spelled<T>>,
+    /// Whether a field was skipped, because it stands for no declared name.
+    pub(super) has_unknown: bool,
+}
 
 struct Spelled<T> {
     index: usize,
@@ -119,7 +123,7 @@ struct Spelled<T> {
 
 impl<T> Default for Spellings<T> {
     fn default() -> Self {
-        Self(Vec::new())
+        Self { spelled: Vec::new(), has_unknown: false }
     }
 }
 
@@ -130,14 +134,14 @@ impl<T: PartialEq> Spellings<T> {
         value: Option<T>,
     ) -> Result<(), Rejection> {
         let name = [stem, position.map_or("", |_| "[]")].concat();
-        if self.0.len() == MOST_FIELDS {
+        if self.spelled.len() == MOST_FIELDS {
             return Err(invalid(
                 place,
                 &name,
                 &format!("there are more than {MOST_FIELDS} fields"),
             ));
         }
-        self.0.push(Spelled { index, place, name, position, value });
+        self.spelled.push(Spelled { index, place, name, position, value });
         Ok(())
     }
 
@@ -148,14 +152,14 @@ impl<T: PartialEq> Spellings<T> {
         fields: &Fields,
         slots: &mut [Slot<T>],
     ) -> Result<(), Rejection> {
-        if self.0.is_empty() { Ok(()) } else { self.compare(fields, slots) }
+        if self.spelled.is_empty() { Ok(()) } else { self.compare(fields, slots) }
     }
 
     #[cold]
     fn compare(mut self, fields: &Fields, slots: &mut [Slot<T>]) -> Result<(), Rejection> {
-        self.0.sort_by_key(|field| field.position);
+        self.spelled.sort_by_key(|field| field.position);
         let mut groups = BTreeMap::new();
-        for Spelled { index, place, name, value, .. } in self.0 {
+        for Spelled { index, place, name, value, .. } in self.spelled {
             let (_, slot) = groups.entry((index, name.clone())).or_insert((place, Slot::Absent));
             slot.push(value, fields.members[index].1).map_err(|gap| invalid(place, &name, gap))?;
         }

@@ -97,6 +97,12 @@ impl Current {
         Some(Self { deadline, ..Self::get() })
     }
 
+    /// Returns the trace context of the current request.
+    #[inline]
+    pub fn own_trace() -> Option<Box<TraceContext>> {
+        CURRENT.try_with(|current| current.try_borrow().ok()?.trace.clone()).ok().flatten()
+    }
+
     /// Replaces the trace context of the current request.
     pub fn join(trace: TraceContext) {
         let mut current = Self::get();

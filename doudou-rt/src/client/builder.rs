@@ -248,6 +248,7 @@ impl ClientBuilder {
         metrics::watch(&nodes);
         Ok(Client {
             base_url: Arc::default(),
+            has_slash: false,
             mock: None,
             outbox: None,
             transport: Transport::Nodes(nodes),

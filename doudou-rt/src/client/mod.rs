@@ -119,6 +119,8 @@ type MaybeOutbox = Option<Arc<std::convert::Infallible>>;
 pub struct Client {
     /// The base URL, without a trailing slash. Empty for a load-balanced client.
     base_url: Arc<str>,
+    /// Whether the URL was given with a trailing slash, which a request without a path keeps.
+    has_slash: bool,
     transport: Transport,
     identity: Arc<Identity>,
     /// The generated mock that answers all calls instead of the transport.
@@ -139,6 +141,7 @@ impl Client {
     /// [`AddressError::Url`] if the URL is invalid, [`AddressError::System`] if the HTTP client
     /// cannot be initialized.
     pub fn new(base_url: &str) -> Result<Self, AddressError> {
+        let has_slash = base_url.ends_with('/');
         let (base_url, identity) = parse(base_url)?;
         if base_url.starts_with("https:") && !cfg!(feature = "client-tls") {
             return Err(AddressError::Url(format!(
@@ -149,7 +152,7 @@ impl Client {
         let http = connections::to_url(&base_url, CONNECT_TIMEOUT);
         let http = http.map_err(AddressError::System)?;
         let transport = Transport::Direct(Channel::Default(http));
-        Ok(Self { base_url, transport, identity, mock: None, outbox: None })
+        Ok(Self { base_url, has_slash, transport, identity, mock: None, outbox: None })
     }
 
     /// Starts building a load-balanced client. `service` is the trait's name, ignoring case.
@@ -217,8 +220,9 @@ impl Client {
     /// [`AddressError::Url`] if the base URL is invalid.
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
         let transport = Transport::Direct(Channel::Custom(http));
+        let has_slash = base_url.ends_with('/');
         let (base_url, identity) = parse(base_url)?;
-        Ok(Self { base_url, transport, identity, mock: None, outbox: None })
+        Ok(Self { base_url, has_slash, transport, identity, mock: None, outbox: None })
     }
 
     /// Creates a client that calls a service in this process directly.
@@ -228,6 +232,7 @@ impl Client {
         let transport = Transport::Direct(Channel::Memory(Arc::new(call)));
         Self {
             base_url: "http://localhost".into(),
+            has_slash: false,
             transport,
             identity: Arc::default(),
             mock: None,

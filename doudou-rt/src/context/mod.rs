@@ -47,6 +47,9 @@ pub struct Context<P = ()> {
     peer: Option<SocketAddr>,
     forwarded: Option<Forwarded>,
     deadline: Option<Instant>,
+    /// The exported span of the request, which no header names.
+    #[cfg(feature = "otlp")]
+    own_trace: Option<Box<TraceContext>>,
     calling_service: Option<&'static str>,
     principal: P,
 }
@@ -58,6 +61,8 @@ impl<P> Context<P> {
         Self {
             route,
             deadline: Current::deadline(&parts.headers),
+            #[cfg(feature = "otlp")]
+            own_trace: Current::own_trace(),
             method: parts.method.clone(),
             uri: parts.uri.clone(),
             headers: std::mem::take(&mut parts.headers),
@@ -106,9 +111,13 @@ impl<P> Context<P> {
         self.headers.get(X_REQUEST_ID)?.to_str().ok()
     }
 
-    /// The trace context, if the request has a valid `traceparent` header.
+    /// The trace context from a valid `traceparent` header, or else of the trace that the server
+    /// has started for its export.
     pub fn trace(&self) -> Option<TraceContext> {
-        TraceContext::from_headers(&self.headers)
+        let trace = TraceContext::from_headers(&self.headers);
+        #[cfg(feature = "otlp")]
+        let trace = trace.or_else(|| self.own_trace.as_deref().cloned());
+        trace
     }
 
     /// The caller's deadline, from the header `x-request-timeout`. Outgoing calls of the method

@@ -6,6 +6,7 @@ use doudou_rt::http::Method;
 use doudou_rt::registry::Endpoint;
 
 use crate::client::node::{Act, Node, both_clients, closed_port, get, post, round_robin};
+use crate::layers::service::{Running, Shown, config};
 
 fn client(node: &Node) -> Client {
     Client::new(&format!("http://{}", node.address)).unwrap()
@@ -85,4 +86,43 @@ async fn a_transport_error_names_its_cause_once() {
             assert_eq!(format!("{:?}", Error::from(error)), text);
         }
     }
+}
+
+#[tokio::test]
+async fn a_request_without_a_path_keeps_the_trailing_slash_of_the_url() {
+    let echo = axum::Router::new().fallback(async |uri: http::Uri| format!("\"{uri}\""));
+    let server = doudou_rt::Server::new(Shown::default()).fallback(echo).config(config());
+    let running = Running::serve(server).await;
+    let address = &running.address;
+    for (base, path, code, expected) in [
+        ("/hook/", "", None, "/hook/"),
+        ("/hook/", "", Some(1), "/hook/?code=1"),
+        ("/hook/", "/", None, "/hook/"),
+        ("/hook/", "/a", None, "/hook/a"),
+        ("/hook", "", None, "/hook"),
+    ] {
+        let client = Client::new(&format!("http://{address}{base}")).unwrap();
+        let request = client.request(Method::POST).literal(path).query("code", &code);
+        assert_eq!(request.send::<String, Error>().await.unwrap(), expected);
+    }
+}
+
+#[cfg(feature = "otlp")]
+#[tokio::test]
+async fn with_context_continues_a_trace_that_the_server_started() {
+    use doudou_context::Current;
+    use doudou_rt::{Context, Route, TraceContext};
+
+    static ROUTE: Route = Route::new("relay", "GET", "/");
+    let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    let traced = http::Request::get("/").header("traceparent", parent).body(()).unwrap();
+    let trace = TraceContext::from_headers(traced.headers()).map(Box::new);
+    let (mut parts, ()) = http::Request::new(()).into_parts();
+    let mut handler = Current::get();
+    handler.trace = trace;
+    let context = handler.during(|| Context::new(&ROUTE, &mut parts, ()));
+    let node = Node::start(|_| Act::Answer(200, 1)).await;
+    get(&client(&node).with_context(&context)).await.unwrap();
+    let heads = node.seen.heads.lock().unwrap();
+    assert!(heads[0].1["traceparent"].to_str().unwrap().starts_with(&parent[..36]));
 }

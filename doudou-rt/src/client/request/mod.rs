@@ -70,6 +70,8 @@ struct Inner {
     transport: Transport,
     method: Method,
     url: String,
+    /// The length of the base URL, if its trailing slash was removed.
+    slash_at: Option<usize>,
     has_query: bool,
     sensitive_path: bool,
     headers: HeaderMap,
@@ -166,6 +168,7 @@ impl Request {
             transport: client.transport.clone(),
             method,
             url,
+            slash_at: client.has_slash.then_some(base_url.len()),
             has_query: false,
             sensitive_path: false,
             headers: HeaderMap::new(),
@@ -326,6 +329,11 @@ impl Request {
         }
         if let Some(refused) = self.inner.refused {
             return Err(refused);
+        }
+        if let Some(at) = self.inner.slash_at
+            && matches!(self.inner.url.as_bytes().get(at), None | Some(b'?'))
+        {
+            self.inner.url.insert(at, '/');
         }
         let mut body = None;
         if let Some(payload) = self.inner.body {

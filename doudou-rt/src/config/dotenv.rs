@@ -1,5 +1,7 @@
 //! Variable lookup: the process environment first, then the `.env` files of the profile.
 
+use std::fs;
+use std::path::Path;
 use std::sync::{Once, OnceLock};
 
 use doudou_text::dotenv::{self, Error, Files, PROFILE};
@@ -72,6 +74,9 @@ pub(crate) fn log_files() {
     for warning in files.warnings(&dotenv::process, |_| true) {
         tracing::warn!("{warning}");
     }
+    if let Some(package) = dotenv::process("CARGO_MANIFEST_DIR").filter(|_| !paths.is_empty()) {
+        warn_of_env_var(&Path::new(&package).join("src"));
+    }
     for (name, entry) in &files.entries {
         if (PROCESS_ONLY.contains(&&*name.to_ascii_uppercase()) || name.starts_with("OTEL_"))
             && dotenv::process(name).is_none()
@@ -80,4 +85,36 @@ pub(crate) fn log_files() {
             tracing::warn!("{location}: {name} has no effect in a file; set it in the environment");
         }
     }
+}
+
+/// Warns of each call of `std::env::var` below `folder` for a variable that only a file sets. The
+/// variable can't be exported instead, because that is unsound once the process has threads.
+fn warn_of_env_var(folder: &Path) {
+    for child in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = child.path();
+        if child.file_type().is_ok_and(|kind| kind.is_dir()) {
+            warn_of_env_var(&path);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let code = fs::read_to_string(&path).unwrap_or_default();
+            for (index, line) in code.lines().enumerate() {
+                for name in looked_up(line).filter(|name| dotenv::process(name).is_none()) {
+                    let Some(entry) = files().entries.get(name) else { continue };
+                    tracing::warn!(
+                        "{}:{}: `std::env::var` doesn't see {name}, which {} sets; use \
+                         `doudou_rt::config::var` or `derive(Settings)`",
+                        path.display(),
+                        index + 1,
+                        entry.location()
+                    );
+                }
+            }
+        }
+    }
+}
+
+/// Returns the literal arguments of `env::var` and `env::var_os` in a line of Rust.
+fn looked_up(line: &str) -> impl Iterator<Item = &str> {
+    let code = line.split("//").next().unwrap_or_default();
+    let calls = code.split("env::var").skip(1);
+    calls.filter_map(|call| call.trim_start_matches("_os").strip_prefix("(\"")?.split('"').next())
 }

@@ -123,7 +123,7 @@ impl Files {
         let base = read(".env");
         // Tests must not depend on a developer's local overrides.
         let is_test = exported.clone().or_else(|| named_by(&base)).is_some_and(|it| it == "test");
-        let local = if is_test { Self::default() } else { read(".env.local") };
+        let mut local = if is_test { Self::default() } else { read(".env.local") };
         let profile = exported.or_else(|| named_by(&local)).or_else(|| named_by(&base));
         let profile = profile.unwrap_or_default();
 
@@ -145,6 +145,10 @@ impl Files {
                 Self { error: Some(Error::Profile(profile.clone())), ..Self::default() }
             }
         });
+        // A `.env.local` that selects the profile is meant for it.
+        if !is_development(&profile) && named_by(&local).as_ref() != Some(&profile) {
+            local.warn_of_other_database(&own);
+        }
         for file in [own_local, local, own, base] {
             files.append(file);
         }
@@ -173,6 +177,24 @@ impl Files {
             ));
         }
         self
+    }
+
+    /// Adds a warning to each variable that selects another database than the profile's file does.
+    fn warn_of_other_database(&mut self, profile: &Self) {
+        for name in ["DATABASE_URL", "DB_HOST", "DB_PORT", "DB_SCHEMA"] {
+            if let Some(entry) = self.entries.get_mut(name)
+                && let Some(hidden) = profile.entries.get(name)
+                && !hidden.value.is_empty()
+                && hidden.value != entry.value
+            {
+                entry.warnings.push(format!(
+                    "overrides {}, so the profile's database is not used; set the intended value \
+                     in {}.local or in the environment",
+                    hidden.location(),
+                    hidden.file.display()
+                ));
+            }
+        }
     }
 
     /// Adds files of lower precedence.

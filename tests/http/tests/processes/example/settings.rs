@@ -118,3 +118,34 @@ fn cors_applies_to_a_generated_service() {
     let answer = Wire::connect(&example.address).get("/users");
     assert_eq!((answer.status, answer.header("access-control-allow-origin")), (200, Some("*")));
 }
+
+#[test]
+fn a_local_database_that_overrides_that_of_the_profile_is_reported() {
+    let own = "DATABASE_URL=sqlite://own.db?mode=rwc";
+    for (file, variables, is_reported) in [
+        (".env.prod", "GDD_ENV=prod", true),
+        (".env.prod", "GDD_ENV=prod DATABASE_URL=sqlite://own.db?mode=rwc", false),
+        (".env.prod.local", "GDD_ENV=prod", false),
+        (".env.dev", "GDD_ENV=dev", false),
+    ] {
+        let files = [(".env.local", "DATABASE_URL=sqlite://local.db?mode=rwc"), (file, own)];
+        let log = spawn(&files, variables).started().log();
+        assert_eq!(log.contains(".env.local:1: DATABASE_URL overrides"), is_reported, "{log}");
+    }
+}
+
+#[test]
+fn code_that_misses_a_variable_of_a_file_is_reported_under_cargo() {
+    let home = home();
+    fs::create_dir_all(home.join("src/mail")).unwrap();
+    let code = r#"// env::var("SENDER")
+        config::var("SENDER"); env::var("EXPORTED"); env::var("HOME");
+        std::env::var("SENDER");"#;
+    fs::write(home.join("src/mail/mod.rs"), code).unwrap();
+    fs::write(home.join(".env"), "SENDER=a\nEXPORTED=b\nOTEL_SERVICE_NAME=c").unwrap();
+    let variables = [("CARGO_MANIFEST_DIR", "."), ("EXPORTED", "b")];
+    let log = Example::spawn(home, &variables).started().log();
+    assert!(log.contains(".env:3: OTEL_SERVICE_NAME has no effect"), "{log}");
+    assert!(log.contains("mod.rs:3: `std::env::var` doesn't see SENDER"), "{log}");
+    assert_eq!(log.matches("doesn't see").count(), 1, "{log}");
+}

@@ -75,7 +75,7 @@ pub use http;
 pub use jwt::{IssueError, Jwt};
 #[doc(hidden)]
 pub use manage::single_page::documentation_page;
-pub use server::{ServeError, Server, exit_code};
+pub use server::{ServeError, Server, exit_code, init_logging};
 pub use service::auth::{Authenticate, Caller, Credentials, KeyPlace, Scheme};
 pub use service::hook::AndThen;
 pub use service::{Description, Peer, RequestBody, Response, Route, Service};

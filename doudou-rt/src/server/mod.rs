@@ -35,6 +35,7 @@ pub use error::{Conflict, ServeError, TlsError, WrongAnnotation};
 use handle::EndGuard;
 pub use handle::Handle;
 pub use process::exit::exit_code;
+pub use process::logging::init_logging;
 use services::Services;
 use stack::Layers;
 pub use stack::Stack;
@@ -523,7 +524,8 @@ impl<S> Server<S> {
     }
 }
 
-impl<S: Stack> Server<S> {
+// With the bound on the block, rustc would report a missing method instead of the advice of `Stack`.
+impl<S> Server<S> {
     /// Serves until SIGINT or SIGTERM, then shuts down gracefully. Call this from `main`.
     ///
     /// Sets up logging to standard output and `GDD_LOG_PATH`, unless the program has installed a
@@ -548,7 +550,10 @@ impl<S: Stack> Server<S> {
     /// # Cancel safety
     ///
     /// Dropping the future closes the listener, and each connection at its next await point.
-    pub async fn run(self) -> Result<(), ServeError> {
+    pub async fn run(self) -> Result<(), ServeError>
+    where
+        S: Stack,
+    {
         self.erase().run_boxed().await
     }
 
@@ -558,12 +563,18 @@ impl<S: Stack> Server<S> {
     /// # Errors
     ///
     /// Fails on invalid settings, shadowed routes or an unavailable address.
-    pub async fn bind(self) -> Result<Bound<S>, ServeError> {
+    pub async fn bind(self) -> Result<Bound<S>, ServeError>
+    where
+        S: Stack,
+    {
         Ok(Bound { inner: self.erase().bind_boxed().await?, stack: PhantomData })
     }
 
     /// Hides the type of the layers.
-    fn erase(self) -> Server<Layers> {
+    fn erase(self) -> Server<Layers>
+    where
+        S: Stack,
+    {
         let Self { service, services, config, options } = self;
         let service = Layers(if options.layered { Some(Box::new(service)) } else { None });
         Server { service, services, config, options }

@@ -3,7 +3,7 @@
 use std::env;
 use std::fmt::{self, Write};
 use std::io::{self, IsTerminal};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use doudou_text::escape::Escaping;
 use doudou_text::{dotenv, log};
@@ -29,9 +29,35 @@ use crate::error::Chain;
 use crate::recording::RecordingLayer;
 use crate::server::ServeError;
 
+/// The settings with which the subscriber was installed.
+static INSTALLED: OnceLock<Config> = OnceLock::new();
+
+/// Sets up the logging of [`Server::run`](crate::Server::run) at once, so that earlier lines aren't
+/// lost. Call it first in `main`, unless the program installs its own `tracing` subscriber.
+///
+/// The settings come from [`Config::from_env`]. If they are invalid, this function does nothing,
+/// and `run` reports the error.
+pub fn init_logging() {
+    if let Ok(config) = Config::from_env() {
+        let _ = init(&config, Arc::new(SecretNames::new(&config.log_redact, &[])));
+    }
+}
+
 /// Logs to the standard output, and to the file of `GDD_LOG_PATH`, unless the program has set up
 /// its own logging.
 pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), ServeError> {
+    if let Some(first) = INSTALLED.get() {
+        let [old, new] = [first, config].map(|config| {
+            (config.log_level, config.log_format, &config.log_path, &config.log_redact)
+        });
+        if old != new {
+            notice(format_args!(
+                "the log settings of this server's `Config` have no effect, because `init_logging` \
+                 or another server has set up logging; set the variables GDD_LOG_* instead"
+            ));
+        }
+        return Ok(());
+    }
     let (filter, warnings) = filter(config);
     let has_file = !config.log_path.as_os_str().is_empty();
     let writer = if has_file {
@@ -61,6 +87,7 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
         }
     };
     if installed.is_ok() {
+        INSTALLED.get_or_init(|| config.clone());
         for warning in warnings {
             notice(format_args!("{warning}"));
         }

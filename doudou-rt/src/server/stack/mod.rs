@@ -16,6 +16,14 @@ use crate::service::{BoxFuture, allocate};
 use crate::{Body, BoxError, Problem, Response};
 
 /// A service wrapped in its layers. Implemented for every cloneable tower HTTP service.
+#[diagnostic::on_unimplemented(
+    message = "a layer or a fallback doesn't fit the server's request and response types",
+    label = "not a tower service for `Request<doudou_rt::server::Incoming>`",
+    note = "a layer must accept the body type `Incoming` and pass it on, unlike axum's \
+            `middleware::from_fn`",
+    note = "the service must be `Clone + Send + 'static`, its future must be `Send`, its response \
+            must have a body of `Bytes`, and its error must convert to `BoxError`"
+)]
 pub trait Stack:
     tower_service::Service<
         Request<Incoming>,
@@ -30,6 +38,7 @@ pub trait Stack:
     type Body: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static;
 }
 
+#[diagnostic::do_not_recommend]
 impl<S, B> Stack for S
 where
     S: tower_service::Service<

@@ -129,3 +129,12 @@ fn a_program_that_uses_types_of_its_library_gets_advice_that_works() {
     package.edit("src/svc.rs", "own_library::", "crate::");
     package.builder().try_compile("svc.rs").unwrap();
 }
+
+#[test]
+fn a_layer_of_the_wrong_type_gets_advice() {
+    let package = Package::with("wrong-layer", &service("a: u8", ""));
+    let code = "pub async fn serve(server: doudou_rt::Server<u8>) { let _ = server.run().await; }";
+    package.write("src/lib.rs", code);
+    let errors = package.check().rendered();
+    assert!(errors.contains("a layer must accept the body type `Incoming`"), "{errors}");
+}

@@ -149,6 +149,10 @@ impl http_body::Body for Zeros {
 
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
+    if std::env::var("MODE").as_deref() == Ok("early-log") {
+        doudou_rt::init_logging();
+        tracing::info!(password = "hunter2", "before the server");
+    }
     doudou_rt::exit_code(serve().await)
 }
 

@@ -179,3 +179,10 @@ fn the_log_file_has_the_cause_of_a_failed_start() {
     assert_eq!(program.exit_code(), Some(1));
     assert!(program.output("app.log").contains("GDD_TLS_KEY is set"));
 }
+
+#[test]
+fn init_logging_keeps_the_lines_before_the_server_runs() {
+    let log = outputs(Target::start(&[("MODE", "early-log"), ("GDD_LOG_FORMAT", "json")]));
+    assert!(log.contains(r#""message":"before the server""#), "{log}");
+    assert!(!log.contains("hunter2") && !log.contains("no effect"), "{log}");
+}

@@ -280,7 +280,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             problem: "is a raw result of a query",
             cure: "write a struct that derives serde's traits, and `doudou_rt::Table` if it is a table" },
         Habit { theirs: "`sqlx::migrate!()`", names: "", problem: "",
-            cure: "call `db.sync(dao::TABLES)`, which derives the schema migration from the structs" },
+            cure: "call `db.release(dao::TABLES, name, version)`, which derives the schema migration from the structs" },
         Habit { theirs: "`sqlx::types::Json<T>`", names: "sqlx::Json",
             problem: "is the type of a column, not of an API",
             cure: "write `T`; in a table, put `#[sqlx(json)]` on the field" },

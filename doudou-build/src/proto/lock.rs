@@ -289,33 +289,67 @@ impl Lock {
                     .find(|gone| is_compatible(&gone.signature, signature))
                     .or(old.first().filter(|_| field.is_nameless))
             {
-                let message = format!(
-                    "`{}` gets a new gRPC number, and `{}` is removed",
-                    field.name, gone.name
-                );
                 let number = gone.numbers.start();
-                let is_known = || !self.is_free(&own.name, *number, "");
-                found.push(match field.is_nameless && is_known() {
-                    true => Diagnostic::error(message, field.span, "").with_help(format!(
+                let warning = self.renumbered(field, gone);
+                if field.is_nameless && !self.is_free(&own.name, *number, "") {
+                    found
+                        .push(Diagnostic::error(warning.message, field.span, "").with_help(format!(
                         "if you have renamed it, rename it in {path} too; otherwise replace the \
                          old line with `reserved {number};`"
-                    )),
-                    false => Diagnostic::warning(message, field.span, "").with_help(format!(
-                        "if you have renamed it, give it the number {number} in {path}, and delete \
-                         that `reserved`"
-                    )),
-                });
+                    )));
+                } else if self.predecessor(&own.name, field, signature, &retired).is_none() {
+                    found.push(warning);
+                }
             }
+        }
+        for (field, signature) in own.fields.iter().zip(signatures) {
+            let gone = self.predecessor(&own.name, field, signature, &retired);
+            found.extend(gone.map(|gone| self.renumbered(field, gone)));
         }
         own.retired = [retired, old].concat();
         found.extend(own.fields.iter().filter_map(|field| self.late_alias(field, &own.retired)));
         has_new
     }
 
+    fn renumbered(&self, field: &Field, gone: &Numbered) -> Diagnostic {
+        let message =
+            format!("`{}` gets a new gRPC number, and `{}` is removed", field.name, gone.name);
+        Diagnostic::warning(message, field.span, "").with_help(format!(
+            "if you have renamed it, give it the number {} in {}, and delete that `reserved`",
+            gone.numbers.start(),
+            self.path.display()
+        ))
+    }
+
+    /// Returns the committed field that an uncommitted one may have replaced in an earlier build.
+    /// If an editor ran that build, its warning wasn't seen.
+    fn predecessor<'a>(
+        &self,
+        parent: &str,
+        field: &Field,
+        signature: &str,
+        retired: &'a [Numbered],
+    ) -> Option<&'a Numbered> {
+        let mut alike =
+            retired.iter().filter(|gone| is_compatible(&gone.signature, signature)).peekable();
+        if field.label == Label::Null || alike.peek().is_none() {
+            return None;
+        }
+        let known = self.last_commit()?.types.get(parent)?;
+        if known.all().any(|other| other.numbers.contains(&field.number)) {
+            return None;
+        }
+        alike.find(|gone| known.fields.iter().any(|live| live.numbers == gone.numbers))
+    }
+
+    fn last_commit(&self) -> Option<&Self> {
+        let read = || Self::read(&self.path, &committed::text(&self.root, &self.path)?).ok();
+        self.committed.get_or_init(|| read().map(Box::new)).as_deref()
+    }
+
     /// Returns the numbers of a type in the last commit, or `None` if they are unknown.
     fn committed(&self, name: &str) -> Option<Vec<&Numbered>> {
-        let read = || Self::read(&self.path, &committed::text(&self.root, &self.path)?).ok();
-        let types = &self.committed.get_or_init(|| read().map(Box::new)).as_ref()?.types;
+        let types = &self.last_commit()?.types;
         match types.get(name) {
             Some(known) => Some(known.all().collect()),
             // A type that has left the file may have been renamed to this one.

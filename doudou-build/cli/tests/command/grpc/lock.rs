@@ -272,3 +272,20 @@ fn values_that_differ_only_in_a_sign_keep_their_own_numbers() {
         assert_has(&build(&folder).unwrap(), &lines);
     }
 }
+
+#[test]
+fn a_renamed_field_is_reported_until_its_new_number_is_committed() {
+    let folder = project(
+        "async fn add(&self, item: Item) -> Result<()>;",
+        "pub struct Item { pub a: u32, pub other: u32 }",
+    );
+    let warnings =
+        || folder.run(0, "doudou generate").matches("new gRPC number, and `a` is removed").count();
+    folder.run(0, &format!("doudou generate && {COMMIT}"));
+    folder.replace(SOURCE, "pub a:", "pub b:");
+    assert_eq!([warnings(), warnings()], [1, 1]);
+    folder.replace(SOURCE, "pub b:", "pub c:");
+    assert_eq!(warnings(), 1);
+    folder.run(0, COMMIT);
+    assert_eq!(warnings(), 0);
+}

@@ -209,6 +209,14 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 /// - rules that can't hold or don't run: `min` above `max`, an invalid pattern on a parameter, a
 ///   rule on the keys of a map, and a rule on a whole type that lacks `dive`
 /// - `serde_json::Number` as a text parameter, and an invalid `ExternType`
+///
+/// The build also warns of these, unless the comment `// doudou: keep` is above the line:
+///
+/// - a table's secret field, such as `password_hash`, in a response
+/// - `#[scopes]` on a method that omits a scope of the trait
+/// - a PUT, PATCH or DELETE without `#[security]` on the path of a method that has it
+/// - a flattened `Option` in a request
+/// - a `#[from]` variant that hides the status of a nested error
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {

@@ -79,12 +79,16 @@ pub(crate) fn parse(
         types.warn_of_habits(root, &item, &methods);
         types.find_openings(id, &methods);
         types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
-        service = Some(Service {
+        let read = Service {
             rust,
             description,
             may_lack_garde: types.check_garde_feature(&methods),
             ..assemble(&mut types, root, &item, package, methods)
-        });
+        };
+        if options.server {
+            types.warn_of_pitfalls(root, &item, &read);
+        }
+        service = Some(read);
     }
     finish(types, service)
 }

@@ -71,6 +71,12 @@ pub fn is_secret_name(name: &str) -> bool {
     is_among(name, &NAMES)
 }
 
+/// Returns whether the name of a table's field suggests a secret.
+pub fn is_stored_secret(name: &str) -> bool {
+    const COLUMNS: [&str; 5] = ["pass_hash", "password_digest", "pw_hash", "pwd", "token_digest"];
+    is_secret_name(name) || is_among(name, &COLUMNS)
+}
+
 fn is_secret_variable(name: &str) -> bool {
     is_secret_name(name)
         || VARIABLES.iter().any(|ending| strip_ending(name, ending).is_some())

@@ -225,6 +225,12 @@ impl Types<'_> {
                 }
                 (true, self.read_fields(module, &named, &of_variant(&serde, container)).fields)
             }
+            syn::Fields::Unnamed(unnamed) if cause(variant).is_some() => {
+                let message =
+                    format!("`{}` has a `#[status]`, so it can't wrap an error", variant.ident);
+                let help = "remove the field, and implement `From` so that it returns this variant; or remove `#[status]` to keep the error internal";
+                return self.refuse(module, unnamed.span(), message, Some(help.into()));
+            }
             syn::Fields::Unnamed(unnamed) => {
                 let message = format!("the fields of `{}` have no names", variant.ident);
                 let help = "name them: each becomes a member of the problem; or mark one as the `#[body]`; or remove `#[status]` to send a 500 without details";

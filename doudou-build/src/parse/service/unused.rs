@@ -7,6 +7,7 @@ use syn::spanned::Spanned;
 use syn::{Item, ItemEnum};
 
 use super::implementations::Files;
+use super::nested_errors::wrapped;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::types::reachable;
 use crate::model::{Method, Type};
@@ -46,13 +47,19 @@ const TRAITS: [(&str, &[Use], &str); 9] = [
 impl Types<'_> {
     /// Warns of code that may have a purpose outside the service, unless a comment says so.
     pub(super) fn warn_unless_kept(&mut self, span: Span, message: String, cure: &str) {
+        self.push_unless_kept(Diagnostic::error(message, span, "").with_help(cure).tolerated());
+    }
+
+    /// Adds a warning, and the way to silence it to its help, unless it is silenced.
+    pub(super) fn push_unless_kept(&mut self, mut warning: Diagnostic) {
+        let span = warning.primary.0;
         let text = self.modules.sources.text(span.file);
         let (before, after) = text.split_at_checked(span.range().start).unwrap_or_default();
         let above = before.rsplit('\n').nth(1).is_some_and(|line| line.trim().starts_with(KEEP));
         if !above && !after.lines().next().is_some_and(|line| line.contains(KEEP)) {
+            let cure = warning.help.take().unwrap_or_default();
             let help = format!("{cure}. If it is right as it is, write `{KEEP}` above this line");
-            let warning = Diagnostic::error(message, span, "").with_help(help).tolerated();
-            self.modules.diagnostics.push(warning);
+            self.modules.diagnostics.push(warning.with_help(help));
         }
     }
 
@@ -181,6 +188,10 @@ impl Types<'_> {
                 continue;
             }
             let Some(status) = status_of(&name.to_string()).or(carried) else { continue };
+            // `hidden_statuses` reports such a variant, with the cure that fits.
+            if wrapped(&variant.fields).is_some_and(|path| self.has_nested_status(module, path)) {
+                continue;
+            }
             let message = format!("`{name}` has no `#[status]`, so it is sent as a 500");
             let cure = format!(
                 "derive `doudou_rt::Problem`, and put `#[status({status})]` on the variant"

@@ -18,7 +18,7 @@ pub struct All {
     #[serde(flatten)]
     pub base: Base,
     #[serde(flatten)]
-    pub paging: Option<Paging>,
+    pub paging: Option<Paging>, // doudou: keep
     #[serde(flatten)]
     pub kind: Kind,
     pub open: Open,

@@ -12,6 +12,7 @@ mod habits;
 mod matrix;
 mod mistakes;
 mod names;
+mod pitfalls;
 mod portable;
 mod queries;
 mod results;

@@ -122,7 +122,7 @@ pub enum Scope {
 pub struct Flat {
     pub note: Option<String>,
     #[serde(flatten)]
-    pub range: Option<Range>,
+    pub range: Option<Range>, // doudou: keep
     #[serde(flatten)]
     pub choice: Internal,
 }

@@ -30,7 +30,7 @@ pub enum Any {
     Untagged(Untagged),
     Optional {
         #[serde(flatten)]
-        point: Option<Point>,
+        point: Option<Point>, // doudou: keep
     },
     Flat {
         #[serde(flatten)]

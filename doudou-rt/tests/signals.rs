@@ -1,93 +1,64 @@
 //! Signals and the server.
 #![cfg(unix)]
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::iter::once;
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::net::{Shutdown, TcpStream};
 use std::process::{Command, id};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_rt::http::{Method, Request};
 use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service};
 use socket2::SockRef;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-#[derive(Clone)]
-struct Slow;
-
-impl Service for Slow {
-    fn descriptions() -> impl Iterator<Item = Description> {
-        once(Description { name: "Slow", routes: &[], openapi: None, peer: false })
-    }
-
-    fn route(_: &Method, _: &str) -> Option<usize> {
-        None
-    }
-
-    async fn call(self, request: Request<Body>) -> Response {
-        let millis = request.uri().path()[1..].parse().unwrap();
-        tokio::time::sleep(Duration::from_millis(millis)).await;
-        Response::new(Body::from("late"))
-    }
-}
-
-const PATIENCE: Duration = Duration::from_secs(20);
+use crate::server::service::{Echo, config};
+use crate::server::wire::{PATIENCE, Wire};
 
 fn terminate() {
     let killed = Command::new("sh").args(["-c", &format!("kill -TERM {}", id())]).status().unwrap();
     assert!(killed.success());
 }
 
-/// Starts the server and sends it `signals` signals during a request that takes `millis`
-/// milliseconds. Returns the response, the shutdown duration and the result of `run`.
-fn ask_and_terminate(millis: u64, signals: usize) -> (String, Duration, Result<(), ServeError>) {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let config = Config { host: "127.0.0.1".to_owned(), port: free.port(), ..Config::default() };
-    let server = std::thread::spawn(move || {
-        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
-        runtime.block_on(Server::new(Slow).config(config).run())
-    });
-    let start = Instant::now();
-    let mut stream = loop {
-        match TcpStream::connect(free) {
-            Ok(stream) => break stream,
-            Err(_) if start.elapsed() < PATIENCE => std::thread::sleep(Duration::from_millis(10)),
-            Err(error) => panic!("the server doesn't start: {error}"),
-        }
-    };
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
-    write!(stream, "GET /{millis} HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-    std::thread::sleep(Duration::from_millis(200));
-    let start = Instant::now();
-    for _ in 0..signals {
-        terminate();
-        // Signals sent without a pause would be coalesced.
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    let mut answer = String::new();
-    // Treat a reset as a closed connection.
-    let _ = stream.read_to_string(&mut answer);
-    let end = server.join().unwrap();
-    (answer, start.elapsed(), end)
+/// Starts a server, sends it a signal during a request, and waits until it is stopping.
+async fn ask_and_terminate() -> (Wire, JoinHandle<Result<(), ServeError>>) {
+    let hour = Duration::from_secs(3600);
+    let server =
+        Server::new(Echo).config(Config { grace_timeout: hour, read_timeout: hour, ..config() });
+    let handle = server.handle();
+    let server = tokio::spawn(server.run());
+    assert!(timeout(PATIENCE, handle.ready()).await.unwrap());
+    let mut wire = Wire::connect(&handle.local_addr().unwrap().to_string()).await;
+    wire.hold().await;
+    terminate();
+    timeout(PATIENCE, handle.stopping()).await.unwrap();
+    (wire, server)
 }
 
-#[test]
-fn the_first_signal_lets_requests_end_and_the_second_does_not() {
+#[tokio::test]
+async fn the_first_signal_lets_requests_end_and_the_second_does_not() {
     if doudou_test_support::ran_in_own_process() {
         return;
     }
-    let (answer, _, end) = ask_and_terminate(1_000, 1);
-    assert!(end.is_ok(), "{end:?}");
-    assert!(answer.starts_with("HTTP/1.1 200 OK\r\n"), "{answer}");
-    assert!(answer.contains("connection: close\r\n"), "{answer}");
-    assert!(answer.ends_with("\r\n\r\nlate"), "{answer}");
+    let (mut wire, server) = ask_and_terminate().await;
+    // Gives a server that doesn't wait for requests the chance to end.
+    tokio::time::sleep(Duration::from_millis(800)).await;
+    let answer = wire.release().await;
+    assert_eq!(
+        (answer.status, answer.text(), answer.header("connection")),
+        (200, "late", Some("close"))
+    );
+    assert!(wire.ends().await);
+    timeout(PATIENCE, server).await.unwrap().unwrap().unwrap();
 
-    let (answer, time, end) = ask_and_terminate(60_000, 2);
+    let (mut wire, server) = ask_and_terminate().await;
+    terminate();
+    let end = timeout(PATIENCE, server).await.unwrap().unwrap();
     assert!(matches!(end, Err(ServeError::EndedAtOnce)), "{end:?}");
-    assert_eq!(answer, "");
-    assert!(time < Config::default().grace_timeout, "{time:?}");
+    assert!(wire.ends().await);
 }
 
 /// Lets the test supply each response.
@@ -99,7 +70,7 @@ impl Service for Held {
     const SENDS_ONLY_JSON: bool = true;
 
     fn descriptions() -> impl Iterator<Item = Description> {
-        Slow::descriptions()
+        once(Description { name: "Held", routes: &[], openapi: None, peer: false })
     }
 
     fn route(_: &Method, _: &str) -> Option<usize> {

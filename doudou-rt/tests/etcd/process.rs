@@ -93,6 +93,8 @@ impl Process {
             .args(tls.iter().filter(|_| self.https).flat_map(|(option, file)| {
                 [OsString::from(option), tests.join(file).into_os_string()]
             }))
+            // A flush on a busy disk can outlast an election or a lease.
+            .env("ETCD_UNSAFE_NO_FSYNC", "true")
             .stdout(Stdio::null())
             .stderr(log)
             .spawn();

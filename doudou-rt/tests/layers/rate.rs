@@ -33,14 +33,14 @@ async fn requests_are_admitted_again_after_waiting() {
     let server = Server::new(Shown::default()).layer(layer::rate_limit(rate)).config(config());
     let server = Running::serve(server).await;
     let mut client = server.client().await;
-    let mut refused = 0;
-    for _ in 0..3 {
-        while client.get("/show/x", &[]).await.status == 429 {
-            refused += 1;
-            tokio::time::sleep(Duration::from_millis(10)).await;
+    let turns = async {
+        for status in [200, 429, 200, 429, 200] {
+            while client.get("/show/x", &[]).await.status != status {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
         }
-    }
-    assert!(refused > 0);
+    };
+    tokio::time::timeout(crate::layers::service::PATIENCE, turns).await.unwrap();
 }
 
 #[tokio::test]

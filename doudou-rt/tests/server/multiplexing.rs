@@ -21,7 +21,7 @@ const FOREVER: &str = "/slow/600000";
 
 /// Returns settings under which the server looks at its connections every 50 ms.
 fn alert() -> Config {
-    Config { read_timeout: Duration::from_millis(200), ..config() }
+    Config { write_timeout: Duration::from_millis(200), ..config() }
 }
 
 /// Opens `count` requests that wait, and returns the id of the next stream.

@@ -93,18 +93,18 @@ async fn shutdown_finishes_in_flight_requests_and_closes_connections() {
     let mut wires = Vec::new();
     for _ in 0..8 {
         let mut wire = Wire::connect(&server.address).await;
-        wire.request("GET", "/slow/1000", "").await;
+        wire.hold().await;
         wires.push(wire);
     }
     let mut idle = Wire::connect(&server.address).await;
     idle.get("/ping").await;
     server.stop();
+    assert!(idle.ends().await);
     for mut wire in wires {
-        let answer = wire.answer().await.unwrap();
+        let answer = wire.release().await;
         assert_eq!((answer.text(), answer.header("connection")), ("late", Some("close")));
         assert!(wire.ends().await);
     }
-    assert!(idle.ends().await);
     let address = server.address.clone();
     timeout(PATIENCE, server.end()).await.unwrap();
     assert_eq!(closed.load(Ordering::Relaxed), 1);

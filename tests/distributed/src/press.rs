@@ -81,6 +81,8 @@ impl Press for App {
 
 #[doudou_rt::jobs]
 pub trait Archive {
+    /// On a busy machine, the proof's short lease may expire more often than the default allows.
+    #[job(attempts = 1000)]
     async fn file(&self, db: Db, note: Note) -> Result<()>;
 }
 

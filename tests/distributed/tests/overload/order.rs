@@ -1,9 +1,10 @@
 //! The queues don't let an older write undo a newer one.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use doudou_distributed_tests::dao::{self, entry};
 use doudou_rt::db::{self, Db};
+use doudou_test_support::program::PATIENCE;
 use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -82,7 +83,18 @@ async fn an_abandoned_request_keeps_its_place_between_its_statements_for_a_while
             let held = node.app.db.connection().await.unwrap();
             drop(node.begin("POST", steps, 0).await);
             let _newer = node.begin(method, "mail.write", 1).await;
+            // The place is kept for a second, so the clock stands still until the first write. A
+            // blocking task keeps it from advancing by itself.
+            let (release, released) = std::sync::mpsc::channel::<()>();
+            tokio::task::spawn_blocking(move || released.recv_timeout(PATIENCE));
+            tokio::time::pause();
             drop(held);
+            let start = Instant::now();
+            while !node.app.db.exists(entry::all()).await.unwrap() {
+                assert!(start.elapsed() < PATIENCE, "nothing is written");
+            }
+            tokio::time::resume();
+            drop(release);
             node.assert_ordered(2).await;
         }
     }

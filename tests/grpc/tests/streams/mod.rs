@@ -97,8 +97,16 @@ async fn a_quiet_topic_tells_its_position() {
         let start = site.publish(1, "earlier").await;
         let later = site.publish(3, "of another key").await;
         let mut reader = site.resume(&start).await;
-        assert_eq!(reader.step().await, Step::Heartbeat(start));
-        assert_eq!(reader.step().await, Step::Heartbeat(later), "{:?}", site.protocol);
+        let old = Step::Heartbeat(start);
+        assert_eq!(reader.step().await, old);
+        // Heartbeats repeat the old position until the topic has been read. After ten seconds, the
+        // topic would tell its position anyway.
+        let began = Instant::now();
+        let mut step = reader.step().await;
+        while step == old && began.elapsed() < Duration::from_secs(8) {
+            step = reader.step().await;
+        }
+        assert_eq!(step, Step::Heartbeat(later), "{:?}", site.protocol);
     })
     .await;
 }

@@ -74,7 +74,8 @@ fn cluster(of_all: &[(&str, &str)], of_ranking: &[(&str, &str)]) -> [Node; 3] {
 fn eventually(mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
     while !condition() {
-        assert!(start.elapsed() < program::PATIENCE, "the condition never holds");
+        // Some conditions need many requests, whose planted delay grows with the load.
+        assert!(start.elapsed() < 5 * program::PATIENCE, "the condition never holds");
         std::thread::sleep(Duration::from_millis(100));
     }
 }

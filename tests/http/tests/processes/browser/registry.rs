@@ -27,7 +27,7 @@ fn node_on(port: &str, name: &str, seed: &str) -> Example {
         ("GDD_MEM_CLUSTER", "browsed"),
         // Keep suspects visible long enough, and keep dead nodes listed until the test ends.
         ("GDD_MEM_SUSPICION_MULT", "6"),
-        ("GDD_MEM_DEAD_TIMEOUT", "120s"),
+        ("GDD_MEM_DEAD_TIMEOUT", "1h"),
     ])
 }
 
@@ -47,12 +47,10 @@ fn own_address(node: &Example) -> String {
     }
 }
 
-/// Waits until the browser has written this screenshot.
+/// Waits until the browser has written this screenshot. The browser tool has its own time limits.
 fn reached(page: &JoinHandle<Value>, image: &Path) {
-    let start = Instant::now();
     while !image.exists() {
         assert!(!page.is_finished(), "the page ended before {}", image.display());
-        assert!(start.elapsed() < PATIENCE, "the page never came to {}", image.display());
         thread::sleep(Duration::from_millis(20));
     }
 }
@@ -117,9 +115,9 @@ fn nodes_that_join_die_and_leave_are_seen_without_loading_the_page_anew() {
 
 #[test]
 fn a_page_says_when_its_node_is_gone_and_goes_on_when_it_is_back() {
-    let node = node("node-a", "");
-    let (_, port) = node.address.split_once(':').unwrap();
-    let port = port.to_owned();
+    // No other test gets this port while the node is gone.
+    let port = doudou_test_support::mysql_server::free_port().to_string();
+    let node = node_on(&port, "node-a", "");
     let images = ["before", "lost"].map(|name| screenshot(&format!("registry-{name}.png")));
     let [before, lost] = images.clone().map(|image| image.to_str().unwrap().to_owned());
     let url = node.url("/go-doudou/registry");

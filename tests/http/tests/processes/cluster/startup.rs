@@ -29,7 +29,7 @@ fn a_port_that_is_taken_ends_the_start_and_is_named() {
 
 #[test]
 fn joins_and_leaves_are_logged_unless_disabled() {
-    let a = Node::start("a", &[], &[]);
+    let mut a = Node::start("a", &[], &[]);
     let quiet = Node::start("quiet", &[&a], &[("GDD_MEM_LOG_DISABLE", "true")]);
     let mut b = Node::start("b", &[&a], &[]);
     for node in [&a, &quiet, &b] {
@@ -40,8 +40,9 @@ fn joins_and_leaves_are_logged_unless_disabled() {
     for node in [&a, &quiet] {
         node.sees_as("b", "left");
     }
-    let (said, silent) = (a.log(), quiet.log());
-    assert!(said.contains("a node joined") && said.contains("a node left"), "{said}");
+    a.wait_for_log("a node joined");
+    a.wait_for_log("a node left");
+    let silent = quiet.log();
     assert!(!silent.contains("doudou_rt::registry"), "{silent}");
 }
 

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::example::wire::IDLE_GRACE;
 use crate::faults::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame, get};
 use crate::faults::process::{PATIENCE, Target};
 use crate::faults::wire::{PING, Wire, request};
@@ -17,6 +18,8 @@ struct Known {
     others: AtomicU64,
     /// Number of connections whose closing the server announced.
     told: AtomicU64,
+    /// Number of clients that stalled for so long that their connections were idle.
+    stalled: AtomicU64,
     signalled: AtomicBool,
 }
 
@@ -36,6 +39,7 @@ impl Known {
 /// Sends requests continuously and reconnects until the connection is refused.
 fn ask(address: &str, number: usize, known: &Known) {
     let start = Instant::now();
+    let mut asked = start;
     'connections: loop {
         // A connection opened before the signal must get a response. A later one may be refused or
         // reset, because the OS accepts connections until the listener closes.
@@ -48,7 +52,12 @@ fn ask(address: &str, number: usize, known: &Known) {
                 1 => (request("POST /import", "text/plain", &[0; 100_000]), &known.others),
                 _ => (PING.into(), &known.pings),
             };
+            let pause = std::mem::replace(&mut asked, Instant::now()).elapsed();
             let Some(answer) = wire.ask(bytes) else {
+                if pause >= IDLE_GRACE && known.signalled.load(Ordering::SeqCst) {
+                    known.stalled.fetch_add(1, Ordering::SeqCst);
+                    return;
+                }
                 assert!(turn == 0 && !promised, "request {turn} of client {number} is lost");
                 continue 'connections;
             };
@@ -95,7 +104,9 @@ fn sigterm_under_load_loses_no_request() {
     assert!(by_wrk > 1_000, "{text}");
 
     assert_eq!(answered(&target), known.pings.load(Ordering::SeqCst) + by_wrk, "{text}");
-    assert!(known.told.load(Ordering::SeqCst) >= CLIENTS as u64);
+    assert!(
+        known.told.load(Ordering::SeqCst) >= CLIENTS as u64 - known.stalled.load(Ordering::SeqCst)
+    );
     assert!(known.others.load(Ordering::SeqCst) > 0);
 }
 

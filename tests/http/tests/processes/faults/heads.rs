@@ -1,7 +1,7 @@
 //! Oversized request heads, and trailing bytes after a valid request.
 
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::faults::process::{MIB, MODES, PATIENCE, Target, VERSIONS, curl_output};
 use crate::faults::wire::{PING, Wire};
@@ -84,6 +84,12 @@ fn a_refused_head_is_explained_logged_and_counted() {
             Wire::connect(&target.address).ask(head).unwrap().assert_problem(400);
         }
         target.wait_for_log("method=- path=\"*\" status=400");
+        // A line may follow its response.
+        let start = Instant::now();
+        while target.log().matches(" error=").count() < 6 {
+            assert!(start.elapsed() < PATIENCE, "a refusal is not logged");
+            sleep(Duration::from_millis(5));
+        }
         let (log, metrics) =
             (target.log(), curl_output(&[], &format!("{base}/go-doudou/prometheus")));
         for status in [400, 414, 431] {

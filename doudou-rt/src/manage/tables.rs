@@ -25,7 +25,7 @@ fn state(difference: &Difference) -> &'static str {
 impl Tables {
     /// Reads the databases.
     pub(super) async fn read() -> Self {
-        Self(doudou_db::__private::surveys().await)
+        Self(doudou_db::__private::surveys(None).await)
     }
 
     pub(super) fn html(&self) -> Html {

@@ -21,8 +21,10 @@ pub(super) struct Started {
 }
 
 impl Started {
+    /// Returns the pool, unless it is closed. A survey or a sync can keep `self` alive after that.
     fn db(&self) -> Option<Db> {
-        Some(Db(Handle { pinned: None, shared: self.pool.upgrade()?, view: None }))
+        let shared = self.pool.upgrade().filter(|shared| !shared.pool.is_closed())?;
+        Some(Db(Handle { pinned: None, shared, view: None }))
     }
 
     fn sync(&self) -> Sync {
@@ -90,6 +92,8 @@ pub(super) fn keep_running(db: &Db, sync: Sync) {
             if matches!(db.internal().execute(&heartbeat, ()).await, Ok(1..)) {
                 continue;
             }
+            // The heartbeat may have failed because the pool was closed meanwhile.
+            let Some(db) = started.db() else { return };
             match started.record_again(&db).await {
                 // The tables may be older too.
                 Ok(()) => _ = report_restore.try_send(()),
@@ -113,10 +117,11 @@ pub(super) fn keep_running(db: &Db, sync: Sync) {
     }));
 }
 
-/// Compares the tables of each version that this process has started. It changes nothing.
+/// Compares the tables of each version that this process has started, of all services or of one.
+/// It changes nothing.
 ///
 /// Returns the id of the version with each result.
-pub async fn surveys() -> Vec<(String, Result<Survey>)> {
+pub async fn surveys(service: Option<&str>) -> Vec<(String, Result<Survey>)> {
     let all: Vec<_> = STARTED
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
@@ -127,6 +132,9 @@ pub async fn surveys() -> Vec<(String, Result<Survey>)> {
     for (db, Sync { release, .. }) in
         all.iter().filter_map(|started| Some((started.db()?, started.sync())))
     {
+        if service.is_some_and(|service| service != release.version().service) {
+            continue;
+        }
         let id = release.version().id.clone();
         // A task of its own returns the connection in order, even if the request is cancelled.
         let survey = tokio::spawn(async move {

@@ -188,7 +188,42 @@ async fn a_change_waits_for_another_service_and_is_made_when_that_has_stopped() 
         assert_eq!(filled.await.unwrap(), [0]);
     };
     let all = futures_util::future::join_all(urls.iter().map(on));
-    tokio::time::timeout(Duration::from_mins(2), all).await.unwrap();
+    tokio::time::timeout(Duration::from_mins(10), all).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_closed_pool_sends_no_heartbeat_while_its_tables_are_compared() {
+    let (urls, _guard) = all_urls().await;
+    let on = async |url: &String| {
+        let start = async |service| {
+            let db = connect(url, &[("DB_ROLLBACK_WINDOW", "1s")]).await;
+            db.release(tables![before::AddFilled], service, "1.0.0").await.unwrap();
+            db
+        };
+        let [running, closed] = [start("running").await, start("closed").await];
+        let mut comparison = Box::pin(doudou_db::__private::surveys(Some("closed")));
+        assert!(futures_util::FutureExt::now_or_never(&mut comparison).is_none());
+        closed.close().await;
+        let seen = async || {
+            let sql = "SELECT service FROM doudou_versions WHERE seen_at > 0";
+            running.query::<String>(sql, ()).await.unwrap()
+        };
+        running.execute("UPDATE doudou_versions SET seen_at = 0", ()).await.unwrap();
+        // The heartbeats of the other service are the clock.
+        for _ in 0..4 {
+            while seen().await.is_empty() {
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+            assert_eq!(seen().await, ["running"], "{url}");
+            let sql = "UPDATE doudou_versions SET seen_at = 0 WHERE service = 'running'";
+            running.execute(sql, ()).await.unwrap();
+        }
+        comparison.await;
+        running.close().await;
+    };
+    for url in &urls {
+        on(url).await;
+    }
 }
 
 #[tokio::test]

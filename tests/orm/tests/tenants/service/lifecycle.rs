@@ -26,9 +26,8 @@ async fn start(url: &str, tables: Tables, service: &str, version: &str) -> Db {
 
 /// Returns the plan's advice on a second tenant.
 async fn advice(service: &str) -> String {
-    let all = surveys().await.into_iter().filter_map(|(_, survey)| survey.ok());
-    let mut own = all.filter(|survey| survey.versions().any(|version| version.service == service));
-    own.find_map(|survey| survey.second_tenant()).unwrap()
+    let mut own = surveys(Some(service)).await.into_iter();
+    own.find_map(|(_, survey)| survey.unwrap().second_tenant()).unwrap()
 }
 
 async fn write_old_rows(old: &Db, text: &str) {

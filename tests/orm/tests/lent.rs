@@ -12,7 +12,7 @@ on_each!(
     a_transaction_that_sqlx_ends_or_leaves_open_is_noticed,
 );
 
-async fn run(db: &Db, sql: &'static str) -> Result<()> {
+pub(crate) async fn run(db: &Db, sql: &'static str) -> Result<()> {
     let sql = sqlx::raw_sql(sql);
     let result = match db.backend() {
         Backend::Sqlite => {

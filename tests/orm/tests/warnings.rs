@@ -5,7 +5,7 @@ use doudou_test_support::postgres_server::servers;
 use doudou_test_tables::dao::{self, sale};
 
 /// Returns the log lines of some work.
-async fn logged<T>(work: impl Future<Output = doudou_db::Result<T>>) -> String {
+pub(crate) async fn logged<T>(work: impl Future<Output = doudou_db::Result<T>>) -> String {
     logged_at(tracing::Level::INFO, work).await
 }
 

@@ -282,7 +282,7 @@ impl Db {
 impl<S: Tenancy> Db<S> {
     /// Returns a handle that keeps one connection until its last clone is dropped.
     ///
-    /// Session settings made through it remain when the connection returns to the pool.
+    /// Session settings, locks and temporary tables that are made through it end then too.
     pub async fn connection(&self) -> Result<Self> {
         let db = S::plain(self);
         if db.0.pinned.is_some() {

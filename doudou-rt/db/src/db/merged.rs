@@ -58,6 +58,7 @@ impl Session<'_> {
             Err(error) => return Err(error),
         };
         let stored = if !rows.0.is_null(0, width) {
+            self.warn_if_restored(upsert, &rows, 0, width + 2);
             Ok(rows)
         } else if rows.0.is_null(0, width + 1) {
             let given = |at: &usize| Some(self.builder.stored(shape, *at, row.value(*at)?));
@@ -102,7 +103,7 @@ impl Session<'_> {
             true => builder.select(&self.latest(Select::new(rows.clone()))),
             false => builder.update(&rows, changes, true),
         };
-        let projection = Projection::Terms(vec![Term::column(0)]);
+        let projection = Projection::Terms(vec![Term::column(shape.deleted.unwrap_or(0))]);
         let find = builder.select(&Select { projection, ..Select::new(rows) });
         let insert = builder.insert(shape, &mut [row], InsertMode { returning: true, lock: None });
         builder.merge([find.ok()?, update.ok()?, insert.ok()?])

@@ -37,6 +37,7 @@ mod tenants;
 mod transaction;
 mod triggers;
 mod unindexed;
+mod unintended;
 mod update;
 mod upsert;
 mod upsert_many;

@@ -6,6 +6,7 @@ use super::replica::routing::Reading;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
+use super::unintended::warn_if_long;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
@@ -69,7 +70,12 @@ impl<S: Tenancy> Db<S> {
     /// ```
     pub fn list<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Vec<Q::Row>>> {
         let db = admit!(self, Q::Table);
-        async move { db.select("list", &db.prepare(query)).await?.all() }
+        async move {
+            let select = db.prepare(query);
+            let found = db.select("list", &select).await?;
+            warn_if_long(&select, &found);
+            found.all()
+        }
     }
 
     /// Returns the number of rows that [`list`](Self::list) would return.

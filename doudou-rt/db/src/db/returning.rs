@@ -8,6 +8,7 @@ use super::handle::Db;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
+use super::unintended::warn_if_widened;
 use super::update::mark;
 use crate::driver::Access;
 use crate::error::{Error, Result};
@@ -58,6 +59,7 @@ impl Db {
         changes: Option<Changes>,
     ) -> Result<Vec<AnyRow>> {
         warn_if_unindexed(&self.0.shared.options, &rows);
+        warn_if_widened(operation, &rows);
         if let Some(changes) = &changes {
             if changes.0.is_empty() {
                 return row_type.read_all(&self.select(operation, &Select::new(rows)).await?);

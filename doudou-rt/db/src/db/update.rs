@@ -8,6 +8,7 @@ use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
+use super::unintended::warn_if_widened;
 use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
@@ -50,10 +51,26 @@ impl<S: Tenancy> Db<S> {
 
     /// Stores a whole row under its key, or fails with [`Error::NotFound`].
     ///
-    /// Generated columns and those with `on_update` are left to the database.
+    /// Generated columns and those with `on_update` are left to the database. To keep
+    /// concurrent changes of the row, use [`update_changed`](Self::update_changed).
     pub fn update<T: Keyed>(&self, row: &T) -> impl Future<Output = Result<()>> {
         let db = admit!(self, mut T);
         async move { db.update_row(T::shape(), whole_row(row)).await }
+    }
+
+    /// Stores only the columns in which `new` differs from `old`, under the key of `old`. Returns
+    /// the stored row, or [`Error::NotFound`].
+    ///
+    /// Unlike [`update`](Self::update), it keeps the changes that other requests have made to the
+    /// other columns since `old` was read.
+    pub fn update_changed<T: Keyed>(&self, old: &T, new: &T) -> impl Future<Output = Result<T>> {
+        let db = admit!(self, mut T);
+        let key = T::shape().key().iter().map(|at| old.bind_column(*at)).collect();
+        let mut changes = whole_row(new);
+        changes
+            .0
+            .retain(|(at, new)| !matches!(new, Change::To(new) if *new == old.bind_column(*at)));
+        async move { db.patch_row(RowType::of::<T>(), key, changes).await.map(AnyRow::typed) }
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
@@ -202,6 +219,7 @@ impl Db {
         changes: Option<Changes>,
     ) -> Result<u64> {
         warn_if_unindexed(&self.0.shared.options, &rows);
+        warn_if_widened(operation, &rows);
         self.change_rows(operation, rows, changes).await
     }
 }

@@ -49,6 +49,8 @@ pub(super) struct Upsert {
     pub(super) is_partial: bool,
     /// Whether the index has an expression or a generated column.
     is_computed: bool,
+    /// Whether it would restore a soft-deleted row, although its caller doesn't set the mark.
+    pub(super) restores_unasked: bool,
     /// The columns of the index, and the row's values in them.
     pub(super) columns: Vec<usize>,
     pub(super) values: Vec<Bound>,
@@ -63,6 +65,7 @@ impl<S: Tenancy> Db<S> {
     /// `index`. Returns the stored row.
     ///
     /// An update sets the given columns except the primary key, and restores a soft-deleted row.
+    /// That logs a warning, unless the row sets the `#[dd(deleted)]` column itself.
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
     ///
@@ -201,6 +204,8 @@ impl Session<'_> {
             (Rows { shape, node, with_deleted: !is_live }, condition.is_some());
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = pairs.into_iter().map(stored).unzip();
+        let restores_unasked =
+            shape.deleted.is_some_and(|at| changes.get(at).is_none() && row.get(at).is_none());
         if let Some((column, restored)) = unmarked(shape).filter(|it| changes.get(it.0).is_none())
             && among.with_deleted
         {
@@ -212,6 +217,7 @@ impl Session<'_> {
             among,
             is_partial,
             is_computed,
+            restores_unasked,
             columns,
             values,
             row,
@@ -262,10 +268,12 @@ impl Session<'_> {
         self.begin().await?;
         let Upsert { shape, among, columns, values, changes, .. } = upsert;
         let rows = among.having(columns, values.clone());
-        match self.select(&Select::new(rows)).await?.is_empty() {
-            true => self.insert(shape, upsert.row.clone(), None).await,
-            false => self.patch(among, columns, values.clone(), changes, None).await,
+        let found = self.select(&Select::new(rows)).await?;
+        if found.is_empty() {
+            return self.insert(shape, upsert.row.clone(), None).await;
         }
+        self.warn_of_match(upsert, &found, 0);
+        self.patch(among, columns, values.clone(), changes, None).await
     }
 
     async fn patch_existing(&mut self, upsert: &Upsert) -> Result<Fetched> {
@@ -296,6 +304,7 @@ impl Session<'_> {
             let rows = among.having(columns, values.clone());
             let found = self.select(&Select::new(rows)).await?;
             if !found.is_empty() {
+                self.warn_of_match(upsert, &found, 0);
                 // Access by the primary key locks no index entry that a concurrent upsert needs.
                 let (columns, values) = match row_type.read_key(&found) {
                     Ok(key) => ([shape.key(), columns].concat(), [key, values.clone()].concat()),

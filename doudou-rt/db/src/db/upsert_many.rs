@@ -175,8 +175,14 @@ impl Session<'_> {
         let select = Select { projection, ..Select::new(rows_of(&all)) };
         self.begin().await?;
         let found = self.select(&select).await?;
-        let numbers = (0..found.len()).map(|row| found.read(row, shape.columns().len()));
-        let numbers: HashSet<u32> = numbers.collect::<Result<_>>()?;
+        let mut numbers = HashSet::new();
+        for row in 0..found.len() {
+            let number: u32 = found.read(row, shape.columns().len())?;
+            if let Some(upsert) = batch.get(number as usize) {
+                self.warn_of_match(upsert, &found, row);
+            }
+            numbers.insert(number);
+        }
         let part = |exists: bool| {
             let numbered = (0..).zip(batch).filter(|(at, _)| numbers.contains(at) == exists);
             numbered.map(|(_, upsert)| upsert).collect::<Vec<_>>()

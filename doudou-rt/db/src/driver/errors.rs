@@ -77,14 +77,22 @@ pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) 
     })
 }
 
-/// Logs a warning about the calling code, once for each text. The texts must be few.
+/// Logs a warning about the calling code, once for each of the first 1,000 texts.
 pub(crate) fn warn_once(text: String) {
     static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let mut warned = WARNED.lock().unwrap_or_else(PoisonError::into_inner);
-    if !warned.contains(&text) {
+    if warned.len() < 1000 && !warned.contains(&text) {
         doudou_text::log!(WARN, "{text}");
         warned.insert(text);
     }
+}
+
+/// Warns that raw SQL on the pool has left state in a session. `subject` must contain no value.
+pub(crate) fn warn_of_session(subject: &str) {
+    warn_once(format!(
+        "`{subject:.100}` changed one session of the pool, which any later operation may get; run \
+         it and the statements that need it on one `Db::connection`"
+    ));
 }
 
 /// Interns a name for the life of the process. The schema limits the number of names.

@@ -200,6 +200,12 @@ pub(crate) trait Link: Any + Send {
     /// Returns whether the pool may keep the connection, which has been unused for `idle`.
     fn is_reusable(&self, idle: Duration) -> bool;
 
+    /// Returns whether [`Link::reset`] must run before the next user gets the connection.
+    fn needs_reset(&self) -> bool;
+
+    /// Undoes the session state of the last user, outside a transaction.
+    fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>>;
+
     /// Returns a test for whether the connection still works, if one is due after `idle`.
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>>;
 

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use doudou_context::boxed;
 use doudou_context::overload::{Flow, Permit, Queue, Resource, harmless};
+use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -33,6 +34,8 @@ const MIN_CONNECT: Duration = Duration::from_secs(2);
 pub(super) const SLOW_LOGIN: Duration = Duration::from_secs(1);
 /// The time for which a connection that has returned in good order shows that the database works.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
+/// The time after which the reset of a server's session is given up, and its connection closed.
+const RESET_LIMIT: Duration = Duration::from_secs(10);
 /// The most connections that are opened before they are needed.
 const MAX_WARM: u32 = 10;
 
@@ -85,6 +88,10 @@ pub(crate) struct Place {
 impl Place {
     /// Keeps a connection that is outside a transaction for the next caller, or closes it.
     pub(super) fn release(self, link: Box<dyn Link>, runtime: Handle) {
+        if link.needs_reset() {
+            runtime.spawn(self.reset(link));
+            return;
+        }
         if !link.is_reusable(Duration::ZERO) {
             let closing = link.close();
             runtime.spawn(boxed(async move {
@@ -95,6 +102,16 @@ impl Place {
         }
         self.pool.start_sweeping(&runtime);
         self.pool.stock.offer(Idle::new(link, runtime));
+    }
+
+    /// Releases a connection after undoing its session state. If that fails, it is dropped.
+    fn reset(self, mut link: Box<dyn Link>) -> BoxFuture<'static, ()> {
+        let limit = if self.pool.is_remote { RESET_LIMIT } else { Duration::MAX };
+        Box::pin(async move {
+            if matches!(timeout(limit, link.reset()).await, Ok(Ok(()))) {
+                self.release(link, Handle::current());
+            }
+        })
     }
 }
 

@@ -203,9 +203,9 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
         Column::new(self.position())
     }
 
-    /// Warns in a debug build that rows are omitted with their soft-deleted parent.
+    /// Warns that rows are omitted with their soft-deleted parent.
     pub(crate) fn warn_of_omission(self) {
-        if cfg!(debug_assertions) && R::shape().deleted.is_some() {
+        if R::shape().deleted.is_some() {
             let table = T::shape();
             warn_once(format!(
                 "rows of `{}` are left out when their `{}` is soft-deleted; to keep them, call \

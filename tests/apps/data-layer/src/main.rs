@@ -29,9 +29,7 @@ async fn write(db: &Db) -> db::Result<()> {
     db.upsert_with(again(), user::unique::NAME_IDX, user::POINTS.increase(2)).await?;
     assert!(db.insert_or_ignore(again()).await?.is_none());
 
-    let mut ada = db.patch(ada.id, [user::EMAIL.set(None), user::POINTS.increase(3)]).await?;
-    ada.points *= 2;
-    db.update(&ada).await?;
+    db.patch(ada.id, [user::EMAIL.set(None), user::POINTS.increase(8)]).await?;
     db.delete_where(user::NAME.eq("Radia")).await?;
     Ok(())
 }

@@ -9,8 +9,8 @@ use sea_query::{Expr, Value};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqlSafeStr as _};
 
 use super::dialect::encode;
-use super::errors;
 use super::link::MySqlLink;
+use super::{errors, state};
 use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
@@ -58,7 +58,7 @@ pub(super) fn only_reads(sql: &str) -> bool {
 }
 
 pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome, Failure> {
-    let Script { text, arguments, fetch, .. } = script;
+    let Script { text, arguments, fetch, is_pinned, .. } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
     link.check_size(&text, &values)?;
     let mut tokens = tokens::split(&text, syntax);
@@ -80,6 +80,7 @@ pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome,
     if !is_plain {
         link.distrust_session();
     }
+    state::note(link, &tokens, is_pinned);
     // These hold locks until the session ends.
     link.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
     let result = send(link, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;

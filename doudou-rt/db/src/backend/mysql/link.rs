@@ -1,6 +1,7 @@
 //! A connection to the server.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::identity::Identity;
 use super::prediction::Inspections;
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, handwritten, position};
+use super::{errors, handwritten, position, state};
 use crate::driver::remote::{self, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
@@ -45,6 +46,10 @@ pub(super) struct MySqlLink {
     pub(super) role: Option<Role>,
     pub(super) fence: Option<Fence>,
     pub(super) inspections: Option<Inspections>,
+    /// The statements that clear the session state of the current user.
+    pub(super) undo: BTreeSet<String>,
+    /// While sqlx has the connection, the [`state::counters`] from before.
+    lent_at: Option<Vec<String>>,
 }
 
 impl MySqlLink {
@@ -68,6 +73,8 @@ impl MySqlLink {
             role: None,
             fence: None,
             inspections: None,
+            undo: BTreeSet::new(),
+            lent_at: None,
         }
     }
 
@@ -176,6 +183,10 @@ impl MySqlLink {
         Err(self.failure(error, None))
     }
 
+    async fn counters(&mut self) -> Result<Vec<String>, Failure> {
+        state::counters(&mut self.inner).await.map_err(|error| self.failure(error, None))
+    }
+
     /// Runs the SQL of a step, with the part that a Galera cluster adds to it.
     async fn send_step(&mut self, step: Step, sql: SqlStr) -> Result<(), Failure> {
         match (&mut self.fence, step) {
@@ -264,6 +275,23 @@ impl Link for MySqlLink {
         &mut self.inner
     }
 
+    fn lend(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async move {
+            self.lent_at = Some(self.counters().await?);
+            self.undo.insert(state::RELEASE_LOCKS.to_owned());
+            Ok(())
+        })
+    }
+
+    fn needs_reset(&self) -> bool {
+        !self.undo.is_empty() && !self.tenure.is_spoiled
+    }
+
+    fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
+        let sql = Vec::from_iter(std::mem::take(&mut self.undo)).join("; ");
+        Box::pin(async move { self.inner.execute(AssertSqlSafe(sql)).await.map(drop) })
+    }
+
     fn predictor(&mut self) -> Option<&mut dyn Predictor> {
         Some(self.inspections.as_mut()?)
     }
@@ -284,6 +312,11 @@ impl Link for MySqlLink {
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
+            // Every loan ends with a step.
+            if let Some(before) = self.lent_at.take() {
+                let after = Box::pin(self.counters()).await?;
+                self.tenure.is_spoiled |= before.is_empty() || before != after;
+            }
             let Some(sql) = self.step_sql(step) else { return Ok(()) };
             self.send_step(step, sql).await?;
             match step {

@@ -14,6 +14,7 @@ mod rows;
 mod search;
 mod server;
 mod session;
+mod state;
 
 use std::sync::Arc;
 

@@ -143,15 +143,15 @@ pub(super) fn refuse_state(request: &Request) -> Result<()> {
 /// Logs a warning if a statement leaves session state that the next user of the pooled connection
 /// would inherit.
 ///
-/// A pinned connection gets that warning only for `LISTEN`; if it takes a session-level advisory
-/// lock, it is marked to be closed after use.
+/// A pinned connection gets that warning only for `LISTEN`. It is reset or closed after use.
 fn note_state(link: &mut PostgresLink, request: &Request, is_pinned: bool) {
     let tokens = tokens::split(request.text.as_str(), NUMBERED);
     let Some(state) = State::of(&tokens, &request.values) else { return };
+    link.has_state |= is_pinned;
     let problem = match state {
         State::Listener => "`LISTEN` on a `Db` receives no notifications",
         _ if is_pinned => {
-            link.tenure.is_spoiled |= state == State::Lock;
+            link.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");
             return;
         }
         _ => "a statement changed one session of the pool, which any later operation may get",

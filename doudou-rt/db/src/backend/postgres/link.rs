@@ -33,7 +33,7 @@ use super::local::Local;
 use super::messages::Messages;
 use super::server::{self, Identity, Server};
 use super::statements::Statements;
-use super::{errors, handwritten, position};
+use super::{errors, handwritten, position, settings};
 use crate::driver::remote::{self, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
@@ -83,6 +83,8 @@ pub(super) struct PostgresLink {
     /// Whether application code has had direct access to the sqlx connection since the ORM's last
     /// round trip. The session's state is then uncertain.
     pub(super) is_lent: bool,
+    /// See [`Link::needs_reset`].
+    pub(super) has_state: bool,
     pub(super) memory: Memory,
     pub(super) statements: Statements,
     /// Deferred commands, to be sent with the next round trip. The fields `guard` and `local`
@@ -181,6 +183,7 @@ impl PostgresLink {
             wants_identity: false,
             is_wrapping: false,
             is_lent: false,
+            has_state: false,
             pending: VecDeque::new(),
             trip: Trip::default(),
             status: IDLE,
@@ -454,6 +457,7 @@ impl Link for PostgresLink {
     }
 
     fn lend(&mut self) -> Attempt<'_, ()> {
+        self.has_state |= !self.is_pooled;
         Box::pin(async move {
             if !self.pending.is_empty() {
                 self.send(None).await?;
@@ -468,6 +472,15 @@ impl Link for PostgresLink {
             }
             Ok(())
         })
+    }
+
+    fn needs_reset(&self) -> bool {
+        self.has_state && !self.tenure.is_spoiled
+    }
+
+    fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
+        self.has_state = false;
+        Box::pin(settings::reset(&mut self.inner, &self.server.target))
     }
 
     fn keeps_session(&self) -> bool {

@@ -76,6 +76,21 @@ pub(super) async fn apply(
     Ok(None)
 }
 
+/// Returns a direct session to its state after the login. Prepared statements stay, which they
+/// wouldn't with `DISCARD ALL`.
+pub(super) async fn reset(link: &mut PgConnection, target: &Options) -> sqlx::Result<()> {
+    let keepalives = "SELECT string_agg(format('SET %s = %L', name, current_setting(name)), '; ') \
+                      FROM unnest(ARRAY['idle', 'interval', 'count']) AS part, \
+                      concat('tcp_keepalives_', part) AS name";
+    let keepalives = text(link, keepalives).await?.unwrap_or_default();
+    let sql = format!(
+        "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; UNLISTEN *; \
+         SELECT pg_advisory_unlock_all(); DISCARD TEMP; {keepalives}"
+    );
+    link.execute(AssertSqlSafe(sql)).await?;
+    apply(link, target, false).await.map(drop)
+}
+
 /// Returns warnings about the database's time zone and search path. Fails if the URL has a time
 /// zone that the server doesn't know.
 pub(super) async fn check(link: &mut PgConnection, target: &Options) -> sqlx::Result<Vec<String>> {

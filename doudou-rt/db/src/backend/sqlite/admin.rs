@@ -43,6 +43,6 @@ impl Admin for SqliteAdmin {
 impl Lender for Connection {
     fn lend(&mut self) -> Option<&mut SqliteConnection> {
         let link: &mut dyn Any = self.link().ok()?;
-        Some(link.downcast_mut::<SqliteLink>()?.lend())
+        Some(link.downcast_mut::<SqliteLink>()?.expose())
     }
 }

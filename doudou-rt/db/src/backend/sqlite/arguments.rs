@@ -9,6 +9,7 @@ use std::ops::Range;
 use sea_query::Value;
 
 use super::catalogue::{Catalogue, Stored};
+use super::comparisons;
 use super::forms::encode;
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Token, is_at};
@@ -16,10 +17,10 @@ use crate::sql::{Purpose, coerce};
 use crate::table::Type;
 use crate::value::{Bound, parse_date_time};
 
-const EQUALITIES: &str = "= == <> != IS";
-const ORDERINGS: &str = "< <= > >=";
+pub(super) const EQUALITIES: &str = "= == <> != IS";
+pub(super) const ORDERINGS: &str = "< <= > >=";
 /// The operators that bind more tightly than a comparison, and the starts of calls and paths.
-const TIGHTER: &str = "+ - * / % | & ~ COLLATE ( .";
+pub(super) const TIGHTER: &str = "+ - * / % | & ~ COLLATE ( .";
 
 /// The role of a placeholder. The numbers are positions of tokens.
 #[derive(Clone, Copy)]
@@ -54,7 +55,7 @@ struct Level {
 }
 
 /// Returns the position of the column that is the whole operand before the token `operator`.
-fn column_before(tokens: &[Token<'_>], operator: usize) -> Option<usize> {
+pub(super) fn column_before(tokens: &[Token<'_>], operator: usize) -> Option<usize> {
     let name = operator.checked_sub(1).filter(|at| is_name(&tokens[*at]))?;
     let start = if name > 1 && tokens[name - 1].is(".") { name - 2 } else { name };
     let before = start.wrapping_sub(1);
@@ -67,11 +68,11 @@ fn column_after(tokens: &[Token<'_>], operator: usize) -> Option<usize> {
     (is_name(tokens.get(name)?) && !is_at(tokens, name + 1, TIGHTER)).then_some(name)
 }
 
-fn is_name(token: &Token<'_>) -> bool {
+pub(super) fn is_name(token: &Token<'_>) -> bool {
     matches!(token.kind, Kind::Word | Kind::Quoted) && !token.text.starts_with('\'')
 }
 
-/// Returns the position and the role of each placeholder.
+/// Returns the position and the role of each placeholder and string literal.
 fn roles(tokens: &[Token<'_>]) -> Vec<(usize, Role)> {
     let is = |at: usize, list| is_at(tokens, at, list);
     let with_not = |at: usize| if is(at.wrapping_sub(1), "NOT") { at - 1 } else { at };
@@ -100,7 +101,7 @@ fn roles(tokens: &[Token<'_>]) -> Vec<(usize, Role)> {
         } else if token.is("AND") {
             range = level.between.take();
         }
-        if token.kind != Kind::Mark {
+        if token.kind != Kind::Mark && !token.text.starts_with('\'') {
             continue;
         }
         let is_item = is(before, "( ,") && is(at + 1, ") ,");
@@ -133,9 +134,9 @@ fn roles(tokens: &[Token<'_>]) -> Vec<(usize, Role)> {
 }
 
 /// Finds the types of the columns that a statement names.
-struct Columns<'a> {
-    catalogue: &'a Catalogue,
-    tables: BTreeSet<String>,
+pub(super) struct Columns<'a> {
+    pub(super) catalogue: &'a Catalogue,
+    pub(super) tables: BTreeSet<String>,
     /// The names after `AS`, which may hide a column.
     aliases: BTreeSet<String>,
 }
@@ -173,6 +174,17 @@ fn parsed(value: &Bound, ty: Option<&Type>) -> Bound {
     found.unwrap_or_else(|| value.clone())
 }
 
+/// Rewrites a string literal that spells a time or a decimal in the form of its column.
+fn stored_form(literal: &Token<'_>, ty: &Type) -> Option<String> {
+    let text = Bound::Text(literal.text[1..].strip_suffix('\'')?.to_owned());
+    let value = Some(parsed(&text, Some(ty))).filter(|value| *value != text)?;
+    let value = coerce(value, Some(ty), Purpose::Compare).ok()?;
+    match encode(value, Some(ty), Purpose::Compare) {
+        Ok(Value::String(Some(text))) if !text.contains('\'') => Some(format!("'{text}'")),
+        _ => None,
+    }
+}
+
 /// Returns the SQL with a bare `?` for each returned value. `table` is one that it may not name.
 pub(super) fn bind(
     sql: &str,
@@ -181,7 +193,15 @@ pub(super) fn bind(
     catalogue: &Catalogue,
     table: Option<&str>,
 ) -> Result<(String, Vec<Value>)> {
-    let (columns, roles) = (Columns::new(tokens, catalogue, table), roles(tokens));
+    let columns = Columns::new(tokens, catalogue, table);
+    let mut roles = roles(tokens);
+    let literals = roles.extract_if(.., |(at, _)| tokens[*at].kind != Kind::Mark);
+    let literals = Vec::from_iter(literals.filter_map(|(at, role)| match role {
+        Role::Compared { column, .. } | Role::Listed { column, .. } => {
+            Some((tokens[at].range(), stored_form(&tokens[at], columns.ty(&tokens[column?])?)?))
+        }
+        _ => None,
+    }));
     // As in SQLite, a bare `?` or a new name has the number after the highest so far.
     let (mut highest, mut named) = (0, BTreeMap::new());
     let number = |(at, _): &(usize, Role)| {
@@ -235,7 +255,13 @@ pub(super) fn bind(
         let encoded = coerce(value.clone(), ty, purpose).and_then(|it| encode(it, ty, purpose));
         values.push(encoded.map_err(|reason| Error::invalid(format!("invalid value: {reason}")))?);
     }
-    edits.sort_by_key(|(range, _)| range.start);
+    let mut others = comparisons::collate(tokens, &columns);
+    others.extend(literals.iter().map(|(range, text)| (range.clone(), text.as_str())));
+    // A definition is stored as it is written, and other programs lack our collations.
+    if !others.is_empty() && !tokens.iter().any(|token| token.is("CREATE ALTER")) {
+        edits.extend(others);
+    }
+    edits.sort_by_key(|(range, _)| (range.start, range.end));
     edits.dedup();
     let (mut text, mut end) = (String::with_capacity(sql.len()), 0);
     for (range, replacement) in edits {

@@ -59,6 +59,18 @@ impl Catalogue {
         self.tables.contains_key(lower_case_name)
     }
 
+    /// Returns the table's decimals and times that doudou made, by their names in lower case.
+    pub(super) fn stored_as_text(&self, table: &str) -> impl Iterator<Item = (&str, &Type)> {
+        let found = self.tables.get(table).into_iter();
+        let columns = found.flat_map(|(sql, columns)| columns.get_or_init(|| read_columns(sql)));
+        columns.filter_map(|(name, stored)| match stored {
+            Stored::Own(ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. })) => {
+                Some((name.as_str(), ty))
+            }
+            _ => None,
+        })
+    }
+
     /// Returns `None` for a column of a view, and for one that does not exist.
     pub(super) fn column(&self, table: &str, name: &str) -> Option<&Stored> {
         let (sql, columns) = self.tables.get(&table.to_ascii_lowercase())?;

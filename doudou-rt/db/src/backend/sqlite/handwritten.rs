@@ -3,10 +3,10 @@
 use sea_query::Expr;
 use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 
-use super::arguments;
 use super::catalogue::Catalogue;
 use super::dialect::CAPABILITIES;
 use super::link::{Results, SqliteLink};
+use super::{arguments, state};
 use crate::driver::{Access, Damage, Failure, Link as _, Outcome, Script, Step};
 use crate::error::Result;
 use crate::sql::tokens::{self, Syntax, Token, is_at};
@@ -74,7 +74,7 @@ pub(super) fn access(sql: &str) -> Access {
 }
 
 pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome, Failure> {
-    let Script { text, arguments, fetch, .. } = script;
+    let Script { text, arguments, fetch, is_pinned, .. } = script;
     let tokens = split(&text).map_err(Failure::refused)?;
     let bound = arguments::bind(&text, &tokens, &arguments, &link.file.catalogue(), None);
     let (sql, values) = bound.map_err(Failure::refused)?;
@@ -101,6 +101,9 @@ pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome
         }
     };
     let result: sqlx::Result<Results> = async {
+        if !is_plain && statements.iter().any(|statement| state::may_change(statement)) {
+            Box::pin(link.save_state()).await?;
+        }
         if is_wrapped {
             link.send(format!("{begin}; SELECT 1 FROM sqlite_master LIMIT 1")).await?;
         }
@@ -133,6 +136,9 @@ pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome
         ended.map_err(|failure| Failure { damage: Damage::Connection, ..failure })?;
     }
     let (rows, changed) = result?;
+    if !is_plain && !is_pinned {
+        Box::pin(link.keep_state()).await;
+    }
     // After any other statement, SQLite repeats the number of the last write.
     let writes = statements.iter().zip(changed).filter(|(statement, _)| changes_rows(statement));
     let affected = writes.map(|(_, count)| count).sum();

@@ -18,7 +18,9 @@ use sqlx::{
 
 use super::errors::{classify, may_have_committed};
 use super::file::{File, Origin};
+use super::state::State;
 use super::{collations, handwritten};
+use crate::driver::errors::warn_of_session;
 use crate::driver::{
     Attempt, Damage, Failure, Keep, Link, ONLY_READS, Outcome, Prepared, Script, Step,
 };
@@ -40,6 +42,8 @@ pub(super) struct SqliteLink {
     pub(super) is_in_transaction: bool,
     /// Whether other code had the connection, and may have changed the tables.
     was_lent: bool,
+    /// The state before the current user could change it.
+    original: Option<State>,
 }
 
 /// The rows of a script, and the number of changed rows after each of its statements.
@@ -60,16 +64,46 @@ impl SqliteLink {
             handle.set_commit_hook(goes_on);
         }
         let (inner, prepared) = (Some(inner), Prepared::default());
-        Ok(Self { inner, file, is_stopping, prepared, is_in_transaction: false, was_lent: false })
+        Ok(Self {
+            inner,
+            file,
+            is_stopping,
+            prepared,
+            is_in_transaction: false,
+            was_lent: false,
+            original: None,
+        })
     }
 
     fn inner(&mut self) -> &mut SqliteConnection {
         self.inner.as_mut().expect("only `close` and `drop` take the connection")
     }
 
-    pub(super) fn lend(&mut self) -> &mut SqliteConnection {
+    pub(super) fn expose(&mut self) -> &mut SqliteConnection {
         self.was_lent = true;
         self.inner()
+    }
+
+    /// Notes the state to restore when the connection returns to the pool.
+    pub(super) async fn save_state(&mut self) -> sqlx::Result<()> {
+        if self.original.is_none() {
+            self.original = Some(State::read(self.inner()).await?);
+        }
+        Ok(())
+    }
+
+    async fn take_undo(&mut self) -> sqlx::Result<Vec<String>> {
+        let Some(original) = self.original.take() else { return Ok(Vec::new()) };
+        original.undo(self.inner()).await
+    }
+
+    /// Keeps the state of a script on the pool, with a warning. A program with one connection may
+    /// rely on it.
+    pub(super) async fn keep_state(&mut self) {
+        for undo in self.take_undo().await.unwrap_or_default() {
+            let other = if undo.starts_with("DETACH") { "ATTACH" } else { "CREATE TEMP" };
+            warn_of_session(undo.split_once(" = ").map_or(other, |(pragma, _)| pragma));
+        }
     }
 
     /// Runs `count` statements. `keep` allows them to stay prepared.
@@ -174,7 +208,28 @@ impl Link for SqliteLink {
     }
 
     fn driver(&mut self) -> &mut dyn Any {
-        self.lend()
+        self.expose()
+    }
+
+    fn lend(&mut self) -> Attempt<'_, ()> {
+        Box::pin(async move { self.save_state().await.map_err(|error| classify(error, None)) })
+    }
+
+    fn needs_reset(&self) -> bool {
+        self.original.is_some()
+    }
+
+    fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
+        Box::pin(async move {
+            for undo in self.take_undo().await? {
+                let undone = self.send(undo).await;
+                // An error closes the connection, and other pools may have their data in memory.
+                if self.file.origin == Origin::Disk {
+                    undone?;
+                }
+            }
+            Ok(())
+        })
     }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {

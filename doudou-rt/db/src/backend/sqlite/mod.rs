@@ -4,6 +4,9 @@ mod admin;
 mod arguments;
 mod catalogue;
 mod collations;
+mod comparisons;
+#[cfg(target_os = "linux")]
+mod container;
 mod dialect;
 mod errors;
 mod file;
@@ -13,6 +16,7 @@ mod link;
 mod rows;
 mod search;
 pub(crate) mod sharing;
+mod state;
 
 use std::any::Any;
 use std::sync::Arc;
@@ -62,6 +66,10 @@ pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
     }
     // A database in memory lives as long as its only connection.
     let in_memory = url.contains(":memory:") || url.contains("mode=memory");
+    #[cfg(target_os = "linux")]
+    if !in_memory {
+        container::warn_unless_on_volume(url, driver.get_filename());
+    }
     let (origin, size) =
         if in_memory { (Origin::Memory, 1) } else { (Origin::Disk, options.pool_size) };
     let pool = PoolOptions::new()

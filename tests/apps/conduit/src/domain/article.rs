@@ -23,7 +23,8 @@ pub struct Article {
 pub struct Tag {
     #[dd(pk, auto)]
     pub id: u64,
-    #[dd(unique)]
+    // Without the collation, MySQL would take `Rust` and `rust` for one tag.
+    #[dd(unique, collation = "utf8mb4_bin")]
     pub name: String,
 }
 

@@ -1,0 +1,101 @@
+//! Warnings about operations that reach other rows than their caller may expect.
+
+use sea_query::BinOper;
+
+use super::session::Session;
+use super::upsert::Upsert;
+use crate::driver::errors::warn_once;
+use crate::sql::tree::{Node, Rows, Select};
+use crate::table::Type;
+use crate::value::{Bound, Fetched};
+
+/// The number of rows above which a list should state its limit.
+const LONG_LIST: usize = 10_000;
+
+pub(super) fn warn_if_long(select: &Select, found: &Fetched) {
+    if select.limit.is_none() && found.len() > LONG_LIST {
+        warn_once(format!(
+            "`list` read more than {LONG_LIST} rows of `{}` at once; use `page` or `stream`, or \
+             give the query a `limit`",
+            select.rows.shape.name()
+        ));
+    }
+}
+
+/// Warns if an empty list makes the condition of a write match every row.
+pub(super) fn warn_if_widened(operation: &str, rows: &Rows) {
+    if forced_result(&rows.node) == Some(true) {
+        warn_once(format!(
+            "an empty list made `{operation}` match every row of `{}`; test for an empty list \
+             first, and pass `Condition::every_row()` if that is meant",
+            rows.shape.name()
+        ));
+    }
+}
+
+/// Returns the result of a condition, if its empty lists alone decide it.
+fn forced_result(node: &Node) -> Option<bool> {
+    match node {
+        Node::In(_, values) if values.is_empty() => Some(false),
+        Node::Includes { needs_all, elements, .. } if elements.is_empty() => Some(*needs_all),
+        Node::With(_, node) => forced_result(node),
+        Node::Not(node) => forced_result(node).map(|result| !result),
+        Node::List(operator, nodes) => {
+            let decisive = *operator == BinOper::Or;
+            let mut result = Some(!decisive);
+            for own in nodes.iter().map(forced_result) {
+                if own == Some(decisive) {
+                    return own;
+                }
+                result = result.and(own);
+            }
+            result
+        }
+        _ => None,
+    }
+}
+
+impl Session<'_> {
+    /// Examines the existing row that an upsert is about to update.
+    pub(super) fn warn_of_match(&self, upsert: &Upsert, found: &Fetched, row: usize) {
+        let shape = upsert.shape;
+        if let Some(column) = shape.deleted {
+            self.warn_if_restored(upsert, found, row, column);
+        }
+        if !self.builder.can.ignores_case || shape.table().collation.is_some() {
+            return;
+        }
+        for (&at, value) in upsert.columns.iter().zip(&upsert.values) {
+            if let Bound::Text(given) = value
+                && shape.columns()[at].collation.is_none()
+                && let Ok(stored) = found.read::<String>(row, at)
+                // No usual collation would tell these apart by their trailing spaces.
+                && stored.trim_end_matches(' ') != given.trim_end_matches(' ')
+                && matches!(self.builder.layout(shape).columns[at].ty, Type::Text { .. })
+            {
+                warn_once(format!(
+                    "an upsert matched a row whose `{}.{}` is spelled differently; declare \
+                     `collation = \"utf8mb4_bin\"` on the field to keep both, or its present \
+                     collation if they are meant to be equal",
+                    self.builder.table(shape),
+                    shape.columns()[at].name
+                ));
+            }
+        }
+    }
+
+    /// Warns if an upsert restores a row unasked. The result's column `at` has the row's old mark.
+    pub(super) fn warn_if_restored(&self, upsert: &Upsert, found: &Fetched, row: usize, at: usize) {
+        let Some(column) = upsert.shape.deleted.filter(|_| upsert.restores_unasked) else { return };
+        let column = &upsert.shape.columns()[column];
+        if !found.0.is_null(row, at) && (column.nullable || found.read(row, at).unwrap_or(false)) {
+            warn_once(format!(
+                "an upsert restored a soft-deleted row of `{}`, with its old key and values; set \
+                 `{}` in the upsert if that is meant, or else use a partial unique index that \
+                 excludes deleted rows",
+                self.builder.table(upsert.shape),
+                column.name
+            ));
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! Ordinary code that could lose or mix up rows without an error.
+
+use doudou_db::{Backend, Condition, Db};
+use doudou_test_tables::dao::{self, reading, team, user};
+use doudou_test_tables::domain::{Reading, User};
+
+use crate::warnings::logged;
+use crate::{all_urls, named, start};
+
+on_each!(update_changed_keeps_a_concurrent_change);
+
+async fn update_changed_keeps_a_concurrent_change(db: Db) {
+    let old = db.insert(named("ada").with(user::SCORE.set(1))).await.unwrap();
+    db.patch(old.id, user::EMAIL.set("new")).await.unwrap();
+    let stored = db.update_changed(&old, &User { score: None, ..old.clone() }).await.unwrap();
+    assert_eq!((stored.email.as_deref(), stored.score), (Some("new"), None));
+    assert_eq!(db.update_changed(&old, &old).await.unwrap(), stored);
+}
+
+#[tokio::test]
+async fn a_long_list_without_a_limit_is_warned_of() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    let fill = "WITH r(n) AS (SELECT -1 UNION SELECT n + 1 FROM r LIMIT 10001) \
+                INSERT INTO reading SELECT '2026-01-05T08:00:00', n || '.00', 0 FROM r";
+    db.execute(fill, ()).await.unwrap();
+    let levels = || reading::all().select(reading::LEVEL);
+    assert!(!logged(db.list(levels().limit(20_000))).await.contains("`page`"));
+    assert!(logged(db.list(levels())).await.contains("`page`"));
+}
+
+#[tokio::test]
+async fn an_upsert_that_restores_a_row_or_meets_another_spelling_is_warned_of() {
+    let mut wrong = Vec::new();
+    for is_batch in [false, true] {
+        let (urls, _guard) = all_urls().await;
+        for (number, url) in urls.iter().enumerate() {
+            // A warning appears once for each table name.
+            let db = start(url, &[("DB_PREFIX", &format!("{is_batch}{number}_"))]).await.unwrap();
+            let store = async |name: &str, team: &str, is_meant: bool| {
+                let restore = || is_meant.then(|| user::DELETED_AT.set(None));
+                let [ada, bob] = [name, "bob"].map(|name| named(name).with(restore()));
+                let [code, other] = [team, "other"].map(|name| team::New { name: name.into() });
+                let log = logged(async {
+                    if is_batch {
+                        db.upsert_many([bob, ada], user::unique::NAME_IDX).await?;
+                        db.upsert_many([other, code], team::unique::NAME_IDX).await.map(drop)
+                    } else {
+                        db.upsert(ada, user::unique::NAME_IDX).await?;
+                        db.upsert(code, team::unique::NAME_IDX).await.map(drop)
+                    }
+                })
+                .await;
+                assert!(!log.contains(team), "{log}");
+                ["soft-deleted", "collation"].map(|word| log.contains(word))
+            };
+            for _ in 0..2 {
+                assert_eq!(store("ada", "aB3x", false).await, [false; 2]);
+            }
+            let id = db.one(user::NAME.eq("ada")).await.unwrap().id;
+            db.delete::<User>(id).await.unwrap();
+            assert_eq!(store("ada", "aB3x", true).await, [false; 2]);
+            db.delete::<User>(id).await.unwrap();
+            let warned = store("ada", "Ab3X", false).await;
+            if db.backend() == Backend::MySql {
+                // A declared collation shows that the spellings were considered.
+                let table = format!("{is_batch}{number}_user");
+                let alter = format!("ALTER TABLE {table} MODIFY name varchar(255) NOT NULL");
+                db.execute(&alter, ()).await.unwrap();
+                assert_eq!(store("ADA", "aB3x", false).await, [false; 2]);
+            }
+            if warned != [true, db.backend() == Backend::MySql] {
+                wrong.push((db.backend(), is_batch, warned));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:?}");
+}
+
+#[tokio::test]
+async fn an_empty_list_that_widens_a_write_to_all_rows_is_warned_of() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    let none = || reading::LEVEL.is_in(Vec::<f32>::new());
+    let some = reading::LEVEL.gt(1.0_f32);
+    for meant in [Condition::<Reading>::every_row(), none(), none().not().and(some.clone())] {
+        assert!(!logged(db.delete_where(meant)).await.contains("every_row"));
+    }
+    assert!(logged(db.delete_where(none().not())).await.contains("every_row"));
+    let update = db.update_returning(some.or(none().not()), reading::LEVEL.set(1.0_f32));
+    assert!(logged(update).await.contains("every_row"));
+}
+
+#[tokio::test]
+async fn raw_sql_on_sqlite_compares_decimals_and_times_by_value() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    for row in [("2026-01-05 08:00:00", "9.5", 1), ("2026-01-05 10:00:00", "100", 2)] {
+        db.execute("INSERT INTO reading (at, amount, level) VALUES (?, ?, ?)", row).await.unwrap();
+    }
+    let mut wrong = Vec::new();
+    for (rest, level) in [
+        ("WHERE amount > 20", 2.0),
+        ("WHERE 20 > r.amount", 1.0),
+        ("WHERE amount = 9.5", 1.0),
+        ("WHERE amount = '9.5'", 1.0),
+        ("WHERE 100 = amount", 2.0),
+        ("WHERE amount NOT IN (-1, 100)", 1.0),
+        ("WHERE amount BETWEEN 9 AND 20", 1.0),
+        ("WHERE 20 BETWEEN 0 AND amount", 2.0),
+        ("WHERE coalesce(amount, 0) > 20", 2.0),
+        ("WHERE amount = (SELECT max(amount) AS amount FROM reading)", 2.0),
+        ("WHERE amount = (SELECT amount AS a FROM reading ORDER BY a LIMIT 1)", 1.0),
+        ("WHERE amount = (SELECT amount FROM reading ORDER BY 1 LIMIT 1)", 1.0),
+        ("GROUP BY level HAVING min(amount) < 20", 1.0),
+        ("ORDER BY date(at), r.`amount` DESC LIMIT 1", 2.0),
+        ("WHERE at >= '2026-01-05 09:00:00'", 2.0),
+        ("WHERE at BETWEEN '2026-01-05' AND '2026-01-05 08:00:00'", 1.0),
+        ("WHERE at < datetime('2026-01-05', '+9 hours')", 1.0),
+        ("WHERE at > '2026-01' AND amount LIKE '9.5%'", 1.0),
+        ("ORDER BY amount COLLATE binary LIMIT 1", 2.0),
+    ] {
+        let found = db.query::<f64>(&format!("SELECT level FROM reading r {rest}"), ()).await;
+        if found.unwrap() != [level] {
+            wrong.push(rest);
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert_eq!(db.count(Condition::<Reading>::raw("amount > 9.6", ())).await.unwrap(), 1);
+    let update = "UPDATE reading SET level = 3, amount = 1.25 WHERE amount > 9.6";
+    assert_eq!(db.execute(update, ()).await.unwrap(), 1);
+    // Other programs lack the collation, so the schema must not get it.
+    db.execute("CREATE VIEW dear AS SELECT 1 FROM reading WHERE amount > 20", ()).await.unwrap();
+    let view = db.query::<String>("SELECT sql FROM sqlite_master WHERE name = 'dear'", ()).await;
+    assert!(!view.unwrap()[0].contains("COLLATE"));
+
+    for (sum, is_inexact) in [("sum(CAST(amount AS REAL))", false), ("sum(amount)", true)] {
+        let log = logged(db.execute(&format!("SELECT {sum} FROM reading"), ())).await;
+        assert_eq!(log.contains("`reading.amount`"), is_inexact, "{log}");
+    }
+}

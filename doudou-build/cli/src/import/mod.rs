@@ -30,7 +30,7 @@
 //! - `allOf`: one struct with all properties.
 //! - `oneOf`, `anyOf`: an enum, tagged if a string property selects the variant. If a value may fit
 //!   several variants, their structs keep the others' properties in a field `extra`.
-//! - OAuth 2, OpenID Connect: `#[security(bearer)]`.
+//! - OAuth 2, OpenID Connect: `#[security(bearer)]`, with `#[scopes]`.
 //!
 //! # Approximations and omissions
 //!
@@ -50,7 +50,7 @@
 //!   set: the runtime's errors have the most common body, or are problem details.
 //! - A security scheme that isn't declared: the header parameter with its name, such as
 //!   `X-Session-Token` for `sessionToken`; otherwise a bearer token.
-//! - OAuth scopes: not checked; listed in the doc comment.
+//! - OAuth scopes that only some alternatives need: not checked; listed in the doc comment.
 //! - Several credentials at once: one is authenticated; other API keys are parameters.
 //! - `multipleOf`, `not`, `if`, look-around in patterns, formats such as `duration`: not checked.
 //!   Patterns and formats stay in the document.

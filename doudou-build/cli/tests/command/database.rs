@@ -126,11 +126,13 @@ fn a_database_becomes_a_service() {
         (
             "PUT",
             "/customer/2",
-            r#"{"full_name": "Bobby", "type": "small firm"}"#,
+            r#"{"full_name": "Bobby", "type": "small firm", "credit": null, "born": null,
+                "call_at": null, "photo": null, "notes": null}"#,
             200,
             r#""letters":5"#,
         ),
         ("GET", "/customer?type=small+firm", "", 200, r#"[{"id":2"#),
+        ("GET", "/customer?credit=1", "", 400, "credit"),
         ("GET", "/customer?order_by=photo", "", 422, "photo"),
         ("GET", "/customer?page_size=1001", "", 422, "1000"),
         ("POST", "/domain", r#"{"name": "a.org", "customer_id": 2}"#, 201, "a.org"),
@@ -145,15 +147,38 @@ fn a_database_becomes_a_service() {
     api.check_two_pages("/customer?order_by=-full_name", ["Bobby", "Ada"]);
 }
 
-#[test]
-fn a_sqlite_file_becomes_a_service() {
-    let mut folder = Folder::empty();
+fn with_sqlite_file() -> Folder {
+    let folder = Folder::empty();
     let url = format!("sqlite://{}/it's 1%25.db?mode=rwc", folder.current.display());
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let mut connection = doudou_ddl::sqlite::open(&url, Duration::ZERO).await.unwrap();
         sqlx::raw_sql(include_str!("../data/blog.sql")).execute(&mut connection).await.unwrap();
         sqlx::Connection::close(connection).await.unwrap();
     });
+    folder
+}
+
+#[test]
+fn generated_types_hide_passwords_and_require_whole_updates() {
+    let mut folder = with_sqlite_file();
+    let output = folder.run(0, "doudou new part --database *.db --tables login,post");
+    folder.enter("part");
+    assert_has(&folder.read("src/domain/login.rs"), &["#[serde(skip)]\n    pub password_hash:"]);
+    assert_has(&output, &["responses omit `login.password_hash`"]);
+    let types = folder.read("src/svc/login.rs");
+    assert_has(
+        &types,
+        &["deny_unknown_fields)]\npub struct LoginUpdate {\n    #[schema(required)]"],
+    );
+    // A filter or a page token would reveal the value.
+    assert!(!types.contains("HASH.eq_some") && !types.contains("HASH.asc"), "{types}");
+    let output = folder.run(0, "doudou generate --check");
+    assert!(!output.contains("warning"), "{output}");
+}
+
+#[test]
+fn a_sqlite_file_becomes_a_service() {
+    let mut folder = with_sqlite_file();
     let checksum = folder.run(0, "cksum *.db");
     folder.expect(2, "doudou new blog --database 'sqlite:a.db?mode=rwc'", &["no SQLite file"]);
     folder.run(0, "doudou new part --database *.db --tables post");
@@ -161,7 +186,7 @@ fn a_sqlite_file_becomes_a_service() {
     folder.expect(
         0,
         "doudou new blog --database \"sqlite://it's 1%25.db\"",
-        &["Found 5 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
+        &["Found 6 tables", "`mixed`: no type fits", "`search`: it is a virtual table"],
     );
     folder.enter("blog");
     // This feature has no effect on SQLite, and lets the project share the build of the others.
@@ -174,7 +199,7 @@ fn a_sqlite_file_becomes_a_service() {
         }"#;
     folder.write("tests/api.rs", &(folder.read("tests/api.rs") + test));
     let output = folder.run(0, "cargo test --test api");
-    assert!(output.contains("4 passed") && !output.contains("warning: `blog`"), "{output}");
+    assert!(output.contains("5 passed") && !output.contains("warning: `blog`"), "{output}");
 
     let mut running = folder.start("doudou run --once --port 0");
     let api = Api::of(&folder, &mut running);
@@ -187,7 +212,21 @@ fn a_sqlite_file_becomes_a_service() {
         ("POST", "/author", r#"{"email": "A@X"}"#, 409, "`email`"),
         ("POST", "/author", r#"{"email": "none"}"#, 422, "CHECK"),
         ("DELETE", "/author/1", "", 409, "foreign key"),
-        ("PUT", "/post/a%2Fb/1", r#"{"cover": "eA=="}"#, 200, "eA=="),
+        ("PUT", "/post/a%2Fb/1", r#"{"editor": null, "cover": "eA=="}"#, 200, "eA=="),
+        ("PUT", "/post/a%2Fb/1", r#"{"editor": null}"#, 400, "cover"),
+        ("PUT", "/login/1", "{}", 400, "note"),
+        ("PUT", "/login/1", r#"{"note": "b", "nite": "c"}"#, 400, "nite"),
+        ("PUT", "/login/1", r#"{"note": "b"}"#, 200, r#"{"id":1,"note":"b"}"#),
+        ("POST", "/login", r#"{"password_hash": "first"}"#, 409, "password_hash"),
+        (
+            "PUT",
+            "/login/1",
+            r#"{"note": null, "password_hash": "next", "password": null}"#,
+            200,
+            "",
+        ),
+        ("POST", "/login", r#"{"password_hash": "first", "nite": "c"}"#, 400, "nite"),
+        ("POST", "/login", r#"{"password_hash": "first"}"#, 201, r#"{"id":2,"note":null}"#),
         ("DELETE", "/post/a%2Fb/1", "", 204, ""),
         ("POST", "/own", r#"{"price": "7.5"}"#, 201, r#"{"id":1,"price":"7.50"}"#),
     ]);

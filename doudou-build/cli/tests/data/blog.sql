@@ -26,6 +26,8 @@ CREATE TABLE "own" (
   "id" INTEGER /* int unsigned */ PRIMARY KEY AUTOINCREMENT,
   "price" TEXT /* decimal(6,2) */ NOT NULL
 ) STRICT;
+CREATE TABLE login (id INTEGER PRIMARY KEY, note TEXT, password_hash TEXT NOT NULL UNIQUE, password TEXT);
+INSERT INTO login VALUES (1, 'a', 'first', 'old');
 CREATE TABLE mixed (id PRIMARY KEY);
 CREATE VIRTUAL TABLE search USING fts5(body);
 CREATE VIEW emails AS SELECT email FROM Author;

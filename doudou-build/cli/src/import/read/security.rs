@@ -1,5 +1,7 @@
 //! Translates security requirements. An operation that needs credentials never becomes public.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::operations::Operation;
@@ -36,13 +38,8 @@ impl Reader<'_> {
                     method.parameters.push(Field { required: alternatives.len() == 1, ..key });
                 }
             }
-            let scopes = members(requirement).flat_map(|it| items(it.1));
-            let scopes = output::list(scopes.map(|it| format!("`{}`", text(it))));
-            if !scopes.is_empty() {
-                self.unchecked(site, "OAuth scopes");
-                method.docs = paragraphs([&*method.docs, &format!("Scopes: {scopes}.")]);
-            }
         }
+        self.scopes(operation, alternatives, method);
         method.security.sort_by_key(|it| it != "none");
         if method.security == ["none"] {
             method.security.clear();
@@ -55,6 +52,30 @@ impl Reader<'_> {
         );
         if !roles.is_empty() && method.security.first().is_some_and(|it| it != "none") {
             method.attributes.push(format!("roles({roles})"));
+        }
+    }
+
+    /// Requires the scopes that all alternatives share. `#[scopes]` can't express the others.
+    fn scopes(&mut self, operation: &Operation<'_>, alternatives: &[Value], method: &mut Method) {
+        let lists = Vec::from_iter(alternatives.iter().map(|requirement| {
+            let lists = members(requirement).flat_map(|it| [it.1, &operation.node["x-scopes"]]);
+            BTreeSet::from_iter(lists.flat_map(items).map(text))
+        }));
+        let mut shared = lists.first().cloned().unwrap_or_default();
+        shared.retain(|scope| is_scope(scope) && lists.iter().all(|list| list.contains(scope)));
+        if !shared.is_empty() {
+            let scopes = output::list(shared.iter().map(|scope| format!("{scope:?}")));
+            method.attributes.push(format!("scopes({scopes})"));
+        }
+        for list in lists.iter().filter(|list| !list.is_empty()) {
+            let scopes = output::list(list.iter().map(|scope| format!("`{scope}`")));
+            method.docs = paragraphs([&*method.docs, &format!("Scopes: {scopes}.")]);
+            if *list != shared {
+                self.unchecked(
+                    &operation.site,
+                    "OAuth scopes that only some alternatives need, or that aren't one word",
+                );
+            }
         }
     }
 
@@ -85,4 +106,9 @@ impl Reader<'_> {
             }
         }
     }
+}
+
+/// Whether a text is a scope token of RFC 6749, section 3.3.
+fn is_scope(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic() && !b"\"\\".contains(&byte))
 }

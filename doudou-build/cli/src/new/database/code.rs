@@ -5,7 +5,7 @@
 
 use doudou_ddl::emit::File;
 
-use super::resource::{Field, Resource, base64_attribute, defaults_to_zero_date};
+use super::resource::{Field, Resource, base64_attribute};
 use crate::new::contents::{Application, Files, sync_statement};
 use crate::new::names::Names;
 use crate::output::list;
@@ -47,7 +47,7 @@ pub(super) fn application(
 ) -> Application {
     let mut files: Files = structs
         .iter()
-        .map(|it| (format!("src/domain/{}", it.name), with_serde(&it.text)))
+        .map(|it| (format!("src/domain/{}", it.name), with_serde(it, resources)))
         .collect();
     let [mut modules, mut declarations, mut methods, mut tests] = [const { String::new() }; 4];
     // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
@@ -119,10 +119,14 @@ pub(super) fn application(
 }
 
 /// Replaces the sqlx derives of an emitted file, so that its types can be sent to callers.
-fn with_serde(text: &str) -> String {
+fn with_serde(file: &File, resources: &[Resource]) -> String {
     const SERDE: &str = "serde::Serialize, serde::Deserialize";
     let (mut result, mut in_enum) = (String::new(), false);
-    for line in text.split_inclusive('\n').filter(|line| !line.starts_with("use sqlx::")) {
+    let served = resources.iter().filter(|resource| resource.file == file.name);
+    let secrets = Vec::from_iter(
+        served.flat_map(Resource::secrets).map(|field| format!("    pub {}:", field.ident)),
+    );
+    for line in file.text.split_inclusive('\n').filter(|line| !line.starts_with("use sqlx::")) {
         if line.starts_with("#[derive(") {
             in_enum = line.contains("sqlx::Type");
             result += &line
@@ -134,7 +138,12 @@ fn with_serde(text: &str) -> String {
         if in_enum && line.starts_with("    #[sqlx(rename") {
             result += &line.replacen("sqlx", "serde", 1);
         }
-        if line.starts_with("    pub ") && line.contains("Vec<u8>") && !line.contains("Vec<Vec<") {
+        if secrets.iter().any(|start| line.starts_with(start)) {
+            result += "    #[serde(skip)]\n";
+        } else if line.starts_with("    pub ")
+            && line.contains("Vec<u8>")
+            && !line.contains("Vec<Vec<")
+        {
             result += &base64_attribute(line.contains("Option<"));
         }
         result += line;
@@ -173,8 +182,7 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
         let borrow = if it.is_binary() { ".as_deref()" } else { "" };
         format!(".and({}.eq_some(self.{}{borrow}))", it.constant(), it.ident)
     };
-    let assignment =
-        |it: &Field| call(it, if defaults_to_zero_date(&it.column) { "set_some" } else { "set" });
+    let assignment = |it: &Field| call(it, if it.may_stay() { "set_some" } else { "set" });
     fill(
         &[always, update].concat(),
         &[
@@ -221,10 +229,7 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
             ),
             (
                 "update_fields",
-                &resource
-                    .changeable()
-                    .map(|it| it.declaration(it.column.nullable))
-                    .collect::<String>(),
+                &resource.changeable().map(Field::update_declaration).collect::<String>(),
             ),
             ("updates", &list(resource.changeable().map(assignment))),
         ],

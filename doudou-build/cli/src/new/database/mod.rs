@@ -75,8 +75,19 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
             .help("to start without tables, omit --database"));
     }
     output::note(
-        "the API reads and changes all columns, for any caller: add `#[security]` before you deploy it",
+        "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it",
     );
+    for resource in &resources {
+        for field in resource.secrets() {
+            output::note(format!(
+                "responses omit `{}.{}`: if it is no secret, replace its `#[serde(skip)]` in \
+                 src/domain/{} with `// doudou: keep`",
+                resource.name,
+                field.wire_name(),
+                resource.file
+            ));
+        }
+    }
     if let Some(difference) = difference {
         output::note(format!(
             "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"

@@ -3,6 +3,7 @@
 use doudou_build::syntax::{ident_text, identifier, is_identifier};
 use doudou_ddl::emit::{File, type_path};
 use doudou_schema::declared::{Column, DefaultValue, Index, IndexKind, Table, Type};
+use doudou_text::secret::is_stored_secret;
 use quote::ToTokens;
 use syn::Item;
 
@@ -36,6 +37,8 @@ pub(super) struct Resource {
     pub(super) module: String,
     /// The module in `crate::dao`.
     pub(super) dao: String,
+    /// The struct's file in `src/domain/`.
+    pub(super) file: String,
     /// The struct in `crate::domain`.
     pub(super) row: String,
     pub(super) fields: Vec<Field>,
@@ -52,6 +55,8 @@ pub(super) struct Field {
     pub(super) column: Column,
     /// Whether list requests can filter and sort by this field.
     pub(super) searchable: bool,
+    /// Whether responses omit the field, because it holds a password or another secret.
+    pub(super) is_secret: bool,
     /// Whether the field's value can be a parameter in a URL.
     scalar: bool,
 }
@@ -95,7 +100,12 @@ impl Resource {
         }
         let row = row.ident.to_string();
         let dao = identifier(&doudou_ddl::parse::snake_case(&row));
-        Ok(Self { name, module, dao, row, fields, key })
+        Ok(Self { name, module, dao, file: file.name.clone(), row, fields, key })
+    }
+
+    /// Returns the fields that responses omit.
+    pub(super) fn secrets(&self) -> impl Iterator<Item = &Field> {
+        self.fields.iter().filter(|field| field.is_secret)
     }
 
     /// Returns the fields that an insert can set.
@@ -134,8 +144,16 @@ impl Field {
         let indexed = columns.any(|it| it == column.name);
         // A page token can't tell a zero date from null.
         let is_ambiguous = column.nullable && defaults_to_zero_date(column);
-        let searchable = indexed && scalar && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);
-        Self { ident, ty, column: column.clone(), searchable, scalar }
+        // `#[serde(skip)]` needs a type with a default value, and callers need a row's key.
+        let is_secret = is_stored_secret(&ident_text(&ident))
+            && matches!(
+                column.ty,
+                Type::Text | Type::Native | Type::Bytes | Type::Uuid | Type::Json | Type::List(_)
+            )
+            && table.key_columns().all(|key| key != column.name);
+        let searchable =
+            indexed && scalar && !is_secret && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);
+        Self { ident, ty, column: column.clone(), searchable, is_secret, scalar }
     }
 
     pub(super) fn wire_name(&self) -> String {
@@ -154,6 +172,34 @@ impl Field {
     /// Returns the field's Rust type when it is a path or query parameter.
     pub(super) fn parameter_type(&self) -> &str {
         if self.is_binary() { "doudou_rt::Base64" } else { &self.ty }
+    }
+
+    /// Whether an update may omit the field, because callers can't read its value to send it back.
+    pub(super) fn may_stay(&self) -> bool {
+        self.is_secret || defaults_to_zero_date(&self.column)
+    }
+
+    /// Declares the field in the body of an update, where an omission must never erase a value.
+    pub(super) fn update_declaration(&self) -> String {
+        const STAYS: &str = "    /// If this is omitted, the stored value stays.\n";
+        let Self { ident, ty, column, .. } = self;
+        if self.is_secret && column.nullable && !matches!(column.ty, Type::Bytes | Type::Json) {
+            format!(
+                "{STAYS}    #[serde(default, skip_serializing_if = \"doudou_rt::Maybe::is_absent\")]\n    \
+                 pub {ident}: doudou_rt::Maybe<{ty}>,\n"
+            )
+        } else if self.is_secret {
+            format!(
+                "{STAYS}    #[schema(nullable = false)]\n    \
+                 #[serde(skip_serializing_if = \"Option::is_none\")]\n{}",
+                self.declaration(true)
+            )
+        } else if column.nullable {
+            let head = if self.may_stay() { STAYS } else { "    #[schema(required)]\n" };
+            format!("{head}{}", self.declaration(true))
+        } else {
+            self.declaration(false)
+        }
     }
 
     /// Declares the field of a request body.

@@ -40,6 +40,12 @@ impl Kind {
         self == Self::MySql
     }
 
+    /// Whether a decimal without a stated type is rounded to a fixed number of places.
+    #[must_use]
+    pub fn rounds_decimals(self) -> bool {
+        self != Self::Postgres
+    }
+
     /// Whether text without a stated collation is compared regardless of its case.
     #[must_use]
     pub fn ignores_case(self) -> bool {

@@ -64,6 +64,7 @@ mod definition;
 mod distribution;
 mod field;
 mod files;
+mod fills;
 mod index;
 mod key_part;
 mod keys;
@@ -157,8 +158,20 @@ fn check(
 ) -> Vec<declared::Table> {
     tenants::check(drafts, kind, problems);
     distribution::check(drafts, problems);
+    fills::check(drafts, problems);
     for draft in &mut *drafts {
+        let rounds =
+            kind.rounds_decimals() && !draft.table.has_wide_columns && !draft.table.is_view;
         for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {
+            if rounds && column.ty == declared::Type::Decimal && column.sql_type.is_none() {
+                let message = format!(
+                    "`{}` is a `decimal(6,2)`, which rounds 0.075 to 0.08; state its digits with \
+                     `#[dd(type = \"decimal(6,2)\")]`, or set `wide-columns = true` under \
+                     `[package.metadata.doudou]`",
+                    column.name
+                );
+                problems.push(problem::Problem::warning(spans.whole, message));
+            }
             if !column.renamed_labels.is_empty() && !kind.stores_labels(column) {
                 let message = format!(
                     "`{}` is no enum in the database, so a variant's `rename_from` doesn't change its rows",

@@ -145,3 +145,48 @@ fn mistakes_are_errors_on_every_database() {
         }
     }
 }
+
+/// Counts the warnings on MySQL, SQLite and PostgreSQL. Each must contain `text`.
+fn count_warnings(domain: &str, text: &str) -> [usize; 3] {
+    [Kind::MySql, Kind::Sqlite, Kind::Postgres].map(|kind| {
+        let found = read(domain, kind).diagnostics;
+        assert!(!found.has_errors() && found.iter().all(|it| it.message.contains(text)), "{found}");
+        found.iter().count()
+    })
+}
+
+#[test]
+fn a_decimal_with_two_implied_places_is_a_warning() {
+    for (item, expected) in [
+        ("pub struct A { rate: Decimal }", [1, 1, 0]),
+        ("pub struct A { rate: Option<Rate> } type Rate = Decimal;", [1, 1, 0]),
+        (r#"pub struct A { #[dd(type = "decimal(6,2)")] rate: Decimal }"#, [0; 3]),
+        ("#[dd(view)] pub struct A { rate: Decimal }", [0; 3]),
+    ] {
+        let domain = format!("#[derive(Table)] {item}");
+        assert_eq!(count_warnings(&domain, "`rate` is a `decimal(6,2)`"), expected, "{item}");
+    }
+}
+
+#[test]
+fn a_bare_name_of_both_tables_in_a_fill_is_a_warning() {
+    for (sql, expected) in [
+        ("(SELECT count(*) FROM app_review WHERE book_id = id)", 1),
+        ("(select count(*) from other o, app_review r where (r.book_id = ID) or id = 0)", 1),
+        (r#"(SELECT count(*) FROM other JOIN "app_review" ON book_id = "id")"#, 1),
+        ("(SELECT count(*) FROM app_book b WHERE b.id < id)", 1),
+        ("(SELECT count(*) FROM app_review WHERE book_id IN (SELECT id))", 1),
+        // A build doesn't know the prefix that the service will have.
+        ("(SELECT count(*) FROM north_app_review WHERE book_id = id)", 1),
+        ("(SELECT count(*) FROM app_review WHERE book_id = app_book.id)", 0),
+        ("id + (SELECT max(r.id) AS id FROM app_review r WHERE title = 'id') + id", 0),
+        ("(SELECT count(*) FROM app_review JOIN other USING (book_id, id))", 0),
+        ("(SELECT max(app_review) FROM other WHERE book = id)", 0),
+    ] {
+        let domain = format!(
+            "#[derive(Table)] pub struct Review {{ id: i64, book_id: i64, count: i64 }}
+             #[derive(Table)] pub struct Book {{ id: i64, title: String, #[dd(fill = {sql:?})] count: i64 }}"
+        );
+        assert_eq!(count_warnings(&domain, "write `app_book.id`"), [expected; 3], "{sql}");
+    }
+}

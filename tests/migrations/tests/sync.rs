@@ -86,7 +86,7 @@ fn parse_structs(case: &Case) -> Result<Schema, String> {
     }
     let place = Path::new("tests/migrations/cases").join(&case.name);
     let findings = findings.replace(&format!("{}/", place.display()), "");
-    if findings.is_empty() { Ok(parsed.schema) } else { Err(findings) }
+    if parsed.diagnostics.has_errors() { Err(findings) } else { Ok(parsed.schema) }
 }
 
 async fn open(database: &Database) -> Connection {

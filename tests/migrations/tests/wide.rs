@@ -25,13 +25,15 @@ fn widen(project: &Project) {
 async fn existing_rows_survive_the_setting() {
     for server in servers() {
         let project = Project::with(server, "", &EVENT.replace("datetime(3)", "datetime")).await;
-        project.run("sync").ended(0).prints("`at` timestamp NOT").prints("decimal(6,2)");
+        let narrow = project.run("sync").ended(0);
+        narrow.prints("`at` timestamp NOT").prints("`price` decimal(6,2)").prints("which rounds");
         let insert = "INSERT INTO event (id, at, local, clock, price, changed) VALUES \
             (1, '2024-01-31 12:30:45', '2024-02-01 01:02:03', '04:05:06', 9999.99, '2020-01-01')";
         project.database.run(insert).await.unwrap();
         widen(&project);
         project.declare(EVENT);
         let sync = project.run("sync").ended(0);
+        assert!(!sync.err.contains("which rounds"), "{}", sync.err);
         sync.prints("DEFAULT CURRENT_TIMESTAMP(6) ON UPDATE CURRENT_TIMESTAMP(6)")
             .prints("DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3)");
         project.assert_in_sync("");

@@ -50,7 +50,11 @@ pub(super) fn stated(
 ) -> Option<String> {
     let canonical = |ty: &ColumnType| canonical(ty, server);
     let meant = canonical(ty);
-    if lower::column_type(rust, mapping).is_some_and(|derived| canonical(&derived) == meant) {
+    // A narrow decimal without a `type` would cause a warning.
+    let may_omit = *rust != Type::Decimal || mapping == Mapping::Wide;
+    if may_omit
+        && lower::column_type(rust, mapping).is_some_and(|derived| canonical(&derived) == meant)
+    {
         return None;
     }
     let plain = match ty {

@@ -10,6 +10,7 @@ pub struct A {
     pub at: i32,
     pub day: NaiveDate,
     pub value: Option<Json>,
+    #[dd(type = "decimal(6,2)")]
     pub sum: Decimal,
 }
 

@@ -39,7 +39,8 @@ enum Outcome {
 fn tables(kind: Kind, fields: &str) -> Vec<Table> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("domain.rs");
-    let source = format!("#[derive(Table)] pub struct Item {{ #[dd(pk)] id: i64, {fields} }}");
+    let source =
+        format!("#[derive(Table)] pub struct Item {{ #[dd(pk, auto)] id: i64, {fields} }}");
     std::fs::write(&file, source).unwrap();
     let parsed = declare(&file, "", kind).unwrap();
     assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
@@ -78,6 +79,50 @@ fn a_change_of_another_column_never_weakens_a_verdict() {
                 &join(first.1, second.1),
                 &(first.2.max(second.2)..=Outcome::Refused),
             );
+        }
+    }
+}
+
+/// Returns the changes as a plan and the log describe them.
+fn describe(kind: Kind, old: &str, new: &str) -> String {
+    let differences = compare(kind, &tables(kind, old), "v1", &tables(kind, new));
+    Vec::from_iter(differences.iter().map(ToString::to_string)).join("\n")
+}
+
+#[test]
+fn a_fill_that_the_old_version_can_outdate_is_a_warning() {
+    for (old, new, is_outdated) in [
+        ("a: i32", r#"a: i32, #[dd(fill = "a + id")] b: i32"#, true),
+        ("c: i32", r#"#[dd(rename_from = "c")] a: i32, #[dd(fill = "a")] b: i32"#, true),
+        ("a: i32", r#"a: i32, #[dd(fill = "id")] b: i32"#, false),
+        ("a: i32", r#"a: i32, #[dd(generated = "a")] b: i32"#, false),
+        ("a: i32", r#"a: i32, #[dd(tenant, fill = "a")] b: i32"#, false),
+        ("a: i32", r#"#[dd(fill = "a", down(a = "b"))] b: i64"#, false),
+        ("a: i32, b: Option<i32>", r#"a: i32, #[dd(fill = "a")] b: i32"#, false),
+        ("", r#"a: Option<i32>, #[dd(fill = "a")] b: Option<i32>"#, false),
+    ] {
+        for kind in KINDS {
+            let text = describe(kind, old, new);
+            let part =
+                if is_outdated { "updates `a` without recomputing it" } else { "recomputing" };
+            assert_eq!(text.contains(part), is_outdated, "{kind:?}, `{new}`: {text}");
+        }
+    }
+}
+
+#[test]
+fn a_change_that_can_surprise_names_its_risk() {
+    let with_enum = |variants| format!("a: State }} pub enum State {{ {variants}");
+    for (old, new, risk) in [
+        ("a: i32", "b: i32", r#"write `#[dd(rename_from = "a")]`"#),
+        ("a: i32", "a: Option<i32>", "can't read NULL"),
+        ("a: i32", "a: i64", "can't read the new values"),
+        (&*with_enum("Open"), &*with_enum("Open, Paid"), "can't read the new values"),
+        ("", r#"#[dd(tenant, fill = "1")] org: i64"#, "the rows of all tenants"),
+    ] {
+        for kind in KINDS {
+            let text = describe(kind, old, new);
+            assert!(text.contains(risk), "{kind:?}, `{new}`: {text}");
         }
     }
 }

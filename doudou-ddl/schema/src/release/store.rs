@@ -3,6 +3,7 @@
 //! Each version's record stores the time until which it counts as running, by the database's clock.
 //! So `doudou ddl` needs no setting for the rollback window, and the hosts' clocks need not agree.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::link::Link;
@@ -45,8 +46,9 @@ pub(super) struct Records {
     /// The running versions whose records can't be parsed, because a newer doudou has written them.
     pub(super) unreadable: Vec<Version>,
     pub(super) links: Vec<Link>,
-    /// The names of the programs' own data migration steps that have finished.
-    pub(super) steps: Vec<String>,
+    /// The names of the programs' own data migration steps that have finished, each with the
+    /// service that ran it. Earlier versions of doudou left the service empty.
+    pub(super) steps: BTreeMap<String, String>,
     /// The tables that the structs declared at a `sync --records`.
     pub(super) baseline: Vec<TableUse>,
 }
@@ -174,7 +176,9 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
                 BASELINE => records
                     .baseline
                     .extend(serde_json::from_str::<Vec<_>>(state).unwrap_or_default()),
-                "done" => records.steps.push(name.to_owned()),
+                "done" => {
+                    records.steps.insert(name.to_owned(), state.to_owned());
+                }
                 _ => {}
             }
         }

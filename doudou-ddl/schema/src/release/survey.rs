@@ -121,7 +121,24 @@ impl Survey {
     /// Whether the program's data migration step with this name is recorded as finished.
     #[must_use]
     pub fn has_finished(&self, step: &str) -> bool {
-        self.facts.records.steps.iter().any(|name| name == step)
+        self.facts.records.steps.contains_key(step)
+    }
+
+    /// Describes the service that has finished a step, unless that is `service` or is forgotten.
+    #[must_use]
+    pub fn other_runner(&self, step: &str, service: &str) -> Option<String> {
+        let Records { steps, versions, .. } = &self.facts.records;
+        let runner = steps.get(step)?;
+        if runner.is_empty() {
+            // A service that starts here for the first time can't have run it.
+            let mut programs = self.versions().filter(|version| version.name != UNRECORDED);
+            let is_new = programs.all(|version| version.service != service);
+            let has_others = versions.iter().any(|version| version.service != service);
+            return (is_new && has_others).then(|| "another service".to_owned());
+        }
+        let is_other =
+            runner != service && versions.iter().any(|version| version.service == *runner);
+        is_other.then(|| format!("the service `{runner}`"))
     }
 
     /// Returns the time until the first postponed change may become possible, if any has a
@@ -216,7 +233,7 @@ impl Release {
                 .collect(),
             successors: wanted.iter().map(|table| self.successor(records, table)).collect(),
             has_ancestor: self.relatives(records).any(|version| own.follows(version)),
-            has_steps: self.steps.iter().any(|step| !records.steps.contains(step)),
+            has_steps: self.steps.iter().any(|step| !records.steps.contains_key(step)),
             obstacles: &self.learned.obstacles,
             filled: &self.learned.filled,
         });

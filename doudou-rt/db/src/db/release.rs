@@ -138,7 +138,8 @@ impl Release<'_> {
     /// table gets stricter. Updates through `db` leave `on_update` columns as they are. If a step
     /// returns an error, it is rolled back and startup fails. The next startup runs it again.
     ///
-    /// `name` identifies the step permanently, among all services with the same table prefix.
+    /// `name` identifies the step permanently, among all services with the same table prefix. If
+    /// another service has run a step with this name, the step is skipped with a warning.
     ///
     /// ```
     /// # async fn f(db: doudou_db::Db, TABLES: doudou_db::Tables) -> doudou_db::Result<()> {

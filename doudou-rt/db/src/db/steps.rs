@@ -20,13 +20,13 @@ const REPORT: Duration = Duration::from_secs(5);
 /// The longest key, in characters.
 const LONGEST: usize = 190;
 
-type Work = Box<dyn FnOnce(Db, String) -> BoxFuture<'static, Result<(), BoxError>> + Send>;
+type Work = Box<dyn FnOnce(Db, String, String) -> BoxFuture<'static, Result<(), BoxError>> + Send>;
 
 pub(super) struct Step {
     pub(super) name: String,
     /// The name of its record.
     pub(super) key: String,
-    /// Takes the pool and the key.
+    /// Takes the pool, the key and the name of the service.
     work: Work,
 }
 
@@ -39,10 +39,10 @@ impl Step {
     where
         F: Future<Output = Result<(), BoxError>> + Send + 'static,
     {
-        let work = |db: Db, key: String| -> BoxFuture<'static, _> {
+        let work = |db: Db, key: String, service: String| -> BoxFuture<'static, _> {
             let record = async move |db: Db| {
                 let (was, is) = (position(&db, &key).await?, None);
-                advance(&db, &key, &was, is).await?;
+                advance(&db, &key, &was, is, &service).await?;
                 step(db).await
             };
             Box::pin(async move { db.transaction(record).await })
@@ -65,9 +65,10 @@ impl Step {
             .then(|| db.0.shared.pool.source.builder().lock_table(shape));
         let select = Select { for_update: lock.is_none(), ..select };
         let label = name.to_owned();
-        let work = |db: Db, key: String| -> BoxFuture<'static, _> {
+        let work = |db: Db, key: String, service: String| -> BoxFuture<'static, _> {
             Box::pin(async move {
                 let (key, select, step) = (&key, &select, &step);
+                let service = &service;
                 let lock = lock.as_deref();
                 let batch = move |db: Db| async move {
                     if let Some(lock) = lock {
@@ -76,7 +77,7 @@ impl Step {
                     let cursor = position(&db, key).await?;
                     let Slice { items, next } =
                         db.slice("once", select.clone(), Some(&cursor), BATCH).await?;
-                    advance(&db, key, &cursor, next.as_deref()).await?;
+                    advance(&db, key, &cursor, next.as_deref(), service).await?;
                     if !items.is_empty() {
                         step(db, items).await?;
                     }
@@ -115,10 +116,10 @@ impl Step {
         Ok(())
     }
 
-    pub(super) async fn run(self, db: &Db) -> Result<()> {
+    pub(super) async fn run(self, db: &Db, service: &str) -> Result<()> {
         let Self { name, key, work } = self;
         doudou_text::log!(INFO, "running the step `{name}`");
-        KEEPS_TIMES.scope((), work(db.clone(), key)).await.map_err(|error| {
+        KEEPS_TIMES.scope((), work(db.clone(), key, service.to_owned())).await.map_err(|error| {
             Error::Schema(format!(
                 "the step `{name}` failed, and runs again at the next start: {error}"
             ))
@@ -128,22 +129,24 @@ impl Step {
 
 /// Returns the cursor of a step that isn't done. The first call records the step with an empty one.
 async fn position(db: &Db, key: &str) -> Result<String> {
-    let query = format!("SELECT state FROM {STEPS} WHERE name = ?");
-    if let Some(cursor) = db.internal().query(&query, (key,)).await?.pop() {
-        return Ok(cursor);
+    let query = format!("SELECT kind, state FROM {STEPS} WHERE name = ?");
+    if let Some((kind, state)) =
+        db.internal().query::<(String, String)>(&query, (key,)).await?.pop()
+    {
+        return Ok(if kind == "begun" { state } else { String::new() });
     }
     let insert = format!("INSERT INTO {STEPS} (name, kind, state) VALUES (?, 'begun', '')");
     db.internal().execute(&insert, (key,)).await.map(|_| String::new())
 }
 
-/// Moves a step's cursor, or marks the step as done. Fails if another process has done either, which
-/// takes a lost lock.
-async fn advance(db: &Db, key: &str, from: &str, to: Option<&str>) -> Result<()> {
+/// Moves a step's cursor, or marks the step as done by `service`. Fails if another process has done
+/// either, which takes a lost lock.
+async fn advance(db: &Db, key: &str, from: &str, to: Option<&str>, service: &str) -> Result<()> {
     let update = format!(
         "UPDATE {STEPS} SET kind = ?, state = ? WHERE name = ? AND kind = 'begun' AND state = ?"
     );
     let kind = if to.is_some() { "begun" } else { "done" };
-    match db.internal().execute(&update, (kind, to.unwrap_or_default(), key, from)).await? {
+    match db.internal().execute(&update, (kind, to.unwrap_or(service), key, from)).await? {
         0 => Err(Error::Schema("another process is running it".into())),
         _ => Ok(()),
     }

@@ -240,6 +240,7 @@ impl Db {
             }
             let mut pass = pass.map_err(failed)?;
             messages::review(&pass, &sync.release, sync.production.as_deref(), settings)?;
+            messages::log_foreign_steps(&steps, &pass.survey, &sync.release);
             steps.retain(|step| !pass.survey.has_finished(&step.key));
             if let Some(step) =
                 steps.first().filter(|_| !sync.release.is_recorded() || !turn.is_taken())
@@ -286,7 +287,7 @@ impl Db {
                     Entry::begin(&sync.release, &rest.survey, &mut connection, title, &mut Log)
                         .await;
                 connection.close().await.map_err(failed)?;
-                let result = step.run(self).await;
+                let result = step.run(self, &sync.release.version().service).await;
                 connection = self.admin().await?;
                 entry
                     .end(&mut connection, result.as_ref().map(|()| true).map_err(Error::to_string))

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use doudou_schema::plan::{Change, Effect, Kept, Object, Progress, Sign, Statement};
 use doudou_schema::release::{Difference, Mode, Pass, Release, Survey, Verdict};
 
+use super::steps::Step;
 use crate::error::{Error, Result};
 use crate::options::Options;
 
@@ -64,6 +65,18 @@ pub(super) fn log_pending(survey: &Survey) {
             Verdict::Waits { .. } => doudou_text::log!(INFO, table, "postponed: {difference}"),
             Verdict::Left(_) => doudou_text::log!(WARN, table, "left as it is: {difference}"),
             _ => {}
+        }
+    }
+}
+
+/// Warns of the steps that never run, because another service has used their names.
+pub(super) fn log_foreign_steps(steps: &[Step], survey: &Survey, release: &Release) {
+    for Step { name, key, .. } in steps {
+        if let Some(runner) = survey.other_runner(key, &release.version().service) {
+            Log.warned(&format!(
+                "the step `{name}` is skipped, because {runner} has run a step with this name; \
+                 rename it if it is a different step, and otherwise keep it in only one service"
+            ));
         }
     }
 }

@@ -34,6 +34,10 @@ impl<'a> TableDiff<'a> {
         let failures = Vec::from_iter(failures.into_iter().flatten()).join(", and to ");
         let caution =
             sentence(&writers, &format!("fails to {failures}")).filter(|_| !failures.is_empty());
+        let caution = caution
+            .into_iter()
+            .chain(self.outdating(own, &filling))
+            .reduce(|first, second| format!("{first}; {second}"));
         self.need(format!("fill `{}`", own.name), verdict.unwrap_or(Verdict::Now))
             .costs(cost::UPDATES)
             .caution = caution;
@@ -42,6 +46,36 @@ impl<'a> TableDiff<'a> {
         }
         self.plan(link, Action::Fill(filling));
         self.unfilled.push(&own.name);
+    }
+
+    /// Returns a warning if a running version that lacks the field can update an input of its `fill`
+    /// which this struct keeps.
+    ///
+    /// The trigger must not compute the value again then: it can't tell which version has written
+    /// the row, and the `fill` may be only the first value of an independent column.
+    fn outdating(&self, own: &Column, filling: &Filling) -> Option<String> {
+        let mut inputs = Vec::new();
+        let mut writers = Vec::new();
+        for field in self.own.columns.iter().filter(|_| !own.is_tenant) {
+            let names = || [&field.name].into_iter().chain(&field.renamed_from);
+            let is_fixed = field.is_tenant || self.own.key_columns().any(|key| key == field.name);
+            if is_fixed || !names().any(|name| filling.value.inputs.contains(name)) {
+                continue;
+            }
+            let unaware = self.having(|used| {
+                used.column(&own.name).is_none() && names().any(|name| used.column(name).is_some())
+            });
+            inputs.extend(unaware.first().map(|_| &*field.name));
+            writers.extend(unaware);
+        }
+        writers.sort_by_key(|version| (version.position, version.id.clone()));
+        writers.dedup_by(|one, other| one.id == other.id);
+        let risk = format!(
+            "updates `{}` without recomputing it, so correct it in a later version's \
+             `once_per_batch` step, or make it `generated`",
+            inputs.join("`, `")
+        );
+        sentence(&writers, &risk)
     }
 
     /// Continues the unfinished backfill of an existing column, if it has one. Returns whether the

@@ -20,14 +20,16 @@ pub(super) fn new_file(folder: &Path) -> io::Result<NamedTempFile> {
 /// A target that a rename can't replace is written in place: a device or a pipe, a mount point, a
 /// file of another user, or a file in a read-only folder.
 pub(super) fn replace(path: &Path, write: impl Fn(&File) -> io::Result<()>) -> io::Result<()> {
-    use ErrorKind::{PermissionDenied, ReadOnlyFilesystem, ResourceBusy, Unsupported};
+    use ErrorKind::{
+        InvalidInput, PermissionDenied, ReadOnlyFilesystem, ResourceBusy, Unsupported,
+    };
 
     let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
     match by_rename(&path, &write) {
         Err(error)
             if matches!(
                 error.kind(),
-                PermissionDenied | ReadOnlyFilesystem | ResourceBusy | Unsupported
+                InvalidInput | PermissionDenied | ReadOnlyFilesystem | ResourceBusy | Unsupported
             ) =>
         {
             write(&File::create(&path)?)

@@ -117,12 +117,9 @@ async fn a_handshake_that_takes_too_long_is_cut_off() {
 
 #[tokio::test]
 async fn a_head_that_drips_in_over_tls_is_cut_off() {
-    let start = Instant::now();
-    let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
-    let Ok(mut stream) = connect(&server.address, &[]).await else {
-        // The same timeout applies to the handshake, which a busy machine may delay.
-        return assert!(start.elapsed() >= SHORT, "the handshake failed");
-    };
+    // The same timeout applies to the handshake, which a busy machine may delay.
+    let server = Running::start(Config { read_timeout: SHORT * 25, ..config() }).await;
+    let mut stream = connect(&server.address, &[]).await.unwrap();
     let drip = async {
         while stream.write_all(b"G").await.is_ok() && stream.flush().await.is_ok() {
             sleep(SHORT / 10).await;

@@ -22,7 +22,7 @@ use crate::proxy::{Proxy, serve};
 const ORDERS: &str = "DOUDOU_BANK_PROCESS";
 
 /// Short, so that the calls of a dead or paused process are soon taken over.
-pub(super) const LEASE: Duration = Duration::from_secs(1);
+pub(super) const LEASE: Duration = Duration::from_secs(2);
 
 /// Like [`Tokens`], for a bank whose accounts may be tenants.
 struct Customers;

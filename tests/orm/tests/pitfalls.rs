@@ -110,6 +110,18 @@ async fn raw_sql_on_sqlite_compares_decimals_and_times_by_value() {
         ("WHERE amount = (SELECT amount AS a FROM reading ORDER BY a LIMIT 1)", 1.0),
         ("WHERE amount = (SELECT amount FROM reading ORDER BY 1 LIMIT 1)", 1.0),
         ("GROUP BY level HAVING min(amount) < 20", 1.0),
+        ("GROUP BY level HAVING 20 > min(amount)", 1.0),
+        ("WHERE ((amount)) > 20", 2.0),
+        ("WHERE (amount, level) > (20, 0)", 2.0),
+        ("WHERE CASE WHEN level > 0 THEN amount ELSE 0 END > 20", 2.0),
+        ("WHERE (SELECT max(amount) FROM reading WHERE level = r.level) > 20", 2.0),
+        ("JOIN (SELECT at, amount AS a FROM reading) s USING (at) WHERE s.a > 20", 2.0),
+        (
+            "JOIN (SELECT at, max(amount) AS a FROM reading GROUP BY at) USING (at) WHERE a < 20",
+            1.0,
+        ),
+        ("ORDER BY iif(level > 1, 50, amount) LIMIT 1", 1.0),
+        ("ORDER BY CASE WHEN amount > 20 THEN 'high' ELSE 'low' END LIMIT 1", 2.0),
         ("ORDER BY date(at), r.`amount` DESC LIMIT 1", 2.0),
         ("WHERE at >= '2026-01-05 09:00:00'", 2.0),
         ("WHERE at BETWEEN '2026-01-05' AND '2026-01-05 08:00:00'", 1.0),
@@ -123,6 +135,9 @@ async fn raw_sql_on_sqlite_compares_decimals_and_times_by_value() {
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+    let numbered =
+        db.query::<Reading>("SELECT at, amount, level FROM reading ORDER BY 2", ()).await;
+    assert!(numbered.unwrap().is_sorted_by_key(|row| row.amount));
     assert_eq!(db.count(Condition::<Reading>::raw("amount > 9.6", ())).await.unwrap(), 1);
     let update = "UPDATE reading SET level = 3, amount = 1.25 WHERE amount > 9.6";
     assert_eq!(db.execute(update, ()).await.unwrap(), 1);

@@ -11,8 +11,9 @@ use crate::value::parse_date_time;
 
 type Compare = fn(&str, &str) -> Ordering;
 
-pub(super) const ALL: [(&str, Compare); 4] = [
+pub(super) const ALL: [(&str, Compare); 5] = [
     ("decimal", decimals),
+    ("doudou_number", numbers),
     ("doudou_time", times),
     ("doudou_json", documents),
     ("doudou_phrase", super::search::has_phrase),
@@ -26,6 +27,15 @@ fn decimals(left: &str, right: &str) -> Ordering {
             _ => Cow::Borrowed(text),
         });
     decimal::compare(&left, &right)
+}
+
+/// Like [`decimals`], but other texts come last and keep their order. A collation spreads to the
+/// whole expression around it, such as a `CASE` that returns names.
+fn numbers(left: &str, right: &str) -> Ordering {
+    match [left, right].map(|text| text.parse::<f64>().is_ok_and(f64::is_finite)) {
+        [true, true] => decimals(left, right),
+        [one, other] => other.cmp(&one).then_with(|| left.cmp(right)),
+    }
 }
 
 /// Compares by the microsecond. Texts that are no times come last.

@@ -14,44 +14,37 @@ const CLAUSES: &str = "; SELECT FROM WHERE SET GROUP HAVING ORDER LIMIT RETURNIN
 /// SQLite's own times have a space where the stored ones have a `T`.
 const CLOCKS: &str = "CURRENT_TIMESTAMP datetime";
 
+/// The functions that return one of their arguments.
+const CHOICES: &str = "min max coalesce ifnull nullif iif";
+/// The keywords after which a parenthesis encloses an operand, and no list or arguments.
+const BEFORE_OPERAND: &str = "SELECT WHERE HAVING ON BY AND OR NOT BETWEEN WHEN THEN ELSE";
+const BY_VALUE: &str = " COLLATE doudou_number ";
+
 /// Returns the texts to insert, each with an empty range.
-pub(super) fn collate(
-    tokens: &[Token<'_>],
+pub(super) fn collate<'a>(
+    tokens: &'a [Token<'a>],
     columns: &Columns<'_>,
-) -> Vec<(Range<usize>, &'static str)> {
+) -> Vec<(Range<usize>, &'a str)> {
     let Columns { catalogue, tables, .. } = columns;
     let mut edits = Vec::new();
     for table in tables {
         for (name, ty) in catalogue.stored_as_text(table) {
-            let is_named = |token: &Token<'_>| {
-                token.text.len() >= name.len()
-                    && is_name(token)
-                    && token.text.trim_matches(['"', '`', '[', ']']).eq_ignore_ascii_case(name)
-            };
             // Another table may have a text of this name. Numbers ignore a collation.
             let is_text = |table: &String| matches!(catalogue.column(table, name), Some(Stored::Own(ty)) if ty.is_string());
-            for at in (0..tokens.len()).filter(|at| is_named(&tokens[*at])) {
-                if is_at(tokens, at + 1, "( . COLLATE") || tables.iter().any(is_text) {
-                    continue;
-                }
-                let mention = Mention::new(tokens, at);
-                let end = tokens[at].range().end;
+            for mention in Mention::all(tokens, name).filter(|_| !tables.iter().any(is_text)) {
                 match ty {
-                    Type::Decimal { scale: 1.., .. } if mention.is_computed() => {
-                        warn_once(format!(
-                            "raw SQL computes with the decimal `{table}.{name}` in floating point, \
-                             which is inexact; use typed arithmetic, or write `CAST({name} AS REAL)`"
-                        ));
-                    }
-                    Type::Decimal { .. } if mention.needs_order() => {
-                        edits.push((end, " COLLATE decimal "));
-                        // Without the affinity of a column, a text is greater than every number.
-                        if let Some(call) = mention.compared_call() {
-                            edits.extend([(call.start, " CAST("), (call.end, " AS TEXT) ")]);
+                    Type::Decimal { scale, .. } => {
+                        mention.order_decimal(columns, &mut edits);
+                        if *scale > 0 && mention.outwards().any(|it| it.is_computed()) {
+                            warn_once(format!(
+                                "raw SQL computes with the decimal `{table}.{name}` in floating \
+                                 point, which is inexact; use typed arithmetic, or write \
+                                 `CAST({name} AS REAL)`"
+                            ));
                         }
                     }
                     Type::DateTime { .. } if mention.meets_clock() => {
-                        edits.push((end, " COLLATE doudou_time "));
+                        edits.push((mention.end(), " COLLATE doudou_time "));
                     }
                     _ => {}
                 }
@@ -63,7 +56,8 @@ pub(super) fn collate(
     edits.into_iter().map(|(at, text)| (at..at, text)).collect()
 }
 
-/// The name of a column in a statement.
+/// The name of a column in a statement, or an expression that returns its value.
+#[derive(Clone, Copy)]
 struct Mention<'a> {
     tokens: &'a [Token<'a>],
     /// The positions of its first token, which may name a table, and of its last.
@@ -72,9 +66,107 @@ struct Mention<'a> {
 }
 
 impl<'a> Mention<'a> {
-    fn new(tokens: &'a [Token<'a>], last: usize) -> Self {
-        let first = if last > 1 && tokens[last - 1].is(".") { last - 2 } else { last };
-        Self { tokens, first, last }
+    /// Finds the uses of a name that state no collation.
+    fn all(tokens: &'a [Token<'a>], name: &str) -> impl Iterator<Item = Self> {
+        let is_named = move |at: &usize| {
+            let token = &tokens[*at];
+            token.text.len() >= name.len()
+                && is_name(token)
+                && token.text.trim_matches(['"', '`', '[', ']']).eq_ignore_ascii_case(name)
+                && !is_at(tokens, at + 1, "( . COLLATE")
+        };
+        (0..tokens.len()).filter(is_named).map(move |last| {
+            let first = if last > 1 && tokens[last - 1].is(".") { last - 2 } else { last };
+            Self { tokens, first, last }
+        })
+    }
+
+    fn end(&self) -> usize {
+        self.tokens[self.last].range().end
+    }
+
+    /// Adds the edits for a decimal column, and for the expressions and aliases with its value.
+    fn order_decimal(self, columns: &Columns<'_>, edits: &mut Vec<(usize, &'a str)>) {
+        let Self { tokens, last, .. } = self;
+        if self.needs_order() {
+            edits.push((self.end(), BY_VALUE));
+            // The result would otherwise be named after its whole expression.
+            if self.after(1, ", FROM") && self.begins_item("SELECT") {
+                edits.push((self.end(), tokens[last].text));
+            }
+        }
+        for value in self.outwards() {
+            if value.last != last {
+                value.order_expression(edits);
+            }
+            if value.after(1, "AS")
+                && value.begins_item("SELECT")
+                && let Some(alias) = tokens.get(value.last + 2).and_then(Token::name)
+            {
+                let has_it = |table: &String| columns.catalogue.column(table, &alias).is_some();
+                let hides_own = value.last != last && tokens[last].name().as_ref() == Some(&alias);
+                if hides_own || !columns.tables.iter().any(has_it) {
+                    let uses = Self::all(tokens, &alias).filter(Self::is_compared);
+                    edits.extend(uses.flat_map(Self::cast));
+                }
+            }
+        }
+    }
+
+    fn order_expression(self, edits: &mut Vec<(usize, &'a str)>) {
+        // The `ORDER BY` of a compound query must repeat a result exactly.
+        let is_sorted = self.begins_item("ORDER")
+            && !self.after(1, TIGHTER)
+            && !self.after(1, "OVER FILTER")
+            && !self.tokens.iter().any(|token| token.is("UNION EXCEPT INTERSECT"));
+        if is_sorted || self.is_compared() {
+            edits.extend(self.cast());
+        } else if self.after(1, "AS )") && self.needs_order() {
+            edits.push((self.end(), BY_VALUE));
+        }
+    }
+
+    /// Gives it the affinity of a column, without which a text is greater than every number.
+    fn cast(self) -> [(usize, &'a str); 2] {
+        let start = self.tokens[self.first].start;
+        [(start, " CAST("), (self.end(), " AS TEXT) COLLATE doudou_number ")]
+    }
+
+    /// Returns it, and then each expression around it that passes its value on.
+    fn outwards(self) -> impl Iterator<Item = Self> {
+        std::iter::successors(Some(self), Self::parent)
+    }
+
+    fn parent(&self) -> Option<Self> {
+        if self.before(1, "THEN ELSE") && self.after(1, "WHEN ELSE END") {
+            // A column may be named `end`.
+            let count = |word| self.tokens.iter().filter(|token| token.is(word)).count();
+            return self.enclosure("CASE", "END").filter(|_| count("CASE") == count("END"));
+        }
+        let is_selected = self.before(1, "SELECT") && self.before(2, "(") && self.after(1, "FROM");
+        let is_item = self.before(1, "( ,") && self.after(1, ") ,");
+        let outer = (is_selected || is_item).then(|| self.enclosure("(", ")"))??;
+        if outer.before(1, CHOICES) {
+            return Some(Self { first: outer.first - 1, ..outer });
+        }
+        let previous = self.tokens[..outer.first].last();
+        let is_operand = previous.is_none_or(|it| it.kind == Kind::Symbol || it.is(BEFORE_OPERAND));
+        let is_alone = is_selected || self.before(1, "(") && self.after(1, ")");
+        (is_operand && is_alone).then_some(outer)
+    }
+
+    /// Returns the nearest pair of these tokens around it, with their content.
+    fn enclosure(&self, opening: &str, closing: &str) -> Option<Self> {
+        let tokens = self.tokens;
+        let reaches = |goal: i32| {
+            let mut depth = 0;
+            move |at: &usize| {
+                depth += i32::from(tokens[*at].is(opening)) - i32::from(tokens[*at].is(closing));
+                depth == goal
+            }
+        };
+        let first = (0..self.first).rfind(reaches(1))?;
+        Some(Self { tokens, first, last: (self.last + 1..tokens.len()).find(reaches(-1))? })
     }
 
     fn before(&self, distance: usize, list: &str) -> bool {
@@ -134,21 +226,27 @@ impl<'a> Mention<'a> {
         };
         is_left && column_before(tokens, last + 1).is_some()
             || self.is_argument("min max coalesce ifnull")
+            || self.is_in_compared_row()
             || !self.after(1, TIGHTER) && (is_right || self.begins_item("ORDER") || is_result())
     }
 
-    /// Returns the bytes of the call around it, if a comparison follows that call.
-    fn compared_call(&self) -> Option<Range<usize>> {
-        let mut depth = 1;
-        let closing = (self.last..self.tokens.len()).find(|at| {
-            depth +=
-                i32::from(self.tokens[*at].text == "(") - i32::from(self.tokens[*at].text == ")");
-            depth == 0
-        })?;
-        let follows = |list| is_at(self.tokens, closing + 1, list);
-        (self.is_argument("min max coalesce ifnull")
-            && [ORDERINGS, EQUALITIES, "BETWEEN"].into_iter().any(follows))
-        .then(|| self.tokens[self.first - 2].start..self.tokens[closing].range().end)
+    /// Whether it is a whole operand of a comparison.
+    fn is_compared(&self) -> bool {
+        let operator = 1 + usize::from(self.after(1, "NOT"));
+        let is_left =
+            [ORDERINGS, EQUALITIES, "BETWEEN IN"].into_iter().any(|it| self.after(operator, it));
+        let is_right = self.before(1, ORDERINGS) || self.before(1, "BETWEEN");
+        is_left && (self.before(1, "(") || !self.before(1, TIGHTER)) && !self.begins_item("SET")
+            || is_right && !self.after(1, TIGHTER) && !self.after(1, "OVER FILTER")
+    }
+
+    /// Whether it is an item of a row that is compared, as in `(price, id) > (?, ?)`.
+    fn is_in_compared_row(&self) -> bool {
+        self.before(1, "( ,")
+            && self.after(1, ") ,")
+            && self.enclosure("(", ")").is_some_and(|row| {
+                row.after(1, ORDERINGS) && (row.first == 0 || row.before(1, BEFORE_OPERAND))
+            })
     }
 
     fn meets_clock(&self) -> bool {

@@ -117,3 +117,18 @@ async fn a_failed_script_leaves_the_foreign_keys_on() {
     db.execute(script, ()).await.unwrap_err();
     assert_eq!(read(&db, "PRAGMA foreign_keys").await, Some(vec![1]));
 }
+
+#[tokio::test]
+async fn each_reset_keeps_the_settings_of_the_url() {
+    let database = doudou_test_support::postgres_server::servers()[0].database("reset").await;
+    database.run("CREATE SCHEMA a; CREATE EXTENSION citext").await.unwrap();
+    let url = format!("{}?keepalives_count=3&TimeZone=Asia/Tokyo&currentSchema=a", database.url);
+    let db = connect(&url, &[("DB_POOL_SIZE", "1")]).await;
+    let sql = "SELECT concat_ws(' ', pg_backend_pid(), name, setting) FROM pg_settings \
+               WHERE name ~ '^(tcp_|client_|TimeZone|search_path)' ORDER BY name";
+    let before = db.query::<String>(sql, ()).await.unwrap();
+    for _ in 0..2 {
+        run(&db, "SET search_path = other").await.unwrap();
+        assert_eq!(db.query::<String>(sql, ()).await.unwrap(), before);
+    }
+}

@@ -12,6 +12,7 @@ use crate::table::Shape;
 pub(super) const MULTIROW_SUBQUERY: u16 = 1242;
 /// "This command is not supported in the prepared statement protocol".
 pub(super) const NOT_PREPARABLE: u16 = 1295;
+pub(super) const NOT_SUPPORTED: u16 = 1235;
 pub(super) const NO_SUCH_SAVEPOINT: u16 = 1305;
 pub(super) const NO_SUCH_TABLE: u16 = 1146;
 const SIGNAL: u16 = 1644;

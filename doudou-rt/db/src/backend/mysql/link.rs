@@ -289,7 +289,13 @@ impl Link for MySqlLink {
 
     fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
         let sql = Vec::from_iter(std::mem::take(&mut self.undo)).join("; ");
-        Box::pin(async move { self.inner.execute(AssertSqlSafe(sql)).await.map(drop) })
+        let is_for_locks = sql == state::RELEASE_LOCKS;
+        Box::pin(async move {
+            let result = self.inner.execute(AssertSqlSafe(sql)).await.map(drop);
+            // Some clusters have no named locks.
+            let number = result.as_ref().err().and_then(errors::number);
+            if is_for_locks && number == Some(errors::NOT_SUPPORTED) { Ok(()) } else { result }
+        })
     }
 
     fn predictor(&mut self) -> Option<&mut dyn Predictor> {
@@ -315,7 +321,7 @@ impl Link for MySqlLink {
             // Every loan ends with a step.
             if let Some(before) = self.lent_at.take() {
                 let after = Box::pin(self.counters()).await?;
-                self.tenure.is_spoiled |= before.is_empty() || before != after;
+                self.tenure.is_spoiled |= before != after;
             }
             let Some(sql) = self.step_sql(step) else { return Ok(()) };
             self.send_step(step, sql).await?;

@@ -85,6 +85,7 @@ pub(super) struct PostgresLink {
     pub(super) is_lent: bool,
     /// See [`Link::needs_reset`].
     pub(super) has_state: bool,
+    reset_sql: Option<String>,
     pub(super) memory: Memory,
     pub(super) statements: Statements,
     /// Deferred commands, to be sent with the next round trip. The fields `guard` and `local`
@@ -184,6 +185,7 @@ impl PostgresLink {
             is_wrapping: false,
             is_lent: false,
             has_state: false,
+            reset_sql: None,
             pending: VecDeque::new(),
             trip: Trip::default(),
             status: IDLE,
@@ -480,7 +482,7 @@ impl Link for PostgresLink {
 
     fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
         self.has_state = false;
-        Box::pin(settings::reset(&mut self.inner, &self.server.target))
+        Box::pin(settings::reset(&mut self.inner, &self.server.target, &mut self.reset_sql))
     }
 
     fn keeps_session(&self) -> bool {

@@ -76,19 +76,37 @@ pub(super) async fn apply(
     Ok(None)
 }
 
-/// Returns a direct session to its state after the login. Prepared statements stay, which they
-/// wouldn't with `DISCARD ALL`.
-pub(super) async fn reset(link: &mut PgConnection, target: &Options) -> sqlx::Result<()> {
-    let keepalives = "SELECT string_agg(format('SET %s = %L', name, current_setting(name)), '; ') \
-                      FROM unnest(ARRAY['idle', 'interval', 'count']) AS part, \
-                      concat('tcp_keepalives_', part) AS name";
-    let keepalives = text(link, keepalives).await?.unwrap_or_default();
-    let sql = format!(
-        "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; UNLISTEN *; \
-         SELECT pg_advisory_unlock_all(); DISCARD TEMP; {keepalives}"
-    );
+/// Returns a direct session to its state after the login. The first call fills `known` with the SQL
+/// that does so in one round trip.
+pub(super) async fn reset(
+    link: &mut PgConnection,
+    target: &Options,
+    known: &mut Option<String>,
+) -> sqlx::Result<()> {
+    const KEEPALIVES: &str = "tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count";
+    if let Some(sql) = known.clone() {
+        return link.execute(AssertSqlSafe(sql)).await.map(drop);
+    }
+    let sql = reset_except(link, KEEPALIVES).await?;
     link.execute(AssertSqlSafe(sql)).await?;
-    apply(link, target, false).await.map(drop)
+    apply(link, target, false).await?;
+    let applied = format!("{KEEPALIVES},TimeZone,client_connection_check_interval,search_path");
+    *known = Some(reset_except(link, &applied).await?);
+    Ok(())
+}
+
+/// Returns SQL that clears a session, and gives the listed settings their present values. Prepared
+/// statements stay, which they wouldn't with `DISCARD ALL`.
+async fn reset_except(link: &mut PgConnection, names: &str) -> sqlx::Result<String> {
+    let sql = format!(
+        "SELECT string_agg(format('set_config(%L, %L, false)', name, current_setting(name)), ', ') \
+         FROM unnest(string_to_array('{names}', ',')) AS name"
+    );
+    let kept: String = link.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
+    Ok(format!(
+        "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; UNLISTEN *; DISCARD TEMP; \
+         SELECT pg_advisory_unlock_all(), {kept}"
+    ))
 }
 
 /// Returns warnings about the database's time zone and search path. Fails if the URL has a time

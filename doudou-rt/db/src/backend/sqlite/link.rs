@@ -221,14 +221,16 @@ impl Link for SqliteLink {
 
     fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async move {
-            for undo in self.take_undo().await? {
-                let undone = self.send(undo).await;
-                // An error closes the connection, and other pools may have their data in memory.
-                if self.file.origin == Origin::Disk {
-                    undone?;
+            let result: sqlx::Result<()> = async {
+                let mut result = Ok(());
+                for undo in self.take_undo().await? {
+                    result = result.and(self.send(undo).await);
                 }
+                result
             }
-            Ok(())
+            .await;
+            // An error closes the connection, and other pools may have their data in memory.
+            if self.file.origin == Origin::Disk { result } else { Ok(()) }
         })
     }
 

@@ -26,6 +26,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} can't count its jobs; its database is down or slow"
+      - alert: DoudouWorkersGone
+        expr: |
+          max by (cluster, namespace, job) (last_over_time(job_stored[1d])) and on (cluster, namespace, job) up == 1
+          unless on (cluster, namespace, job) (last_over_time(job_stored[1d]) and on (cluster, namespace, job, instance) up == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no worker any more, so its background jobs don't run"
       - alert: DoudouRequestsFail
         expr: |
           sum by (cluster, namespace, job, instance) (rate(response_status{status=~"5.."}[5m]))

@@ -166,3 +166,20 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: '{alertname="DoudouNodeRestarts"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'up{job="shop",instance="web"}'
+        values: 1x90
+      - series: 'up{job="shop",instance="replaced"}'
+        values: 1x30 stale
+      - series: 'job_stored{job="shop",instance="replaced"}'
+        values: 0x30 stale
+      - series: 'up{job="shop",instance="worker"}'
+        values: 1x60 stale
+      - series: 'job_stored{job="shop",instance="worker"}'
+        values: 0x60 stale
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouWorkersGone"}', value: 1 }]

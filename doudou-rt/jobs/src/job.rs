@@ -16,6 +16,11 @@ use crate::store::{Due, LONGEST_NAME, NewJob, Store, digest, millis, since_1970}
 /// The size limit of a payload, in bytes.
 const LARGEST: usize = 1 << 20;
 
+tokio::task_local! {
+    /// The kind and the stored unique key of the running job.
+    pub(crate) static OWN_UNIQUE_KEY: Option<(String, String)>;
+}
+
 type Storing<T> = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
 /// A call of a job's method with its arguments. [`later`](Self::later) stores it.
@@ -91,6 +96,7 @@ impl Job {
             owner: Owner::of(db),
             due: Due::After(0),
             unique: None,
+            is_debounced: false,
             key: None,
             priority: Priority::Normal,
         }
@@ -133,6 +139,7 @@ pub struct Later {
     owner: Owner,
     due: Due,
     unique: Option<String>,
+    is_debounced: bool,
     key: Option<String>,
     priority: Priority,
 }
@@ -148,7 +155,9 @@ impl Later {
         Self { due: Due::At(since_1970(time.into())), ..self }
     }
 
-    /// Stores nothing if a job of the same method with this key is waiting or running.
+    /// Stores nothing if a job of the same method with this key is waiting or running. Only the
+    /// running job itself can pass its key on, by storing its next run. For a job that must see
+    /// every change, use [`debounce`](Self::debounce).
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     ///
@@ -161,7 +170,18 @@ impl Later {
     /// deadlock.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
     pub fn unique(self, key: impl fmt::Display) -> Self {
-        Self { unique: Some(key.to_string()), ..self }
+        Self { unique: Some(key.to_string()), is_debounced: false, ..self }
+    }
+
+    /// Like [`unique`](Self::unique), but only a waiting job counts as a duplicate, and that job
+    /// doesn't start before the caller's transaction ends. So a run always follows the caller's
+    /// changes. The key is also the default of [`key`](Self::key), so that runs don't overlap.
+    ///
+    /// It locks the existing job. To avoid a deadlock with that job, call it after the
+    /// transaction's other writes.
+    pub fn debounce(self, key: impl fmt::Display) -> Self {
+        let later = self.unique(key);
+        Self { key: later.key.or_else(|| later.unique.clone()), is_debounced: true, ..later }
     }
 
     /// Gives the job a key, such as a customer. The jobs of a method with the same key run one at a
@@ -188,11 +208,11 @@ impl Later {
 
     /// Returns the row to insert, or `None` if the job is known to be a duplicate.
     async fn into_row(self) -> Result<Option<NewJob>> {
-        let Self { job, db, owner, due, mut unique, key, priority } = self;
+        let Self { job, db, owner, due, mut unique, is_debounced, key, priority } = self;
         let (kind, payload) = job.call?;
         check_name("unique key", unique.as_deref(), &kind)?;
         check_name("key", key.as_deref(), &kind)?;
-        if let Some(name) = unique.as_deref().filter(|_| owner.is_inherited) {
+        if let Some(name) = unique.as_deref().filter(|_| owner.is_inherited && !is_debounced) {
             let former =
                 job.scope.as_ref().map_or(name.to_owned(), |scope| digest(&[&scope.name, name]));
             let stored = Store::of(&db).unowned_payload(&kind, "unique_key", &former).await?;
@@ -203,7 +223,7 @@ impl Later {
         unique = unique.map(|unique| owner.qualify(&unique));
         if let (Some(unique), Some(Scope { name, contains })) = (&mut unique, job.scope) {
             let unscoped = Store::of(&db).payload_with(&kind, unique).await?;
-            if unscoped.is_some_and(|payload| contains(&name, &payload)) {
+            if !is_debounced && unscoped.is_some_and(|payload| contains(&name, &payload)) {
                 return Ok(None);
             }
             *unique = digest(&[&name, unique]);
@@ -214,7 +234,10 @@ impl Later {
         context.is_shared = unique.is_some() && db.has_all_tenants();
         context.priority = priority;
         context.unique.clone_from(&unique);
-        Ok(Some(NewJob { unique, ..NewJob::of(&kind, payload, context, due) }))
+        let own = OWN_UNIQUE_KEY.try_get().ok().flatten();
+        let follows_running = is_debounced
+            || own.is_some_and(|(own_kind, own_key)| own_kind == kind && Some(own_key) == unique);
+        Ok(Some(NewJob { unique, follows_running, ..NewJob::of(&kind, payload, context, due) }))
     }
 }
 
@@ -274,7 +297,8 @@ impl IntoFuture for Later {
 /// Removes a job by its id. Returns whether it existed. A tenant's handle finds only its own jobs.
 ///
 /// A running attempt is not interrupted, but its transaction is rolled back, and the job is not
-/// retried.
+/// retried. On a database with one writer, this call waits for that transaction, and returns `false`
+/// if the job has completed in it.
 pub async fn cancel(db: &Db, id: &str) -> Result<bool> {
     let store = Store::of(db);
     match db.tenant_id() {

@@ -29,6 +29,7 @@ pub use cron::Missed;
 pub use job::{Job, Later, Scope, cancel, store_all};
 pub use kind::{Attempt, Failure, Kind};
 pub use metrics::gather;
+pub use owner::qualified;
 pub use schedule::Schedule;
 pub use store::{Action, Cause, Count, Filter, Listed, Note, State, Store, prepare};
 pub use testing::{Run, TestWorker};

@@ -67,7 +67,8 @@ pub(crate) fn within_tenant(db: &Db, key: String) -> String {
     qualified(db.tenant_id(), key)
 }
 
-fn qualified(tenant: Option<&str>, name: String) -> String {
+/// Returns the stored form of a key or name that belongs to `tenant`.
+pub fn qualified(tenant: Option<&str>, name: String) -> String {
     let Some(tenant) = tenant else { return name };
     let name = format!("tenant {}: {name}", Value::from(tenant));
     if name.chars().count() > LONGEST_NAME { digest(&[&name]) } else { name }

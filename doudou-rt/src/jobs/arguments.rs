@@ -1,12 +1,16 @@
 //! The payload of a generated job: a JSON object with a member per argument.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::{Mutex, PoisonError};
 
 use doudou_jobs::{Attempt, Failure, Job};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::{RawValue, to_raw_value};
+
+/// Maximum number of ignored arguments that a process reports.
+const MOST_REPORTED: usize = 100;
 
 /// The arguments of a job, each as JSON.
 #[derive(Default)]
@@ -15,6 +19,27 @@ pub struct Arguments {
     values: BTreeMap<String, Box<RawValue>>,
     /// The first argument that can't be stored, and the reason.
     mistake: Option<(&'static str, serde_json::Error)>,
+    unread: Unread,
+}
+
+/// The names of the stored values that the method hasn't read. It reports them when it is dropped.
+#[derive(Default)]
+struct Unread(Mutex<Vec<String>>);
+
+impl Drop for Unread {
+    fn drop(&mut self) {
+        static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+        for argument in self.0.get_mut().unwrap_or_else(PoisonError::into_inner) {
+            let mut reported = REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
+            if reported.len() < MOST_REPORTED && reported.insert(argument.clone()) {
+                tracing::warn!(
+                    argument = argument.as_str(),
+                    "the job's method lacks a stored argument, so its value is ignored; deploy a \
+                     new argument to all workers before you pass a value for it"
+                );
+            }
+        }
+    }
 }
 
 impl Arguments {
@@ -46,14 +71,23 @@ impl Arguments {
 
     /// Reads the arguments of an attempt.
     pub fn of(attempt: &Attempt) -> Result<Self, Failure> {
-        Ok(Self { values: attempt.decode()?, mistake: None })
+        let values: BTreeMap<String, Box<RawValue>> = attempt.decode()?;
+        // An `on_failure` method declares only the arguments that it needs.
+        let given =
+            values.iter().filter(|(_, json)| attempt.failure().is_none() && json.get() != "null");
+        let unread = Unread(Mutex::new(given.map(|(name, _)| name.clone()).collect()));
+        Ok(Self { values, mistake: None, unread })
     }
 
     /// Reads a value. A missing one counts as `null`. An error is retried, since another version
     /// may be able to read the value.
     pub fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, Failure> {
         let json = self.values.get(name);
-        serde_json::from_str(json.map_or("null", |json| json.get())).map_err(|error| match json {
+        let value = serde_json::from_str::<T>(json.map_or("null", |json| json.get()));
+        // After an error the method doesn't run, so it ignores nothing.
+        let mut unread = self.unread.0.lock().unwrap_or_else(PoisonError::into_inner);
+        unread.retain(|other| value.is_ok() && other != name);
+        value.map_err(|error| match json {
             Some(_) => Failure::retry(format!("cannot decode the argument `{name}`: {error}")),
             None => Failure::retry(format!("cannot decode the arguments: `{name}` is missing")),
         })

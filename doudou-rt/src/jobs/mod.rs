@@ -82,9 +82,8 @@
 //! `doudou_turns` has a row per job in a key's queue. Workers remove the rows of deleted jobs.
 //! `doudou_schedules` has a row per declared schedule: `kind`, `cron`, `zone` and `stored_until`. A
 //! second row, whose `kind` begins with `current `, has the rule of the latest version.
-//!
-//! When a method is removed, its row stays in `doudou_schedules`. If the method is added again, its
-//! schedule catches up on the missed runs. Delete the row to prevent that.
+//! A third, whose `kind` begins with `siblings `, has the job's name in `zone`, and the digests of
+//! all job names of its trait in `cron`.
 //!
 //! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
 //! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until

@@ -237,3 +237,19 @@ async fn a_shutdown_waits_for_running_jobs_before_its_hooks() {
         assert_eq!(db.query::<u8>(sql, ()).await.unwrap(), [stored]);
     }
 }
+
+#[tokio::test]
+async fn an_ignored_argument_is_reported_once() {
+    let log = crate::log::Log::collect(tracing::Level::WARN);
+    let db = database().await;
+    let jobs = TestWorker::new(PaymentsWorker::new(App::default()), &db).await;
+    let newer = serde_json::json!({ "order": 1, "waits": false, "coupon": "hunter2", "tip": null });
+    // Neither an undecodable job nor a hook reads all of its arguments.
+    for payload in [&newer, &newer, &serde_json::json!({ "order": "one", "waits": false })] {
+        Job::new("shop.pay", payload).later(&db).await.unwrap();
+    }
+    jobs.run_due().await;
+    let warnings = log.of("doudou_rt::jobs::arguments");
+    assert!(warnings.len() == 1 && warnings[0]["argument"] == "coupon", "{warnings:?}");
+    assert!(!log.text().contains("hunter2"));
+}

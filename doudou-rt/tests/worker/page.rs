@@ -160,3 +160,18 @@ async fn an_operator_pauses_a_method_and_cancels_the_jobs_of_a_key() {
     assert!(page["waiting"][0]["key"] == "bob" && page["waiting"][1].is_null(), "{page}");
     assert!(pages.text("prometheus").await.contains("job_oldest_retried_seconds{"));
 }
+
+#[tokio::test]
+async fn a_key_is_selected_within_its_tenant() {
+    let db = database().await;
+    let pages = Pages::serve(ChoresWorker::new(App::default()), &db).await;
+    let mut ids = Vec::new();
+    for tenant in [1, 2] {
+        let job = Job::new("other", &()).later(&db.tenant(tenant)).key(7);
+        ids.extend(job.await.unwrap());
+    }
+    assert_eq!(pages.post("waiting/cancel?kind=other&tenant=1", &[]).await, 400);
+    assert_eq!(pages.post("waiting/cancel?kind=other&tenant=1&key=7", &[]).await, 200);
+    let sql = "SELECT id FROM doudou_jobs WHERE kind = 'other'";
+    assert_eq!(db.query::<String>(sql, ()).await.unwrap(), ids[1..]);
+}

@@ -136,3 +136,25 @@ async fn a_full_pool_does_not_stop_the_worker() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_debounced_job_waits_for_the_transaction_that_relies_on_it() {
+    on_servers(async |url| {
+        let db = open(url).await;
+        let other = open(url).await;
+        let jobs = doudou_jobs::TestWorker::new(recorder(), &db).await;
+        let change = async |held: Db| {
+            // The snapshot is older than the job.
+            counts(&held).await;
+            job(1).later(&db).debounce(7).await?;
+            assert_eq!(job(2).later(&held).debounce(7).await?, None);
+            job(3).later(&db).debounce(8).await?;
+            jobs.run_due().await;
+            Ok::<_, Error>(effects(&db).await)
+        };
+        assert_eq!(other.transaction(change).await.unwrap(), [3]);
+        jobs.advance(HOUR).await;
+        assert_eq!(effects(&db).await, [1, 3]);
+    })
+    .await;
+}

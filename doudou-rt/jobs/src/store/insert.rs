@@ -55,12 +55,22 @@ pub(crate) struct NewJob {
     pub(crate) payload: String,
     pub(crate) context: Context,
     pub(crate) unique: Option<String>,
+    /// Whether it takes the unique key from a running job, instead of being its duplicate.
+    pub(crate) follows_running: bool,
     pub(crate) due: Due,
 }
 
 impl NewJob {
     pub(crate) fn of(kind: &str, payload: String, context: Context, due: Due) -> Self {
-        Self { id: new_id(), kind: kind.to_owned(), payload, context, unique: None, due }
+        Self {
+            id: new_id(),
+            kind: kind.to_owned(),
+            payload,
+            context,
+            unique: None,
+            follows_running: false,
+            due,
+        }
     }
 
     fn format(&self) -> i64 {
@@ -97,7 +107,9 @@ impl Store {
     /// because another job holds their unique key.
     pub(crate) async fn insert(&self, jobs: &[NewJob]) -> Result<HashSet<String>> {
         let is_one_statement = |job: &NewJob| {
-            job.context.key.is_none() && (job.unique.is_none() || self.dialect.gap_lock.is_none())
+            job.context.key.is_none()
+                && !job.follows_running
+                && (job.unique.is_none() || self.dialect.gap_lock.is_none())
         };
         let result = match jobs {
             [] => return Ok(HashSet::new()),
@@ -123,9 +135,7 @@ impl Store {
         }
         let mut duplicates = HashSet::new();
         for job in unique {
-            if !Box::pin(self.reserve(&job.kind, job.unique.as_deref())).await?
-                || self.insert_rows(&[job], self.dialect.insert_or_ignore).await? == 0
-            {
+            if !Box::pin(self.insert_unique(job)).await? {
                 duplicates.insert(job.id.clone());
             }
         }
@@ -138,6 +148,25 @@ impl Store {
             .map(|job| Turn::new(&job.kind, &job.id, &job.context))
             .collect();
         self.line_up(turns).await.map(|()| duplicates)
+    }
+
+    /// Inserts a job with a unique key. Returns `false` if it is a duplicate.
+    async fn insert_unique(&self, job: &NewJob) -> Result<bool> {
+        loop {
+            let is_free = match job.unique.as_deref() {
+                Some(key) if job.follows_running => self.take_from_running(&job.kind, key).await?,
+                key => self.reserve(&job.kind, key).await?,
+            };
+            if !is_free {
+                return Ok(false);
+            }
+            let is_stored = self.insert_rows(&[job], self.dialect.insert_or_ignore).await? > 0;
+            // Without gap locks, another transaction may have stored the key meanwhile. The next
+            // round locks its job.
+            if is_stored || !job.follows_running || self.dialect.gap_lock.is_some() {
+                return Ok(is_stored);
+            }
+        }
     }
 
     /// Inserts jobs of one kind with one statement.

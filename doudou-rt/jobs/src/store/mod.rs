@@ -235,6 +235,11 @@ impl Store {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
+    /// Whether an open transaction blocks all other writers.
+    pub fn has_one_writer(&self) -> bool {
+        self.dialect.has_one_writer
+    }
+
     /// Returns the quoted name of a table or index, including the configured table prefix.
     pub fn table(&self, name: &str) -> String {
         let quote = self.dialect.quote;

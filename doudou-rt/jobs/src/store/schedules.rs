@@ -11,6 +11,10 @@
 //!
 //! A second row stores the current rule. With it, a restart of the current version ignores an old
 //! rule that an outgoing replica has written during a rolling deployment.
+//!
+//! A third row lists the *siblings* of a scheduled method: the other methods of its trait. A worker
+//! that has a sibling but lacks the method shows that the method was removed. Any other worker may
+//! just run other traits, while the workers of this one are down.
 
 use doudou_db::Result;
 
@@ -108,13 +112,36 @@ impl Store {
     /// Records `rule` as the schedule's current cron rule. Returns whether it already was the
     /// current one.
     async fn make_current(&self, kind: &str, rule: &Rule) -> Result<bool> {
-        let name = format!("current {}", digest(&[kind]));
+        self.put(&format!("current {}", digest(&[kind])), rule).await
+    }
+
+    /// Records the kinds that are declared together with a scheduled one.
+    pub(crate) async fn record_siblings(&self, kind: &str, siblings: &[&str]) -> Result<()> {
+        let digests = Vec::from_iter(siblings.iter().map(|&sibling| digest(&[sibling])));
+        let row = Rule { cron: digests.join(" "), zone: kind.to_owned() };
+        self.put(&format!("siblings {}", digest(&[kind])), &row).await.map(drop)
+    }
+
+    /// Returns the scheduled kinds that are missing from `kinds`, although a sibling is there.
+    pub(crate) async fn removed_from(&self, kinds: &[&str]) -> Result<Vec<String>> {
+        let table = self.table(SCHEDULES);
+        let sql = format!("SELECT zone, cron FROM {table} WHERE kind LIKE 'siblings %'");
+        let mut rows: Vec<(String, String)> = self.db.query(&sql, ()).await?;
+        rows.retain(|(kind, siblings)| {
+            !kinds.contains(&kind.as_str())
+                && kinds.iter().any(|&own| siblings.contains(&digest(&[own])))
+        });
+        Ok(rows.into_iter().map(|(kind, _)| kind).collect())
+    }
+
+    /// Stores `rule` in the row `name`. Returns whether the row already had it.
+    async fn put(&self, name: &str, rule: &Rule) -> Result<bool> {
         let none = Rule { cron: String::new(), zone: String::new() };
-        if self.progress(&name, &none).await?.rule == *rule {
+        if self.progress(name, &none).await?.rule == *rule {
             return Ok(true);
         }
         let sql = format!("UPDATE {} SET cron = ?, zone = ? WHERE kind = ?", self.table(SCHEDULES));
-        self.db.execute(&sql, (&rule.cron, &rule.zone, &name)).await.map(|_| false)
+        self.db.execute(&sql, (&rule.cron, &rule.zone, name)).await.map(|_| false)
     }
 
     /// Records a cron schedule at startup. A changed rule applies from now on; ticks that were

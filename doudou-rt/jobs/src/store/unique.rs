@@ -49,8 +49,7 @@ impl Store {
         let (Some(share), Some(key)) = (self.dialect.gap_lock, unique) else { return Ok(true) };
         // If a job seems to hold the key, confirm that with a shared lock on its row. Concurrent
         // duplicates don't block each other, and a locking read can't be misled by an old snapshot.
-        let sql = format!("SELECT id FROM {} WHERE unique_key = ? AND kind = ?", self.jobs());
-        let seen: Vec<String> = self.db.query(&sql, (key, kind)).await?;
+        let seen = self.holders(kind, key).await?;
         let sql = format!(
             "SELECT 1 FROM {} WHERE id IN (IDS) AND unique_key IS NOT NULL{share}",
             self.by_id(JOBS)
@@ -59,6 +58,44 @@ impl Store {
             return Ok(false);
         }
 
+        self.fence(kind, key).await?;
+
+        // Check for a duplicate with a locking read. Leaving that to `INSERT IGNORE` would lock a
+        // gap of the primary key if the insert is ignored.
+        let jobs = self.by(JOBS, "key");
+        let sql = format!("SELECT 1 FROM {jobs} WHERE unique_key = ? AND kind = ?{share}");
+        Ok(self.db.query::<i64>(&sql, (key, kind)).await?.is_empty())
+    }
+
+    /// Locks the job that holds a unique key, and frees the key if that job is running. Returns
+    /// `false` if it is waiting. Workers then skip it until this transaction ends.
+    pub(super) async fn take_from_running(&self, kind: &str, key: &str) -> Result<bool> {
+        let lock = self.dialect.for_update;
+        if self.dialect.gap_lock.is_some() {
+            self.fence(kind, key).await?;
+            // Lock the row before its index entry, as the completion of the job does.
+            let sql = format!("SELECT attempts FROM {} WHERE id IN (IDS){lock}", self.by_id(JOBS));
+            let seen = self.holders(kind, key).await?;
+            self.query_on::<i64>(&sql, &seen).await?;
+        }
+        let jobs = self.by(JOBS, "key");
+        let sql = format!("SELECT id, lease FROM {jobs} WHERE unique_key = ? AND kind = ?{lock}");
+        let holder: Option<(String, Option<i64>)> = self.db.query(&sql, (key, kind)).await?.pop();
+        let Some((id, lease)) = holder else { return Ok(true) };
+        if lease.is_some() {
+            self.update_rows(JOBS, "unique_key = NULL", &[], &[id]).await?;
+        }
+        Ok(lease.is_some())
+    }
+
+    /// Returns the ids of the jobs that hold a unique key in this transaction's snapshot.
+    async fn holders(&self, kind: &str, key: &str) -> Result<Vec<String>> {
+        let sql = format!("SELECT id FROM {} WHERE unique_key = ? AND kind = ?", self.jobs());
+        self.db.query(&sql, (key, kind)).await
+    }
+
+    /// Locks a unique key's row in `doudou_keys`, and puts a fence on each side of the key.
+    async fn fence(&self, kind: &str, key: &str) -> Result<()> {
         // Round the expiry to whole days, so that the upsert changes the row at most once a day.
         let expiry = format!("({} DIV {KEPT} + 2) * {KEPT}", self.now());
         let sql = format!(
@@ -84,12 +121,7 @@ impl Store {
         for id in &ids {
             self.delete_rows(JOBS, &[id]).await?;
         }
-
-        // Check for a duplicate with a locking read. Leaving that to `INSERT IGNORE` would lock a
-        // gap of the primary key if the insert is ignored.
-        let jobs = self.by(JOBS, "key");
-        let sql = format!("SELECT 1 FROM {jobs} WHERE unique_key = ? AND kind = ?{share}");
-        Ok(self.db.query::<i64>(&sql, (key, kind)).await?.is_empty())
+        Ok(())
     }
 
     /// Gives each failed job among `ids` its unique key back, unless another job now holds that

@@ -16,6 +16,7 @@ use tracing::Instrument as _;
 
 use super::Prepared;
 use crate::context::Tally;
+use crate::job::OWN_UNIQUE_KEY;
 use crate::kind::{Attempt, Failure, Kind};
 use crate::metrics::METRICS;
 use crate::owner::JOB_TENANT;
@@ -60,9 +61,11 @@ impl Prepared {
         let result = if is_hopeless {
             Err(Failure::permanent("no worker has lived to end an attempt; the job may kill them"))
         } else {
-            let work = in_background(
-                JOB_TENANT.scope(job.context.tenant.clone(), run(kind, &self.store, &job)),
-            )
+            let unique = job.context.unique.clone().map(|key| (kind.name.clone(), key));
+            let work = in_background(JOB_TENANT.scope(
+                job.context.tenant.clone(),
+                OWN_UNIQUE_KEY.scope(unique, run(kind, &self.store, &job)),
+            ))
             .instrument(span.clone());
             let limited =
                 tokio::time::timeout(kind.timeout, contained(&mut current, &mut root, work)).await;

@@ -38,6 +38,8 @@ pub type Redact = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 #[must_use = "a worker does nothing until it is passed to `Server::jobs`"]
 pub struct Worker {
     kinds: Vec<Kind>,
+    /// For each kind, a number that it shares with the other methods of its trait.
+    traits: Vec<usize>,
     #[cfg(feature = "topics")]
     subscriptions: Vec<crate::topics::Subscription>,
     lease: Duration,
@@ -52,6 +54,7 @@ impl Default for Worker {
         let poll = Duration::from_millis(1020);
         Self {
             kinds: Vec::new(),
+            traits: Vec::new(),
             #[cfg(feature = "topics")]
             subscriptions: Vec::new(),
             lease: Duration::from_secs(30),
@@ -65,6 +68,8 @@ impl Worker {
     /// Adds the jobs of another worker.
     pub fn and(mut self, other: impl Into<Self>) -> Self {
         let other = other.into();
+        let first = self.traits.iter().max().unwrap_or(&0) + 1;
+        self.traits.extend(other.traits.iter().map(|number| first + number));
         self.kinds.extend(other.kinds);
         #[cfg(feature = "topics")]
         self.subscriptions.extend(other.subscriptions);
@@ -75,6 +80,7 @@ impl Worker {
     #[doc(hidden)]
     pub fn with(mut self, kind: Kind) -> Self {
         self.kinds.push(kind);
+        self.traits.push(0);
         self
     }
 
@@ -110,6 +116,12 @@ impl Worker {
             let (rule, _) = kind.schedule.as_ref()?;
             Some(([&*kind.name, &rule.cron, &rule.zone], rule.ticks().ok()?.after(now)))
         })
+    }
+
+    /// Returns the names of all kinds from the same trait as the kind with the index `at`.
+    fn siblings(&self, at: usize) -> Vec<&str> {
+        let kinds = self.kinds().zip(&self.traits);
+        kinds.filter(|(_, number)| **number == self.traits[at]).map(|(name, _)| name).collect()
     }
 
     /// Checks the kinds, and creates or requires the tables.
@@ -179,12 +191,16 @@ impl Prepared {
 
     /// Records the schedules.
     pub(crate) async fn register(&self) -> Result<()> {
-        let mut others = Vec::new();
-        for Kind { name, schedule, .. } in self.kinds() {
-            match schedule {
-                Some((rule, missed)) => self.store.register(name, rule, *missed).await?,
-                None => others.push(&**name),
-            }
+        let names = Vec::from_iter(self.worker.kinds());
+        let removed = self.store.removed_from(&names).await?;
+        let mut others = Vec::from_iter(removed.iter().map(String::as_str));
+        for (at, Kind { name, schedule, .. }) in self.kinds().iter().enumerate() {
+            let Some((rule, missed)) = schedule else {
+                others.push(name);
+                continue;
+            };
+            self.store.record_siblings(name, &self.worker.siblings(at)).await?;
+            self.store.register(name, rule, *missed).await?;
         }
         self.store.retire(&others).await
     }

@@ -1,6 +1,6 @@
 //! Changes jobs: `POST jobs/{id}/retry`, `POST jobs/failed/cancel?kind=…` and so on.
 
-use doudou_jobs::{Action, Filter, State};
+use doudou_jobs::{Action, Filter, State, qualified};
 use http::header::{ACCEPT, ALLOW, HOST, HeaderValue, LOCATION, ORIGIN};
 use http::request::Parts;
 use http::{Method, StatusCode};
@@ -10,7 +10,7 @@ use crate::jobs::Queue;
 use crate::manage::{json_response, not_found, with_headers};
 use crate::{Problem, Response};
 
-const FILTERS: [&str; 3] = ["kind", "key", "error"];
+const FILTERS: [&str; 4] = ["kind", "key", "error", "tenant"];
 
 /// Whether a page of another origin has made a browser send the request. The browser would add the
 /// password by itself.
@@ -61,7 +61,7 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
     let target = percent_decode_str(target).decode_utf8_lossy();
     let is_one_job =
         !matches!((&*target, action), ("failed" | "waiting", _) | (_, "pause" | "resume"));
-    let [kind, key, error] = FILTERS.map(|name| super::parameter(head, name));
+    let [kind, key, error, tenant] = FILTERS.map(|name| super::parameter(head, name));
     // A misspelt filter would select too many jobs.
     let known = if target == "all" { &FILTERS[..1] } else { &FILTERS };
     let mut pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
@@ -69,6 +69,12 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
         let detail = format!("`{name}` is no filter of this action; it takes {}", known.join(", "));
         return Problem::new(400).with_detail(detail).into_response();
     }
+    if !is_one_job && tenant.is_some() && key.is_none() {
+        return Problem::new(400)
+            .with_detail("`tenant` names the owner of a key; add `&key=…`")
+            .into_response();
+    }
+    let key = key.map(|key| qualified(tenant.as_deref(), key));
     let mut jobs = 0;
     for queue @ Queue { store, .. } in queues {
         let changed = match (&*target, &kind, action) {

@@ -5,6 +5,7 @@ mod keys;
 mod operating;
 mod schedules;
 mod storing;
+mod successors;
 mod support;
 mod trouble;
 pub(crate) mod workers;

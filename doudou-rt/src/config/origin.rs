@@ -50,6 +50,30 @@ pub(crate) fn canonical(text: &str) -> Option<HeaderValue> {
     .ok()
 }
 
+/// Whether a request with credentials in a cookie needs protection against CSRF.
+#[cfg(any(feature = "jwt", feature = "logins"))]
+pub(crate) fn needs_check(request: &http::request::Parts) -> bool {
+    // A WebSocket begins with a GET, and any page may open one.
+    !request.method.is_safe() || request.headers.contains_key("upgrade")
+}
+
+/// Whether a request comes from the own origin, from one of `origins`, or from no page at all.
+#[cfg(any(feature = "jwt", feature = "logins"))]
+pub(crate) fn is_trusted(uri: &Uri, headers: &http::HeaderMap, origins: &[String]) -> bool {
+    let header = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
+    let origin = header("origin");
+    let is_own = match header("sec-fetch-site") {
+        Some(site) => matches!(site, "same-origin" | "none"),
+        None => origin.is_none_or(|origin| {
+            let own = header("host").or_else(|| Some(uri.authority()?.as_str()));
+            let hosts = origin.split_once("://").zip(own);
+            hosts.is_some_and(|((_, host), own)| host.eq_ignore_ascii_case(own))
+        }),
+    };
+    let mut listed = origins.iter().filter_map(|text| canonical(text));
+    is_own || origin.is_some_and(|origin| listed.any(|allowed| allowed == origin))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

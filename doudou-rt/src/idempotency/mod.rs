@@ -16,6 +16,7 @@
 //! rolled back and the caller gets a 500.
 
 mod fingerprint;
+pub(crate) mod lasting;
 mod record;
 mod run;
 
@@ -76,7 +77,8 @@ pub trait CallerId {
 pub enum CallerTenant {
     /// The principal has this tenant.
     Id(String),
-    /// The caller's id, a parameter or the body decides the tenant.
+    /// The caller's id, a parameter or the body decides the tenant. A repeated request runs
+    /// `Authenticate` but not the method, so check the caller's membership in `Authenticate`.
     Implied,
     /// The program has no tenants.
     Unstated,

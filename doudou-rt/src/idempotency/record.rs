@@ -88,6 +88,12 @@ impl Key {
         db.internal().execute(&sql, (&self.id, &self.fingerprint)).await.map(drop)
     }
 
+    /// Frees a claimed key without a response.
+    pub(super) async fn release(&self, db: &Db) -> db::Result<()> {
+        let sql = format!("DELETE FROM {} WHERE id = ?", Store::of(db).table(TABLE));
+        db.internal().execute(&sql, (&self.id,)).await.map(drop)
+    }
+
     /// Stores the response for a claimed key.
     pub(super) async fn complete(
         &self,

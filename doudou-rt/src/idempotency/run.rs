@@ -5,11 +5,13 @@
 //! unique index makes a repeat wait, and a crash leaves no record that must time out.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::header::{HeaderMap, HeaderValue, RETRY_AFTER};
 use http_body_util::BodyExt as _;
 
+use super::lasting::{LASTING, Lasting};
 use super::record::{self, Found, Key};
 use super::{CallerTenant, HasDatabase, Policy, REPLAYED, is_transient};
 use crate::codec::Rejection;
@@ -73,10 +75,13 @@ impl Keyed {
 
     async fn once(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
         self.require_tenant(db)?;
+        let lasting = Lasting::new(db);
         // The second round follows the removal of an expired record, or of a refusal.
         for _ in 0..2 {
-            let key = match (db.transaction(|db| self.attempt(db, &mut work)).await, &self.key) {
+            let result = db.transaction(|db| self.attempt(db, &mut work, &lasting)).await;
+            let key = match (result, &self.key) {
                 (Ok(response), key) => {
+                    lasting.mark_committed();
                     key.iter().for_each(|_| record::clean_up(db));
                     return Ok(Ok(response));
                 }
@@ -114,7 +119,12 @@ impl Keyed {
     }
 
     /// Claims the key, runs the method and records its answer, all in the transaction `db`.
-    async fn attempt(&self, db: Db, work: &mut Work<'_>) -> Result<Response, Undo> {
+    async fn attempt(
+        &self,
+        db: Db,
+        work: &mut Work<'_>,
+        lasting: &Arc<Lasting>,
+    ) -> Result<Response, Undo> {
         if let Some(key) = &self.key {
             db.await_session().await?;
             match tokio::time::timeout(WAIT, key.claim(&db)).await {
@@ -132,6 +142,7 @@ impl Keyed {
                 Ok(claimed) => claimed?,
             }
         }
+        let work = LASTING.scope(Arc::clone(lasting), work);
         // The savepoint undoes the work of a method that fails, but keeps the key for its error.
         let result = db.transaction(|db| async move {
             db.adopt(work).await.map_err(|error| Undo::Failed(Box::new(error.into_response())))
@@ -143,7 +154,13 @@ impl Keyed {
                 // After a deadlock or a lost connection, the error isn't the method's own.
                 db.ping().await?;
                 if is_transient(response.status()) {
-                    return Err(Undo::Failed(response));
+                    if !lasting.write(&db).await? {
+                        return Err(Undo::Failed(response));
+                    }
+                    if let Some(key) = &self.key {
+                        key.release(&db).await?;
+                    }
+                    return Ok(*response);
                 }
                 match self.policy.envelope {
                     Some(envelope) => envelope.apply(*response),
@@ -152,6 +169,7 @@ impl Keyed {
             }
             other => other?,
         };
+        lasting.write(&db).await?;
         let Some(key) = &self.key else { return Ok(response) };
         // Without a sync, the method's own statements may be the first to show the tenants.
         self.require_tenant(&db)?;

@@ -21,16 +21,20 @@ mod token;
 use std::any::type_name;
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use crate::config::origin;
 use crate::service::BoxFuture;
 use crate::service::admission::Admission;
 use crate::service::auth::check_grants;
-use crate::{Authenticate, Caller, ConfigError, Credentials, Error, Result, Route, Settings};
+use crate::{
+    Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Route,
+    Scheme, Settings,
+};
 use cache::Cache;
 pub use own::IssueError;
 use own::{Failure, Own};
@@ -86,6 +90,8 @@ use token::Token;
 #[doc(alias("OIDC", "OpenID Connect", "OAuth", "JWKS", "bearer token"))]
 pub struct Jwt<C> {
     shared: Arc<Shared>,
+    /// The other origins whose pages may use a cookie. `None` disables the check.
+    origins: Option<Arc<[String]>>,
     claims: PhantomData<fn() -> C>,
 }
 
@@ -93,6 +99,7 @@ struct Shared {
     issuers: Vec<Issuer>,
     cache: Cache,
     log: Log,
+    csrf_warning: Once,
 }
 
 #[derive(Clone)]
@@ -178,7 +185,13 @@ impl<C> Jwt<C> {
 
     fn of(issuers: Vec<Issuer>) -> Self {
         Self {
-            shared: Arc::new(Shared { issuers, cache: Cache::default(), log: Log::default() }),
+            shared: Arc::new(Shared {
+                issuers,
+                cache: Cache::default(),
+                log: Log::default(),
+                csrf_warning: Once::new(),
+            }),
+            origins: None,
             claims: PhantomData,
         }
     }
@@ -197,7 +210,7 @@ impl<C> Jwt<C> {
             }
             Source::Provider(_) => purpose == own::LOGIN,
         });
-        Jwt::of(issuers)
+        Jwt { origins: self.origins.clone(), ..Jwt::of(issuers) }
     }
 
     /// Also accepts the tokens of `other`, which are verified with the settings of `other`. New
@@ -206,7 +219,37 @@ impl<C> Jwt<C> {
     /// Two issuers may use the same `sub` for different users, so identify a user by `iss` too.
     #[must_use]
     pub fn or(&self, other: &Self) -> Self {
-        Self::of([&self.shared.issuers[..], &other.shared.issuers].concat())
+        let origins = self.origins.as_ref().or(other.origins.as_ref()).cloned();
+        Self { origins, ..Self::of([&self.shared.issuers[..], &other.shared.issuers].concat()) }
+    }
+
+    /// Protects tokens in cookies against cross-site request forgery, as `Sessions` does. A request
+    /// that may change data gets a 403 if it comes from a page whose origin is neither the service's
+    /// own nor one of `origins`, such as `"https://app.example.com"`.
+    ///
+    /// Without this call, the first request that may change data with a cookie logs a warning.
+    #[must_use]
+    pub fn with_csrf_protection<'a>(self, origins: impl IntoIterator<Item = &'a str>) -> Self {
+        Self { origins: Some(origins.into_iter().map(str::to_owned).collect()), ..self }
+    }
+
+    fn check_origin(&self, caller: &Caller<'_>) -> Result<()> {
+        match &self.origins {
+            None => self.shared.csrf_warning.call_once(|| {
+                tracing::warn!(
+                    method = caller.route().name,
+                    "`Jwt` reads a token from a cookie, so pages of other origins may act as the \
+                     user; call `.with_csrf_protection([])` on it"
+                );
+            }),
+            Some(origins) if origin::is_trusted(caller.uri(), caller.headers(), origins) => {}
+            Some(_) => {
+                let detail =
+                    "the request comes from another origin, which the service doesn't list";
+                return Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into());
+            }
+        }
+        Ok(())
     }
 
     /// Signs a token that is valid for `JWT_LIFETIME`. It adds the claims `iss`, `aud`, `iat` and
@@ -332,13 +375,18 @@ impl<C: DeserializeOwned + Send + Sync + 'static> Authenticate for Jwt<C> {
             Credentials::ApiKey(token) => token,
             Credentials::Basic { .. } => return Err(Error::unauthorized("a token is required")),
         };
+        if matches!(caller.scheme, Scheme::ApiKey { place: KeyPlace::Cookie, .. })
+            && origin::needs_check(caller.parts)
+        {
+            self.check_origin(caller)?;
+        }
         self.shared.accept(token, Some(caller.route())).await
     }
 }
 
 impl<C> Clone for Jwt<C> {
     fn clone(&self) -> Self {
-        Self { shared: self.shared.clone(), claims: PhantomData }
+        Self { shared: self.shared.clone(), origins: self.origins.clone(), claims: PhantomData }
     }
 }
 

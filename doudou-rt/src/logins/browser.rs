@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::sessions::{Sessions, Tokens, invalid};
-use crate::config::origin::canonical;
+use crate::config::origin::is_trusted;
 use crate::db::Keyed;
 use crate::{Context, Problem, Result, codec};
 
@@ -66,22 +66,6 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let detail = "the request comes from another origin, which SESSION_ORIGINS doesn't list";
         Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into())
     }
-}
-
-/// Whether a request comes from the own origin, from one of `origins`, or from no page at all.
-pub(super) fn is_trusted(uri: &Uri, headers: &HeaderMap, origins: &[String]) -> bool {
-    let header = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
-    let origin = header("origin");
-    let is_own = match header("sec-fetch-site") {
-        Some(site) => matches!(site, "same-origin" | "none"),
-        None => origin.is_none_or(|origin| {
-            let own = header("host").or_else(|| Some(uri.authority()?.as_str()));
-            let hosts = origin.split_once("://").zip(own);
-            hosts.is_some_and(|((_, host), own)| host.eq_ignore_ascii_case(own))
-        }),
-    };
-    let mut listed = origins.iter().filter_map(|text| canonical(text));
-    is_own || origin.is_some_and(|origin| listed.any(|allowed| allowed == origin))
 }
 
 fn received<'a, P>(context: &'a Context<P>, name: &str) -> Option<Cow<'a, str>> {

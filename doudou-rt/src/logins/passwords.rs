@@ -4,13 +4,15 @@ use std::fmt;
 use std::sync::Arc;
 
 use argon2::Params;
+use doudou_jobs::Store;
 
-use super::browser::is_trusted;
 use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
 use super::table::{Table, digest};
 use super::throttle::{self, Client, Throttle};
 use crate::config::notice;
+use crate::config::origin::is_trusted;
 use crate::db::{self, Assign, Column, Condition, Db, Field, Read};
+use crate::idempotency::lasting::Lasting;
 use crate::{ConfigError, Context, Error, Problem, Result, Settings};
 
 /// Maximum length of a new password, in characters.
@@ -154,8 +156,8 @@ where
     /// made with other parameters than the current ones is replaced.
     ///
     /// An unknown account causes the same work and the same errors as a wrong password. Call this
-    /// method outside of transactions, because it records a failed attempt on another connection.
-    /// On SQLite, that write would wait for the transaction.
+    /// method outside of `Db::transaction`. In a method with `#[idempotency_key]`, a failed attempt
+    /// counts although the method is rolled back.
     ///
     /// # Errors
     ///
@@ -214,7 +216,11 @@ where
         };
         let throttle = Throttle::new(Table(self.db.clone()), &identity, client);
         throttle.check().await?;
-        let turn = enter(&self.hasher.logins).await?;
+        let lasting = Lasting::of(&self.db).filter(|_| Store::of(&self.db).has_one_writer());
+        // The only writer must not queue behind logins, which keep their turn until they have written.
+        let queue =
+            if lasting.is_some() { &self.hasher.new_passwords } else { &self.hasher.logins };
+        let turn = enter(queue).await?;
         // The attempts that were ahead in the queue may have used up a limit.
         let allowed = throttle.check().await?;
         if stored.is_none() && legacy.is_none() && hash.starts_with('$') {
@@ -239,11 +245,10 @@ where
                 }
                 None => hasher.matches(&password, stored.as_ref()).await?,
             };
+            throttle.record(is_right, allowed, lasting.as_deref()).await?;
             if !is_right {
-                throttle.record_failure(&allowed).await?;
                 return Err(wrong_password());
             }
-            throttle.record_success(&allowed).await?;
             match stored.filter(|stored| !hasher.is_current(stored)) {
                 // The salt stays, because sessions and limits are bound to it.
                 Some(old) => hasher.hash_with(&password, old.salt).await.map(Some),

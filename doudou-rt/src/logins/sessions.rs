@@ -24,6 +24,7 @@ use super::table::{New, Row, Table, digest, new_secret};
 use super::{api_keys, single_use};
 use crate::config::origin;
 use crate::db::{self, Db, Keyed};
+use crate::idempotency::lasting::Lasting;
 use crate::service::admission::Admission;
 use crate::service::auth::check_grants;
 use crate::{
@@ -172,9 +173,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns a clone that runs its statements in a transaction. Don't call [`renew`](Self::renew)
     /// on it: `renew` ends a session whose token was stolen, and a rollback would undo that.
+    ///
+    /// Sessions for all tenants stay so, unless `transaction` is the handle of one tenant.
     #[must_use]
     pub fn within(&self, transaction: &Db) -> Self {
-        Self { table: Table(transaction.clone()), ..self.clone() }
+        let db = match self.table.0.has_all_tenants() && transaction.tenant_id().is_none() {
+            true => (*transaction.all_tenants()).clone(),
+            false => transaction.clone(),
+        };
+        Self { table: Table(db), ..self.clone() }
     }
 
     /// Starts a session for the row that [`Passwords::verify`](super::Passwords::verify) has
@@ -234,6 +241,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             }
         }
         if self.table.delete(&row.id).await? {
+            if let Some(lasting) = Lasting::of(&self.table.0) {
+                let id = row.id;
+                lasting.add(move |db| async move { Table(db).delete(&id).await.map(drop) });
+            }
             tracing::warn!(
                 account = row.account,
                 "ended a session whose refresh token was reused, or whose password has changed"
@@ -365,9 +376,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for
             Credentials::ApiKey(key) => (api_keys::KIND, key),
             Credentials::Basic { .. } => return Err(Error::unauthorized("a token is required")),
         };
-        // A WebSocket begins with a GET, and any page may open one.
-        let is_safe = caller.parts.method.is_safe() && !caller.headers().contains_key("upgrade");
-        if is_cookie && !is_safe {
+        if is_cookie && origin::needs_check(caller.parts) {
             self.check_origin(caller.uri(), caller.headers())?;
         }
         // The box keeps the futures of all methods small.

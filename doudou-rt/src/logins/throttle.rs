@@ -12,12 +12,15 @@ use http::header::RETRY_AFTER;
 use ipnet::IpNet;
 
 use super::table::{Table, digest};
+use crate::db;
 use crate::error::Message;
+use crate::idempotency::lasting::Lasting;
 use crate::{Context, Problem, Result};
 
 /// Time for which an address is known to an account after a login.
 const KNOWN_FOR: Duration = Duration::from_hours(90 * 24);
 
+#[derive(Clone)]
 struct Bucket {
     id: String,
     /// The number of failures that cause no wait.
@@ -36,6 +39,7 @@ pub(super) struct Client {
 }
 
 /// The limits of one attempt.
+#[derive(Clone)]
 pub(super) struct Throttle {
     table: Table,
     ip: Option<IpAddr>,
@@ -54,6 +58,7 @@ pub(super) struct Throttle {
 }
 
 /// The state of the limits before an attempt.
+#[derive(Clone)]
 pub(super) struct Allowed {
     uses_reserve: bool,
     has_failed: bool,
@@ -110,7 +115,30 @@ impl Throttle {
         Ok(Allowed { uses_reserve: !wait(account).is_zero(), has_failed, known_for })
     }
 
-    pub(super) async fn record_failure(&self, allowed: &Allowed) -> Result<()> {
+    /// Records the outcome of an attempt: at once, or else with the `lasting` writes of its request.
+    pub(super) async fn record(
+        self,
+        is_right: bool,
+        allowed: Allowed,
+        lasting: Option<&Lasting>,
+    ) -> db::Result<()> {
+        let pool = self.table.0.clone();
+        let write = move |db| async move {
+            let mut throttle = self;
+            throttle.table = Table(db);
+            match is_right {
+                true => throttle.record_success(&allowed).await,
+                false => throttle.record_failure(&allowed).await,
+            }
+        };
+        match lasting {
+            Some(lasting) => lasting.add(write),
+            None => write(pool).await?,
+        }
+        Ok(())
+    }
+
+    async fn record_failure(&self, allowed: &Allowed) -> db::Result<()> {
         // The limits bound these lines too. The name is omitted, because it may be a password.
         let address = self.ip.map(tracing::field::display);
         tracing::info!(address, account = &self.account.id[..12], "a login has failed");
@@ -122,12 +150,12 @@ impl Throttle {
     }
 
     /// Always writes, so that no guess succeeds while failures can't be recorded.
-    pub(super) async fn record_success(&self, allowed: &Allowed) -> Result<()> {
+    async fn record_success(&self, allowed: &Allowed) -> db::Result<()> {
         if allowed.has_failed {
             self.table.delete(&self.pair.id).await?;
         }
         let missing = KNOWN_FOR.saturating_sub(allowed.known_for).max(Duration::from_millis(1));
-        Ok(self.table.extend(&self.known, "known", missing).await?)
+        self.table.extend(&self.known, "known", missing).await
     }
 }
 

@@ -1,6 +1,8 @@
 //! The server over real sockets, with a service written by hand.
 
 mod answers;
+#[cfg(feature = "jwt")]
+mod cookies;
 mod direct;
 mod exposition;
 mod fallback;

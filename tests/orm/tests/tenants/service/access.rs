@@ -162,3 +162,14 @@ async fn a_stream_follows_its_account_to_another_tenant() {
         }
     }
 }
+
+#[tokio::test]
+async fn sessions_keep_their_tenants_within_a_transaction() {
+    let pool = with_tenants("sqlite::memory:").await;
+    let sessions = sessions(&pool);
+    let account = pool.tenant(1).insert(ada()).await.unwrap();
+    let token = sessions.start(&account).await.unwrap().refresh_token;
+    let of_other = async |db: Db| sessions.within(&db.tenant(2)).renew(&token).await;
+    assert_eq!(pool.transaction(of_other).await.unwrap_err().status(), 401);
+    pool.transaction(async |db: Db| sessions.within(&db).renew(&token).await).await.unwrap();
+}

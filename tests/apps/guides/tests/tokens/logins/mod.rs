@@ -1,5 +1,6 @@
 //! Passwords and sessions, on every database.
 
+mod idempotent;
 mod passwords;
 mod proof;
 mod sessions;

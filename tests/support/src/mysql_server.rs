@@ -187,6 +187,8 @@ fn start(
         .arg(path("init-file", "init.sql"))
         .arg(format!("--port={port}"))
         .args(["--skip-name-resolve", "--key-buffer-size=1M", "--max-allowed-packet=16M"])
+        // A test's thread may be blocked in the middle of a login.
+        .arg("--connect-timeout=300")
         .args(["--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"])
         .args([
             "--innodb-doublewrite=0",

@@ -69,9 +69,11 @@ pub fn private(settings: &str, files: &[(&str, &str)]) -> TestServer {
 }
 
 fn start(create: &str, settings: &str, files: &[(&str, &str)]) -> TestServer {
+    // Each `DROP DATABASE` makes a checkpoint, which must keep the log that a new standby needs.
     let settings = format!(
         "fsync = off\nsynchronous_commit = off\nfull_page_writes = off\nshared_buffers = 32MB\n\
-         max_connections = 200\njit = off\nlisten_addresses = '127.0.0.1'\n{settings}\n"
+         wal_keep_size = 48MB\nmax_connections = 200\njit = off\n\
+         listen_addresses = '127.0.0.1'\n{settings}\n"
     );
     let prepare = format!("{create} && cat settings >>data/postgresql.conf && cp files/* data/");
     let mut all = vec![("settings".to_owned(), &*settings), ("files/README".to_owned(), "")];
@@ -239,10 +241,12 @@ impl TestServer {
 
     fn start_pooler(&self, command: &str, settings: &str) -> Process {
         let port = self.process.as_ref().unwrap().port;
+        // With SCRAM, the pooler would ask the superuser for 4,096 rounds. `md5` still uses SCRAM
+        // for the other roles, with the rounds of their stored passwords.
         let settings = format!(
             "[databases]\n* = host=127.0.0.1 port={port} auth_user=doudou\n[pgbouncer]\n\
              listen_addr = 127.0.0.1\nlisten_port = $PORT\nunix_socket_dir =\n\
-             pool_mode = transaction\nauth_type = scram-sha-256\nauth_file = users\n{settings}\n"
+             pool_mode = transaction\nauth_type = md5\nauth_file = users\n{settings}\n"
         );
         let files =
             [("ini".to_owned(), &*settings), ("users".to_owned(), "\"doudou\" \"secret\"\n")];
@@ -294,7 +298,10 @@ impl Database {
     /// Creates an ordinary role with the database's name and the password `p@ss w/rd`, and returns
     /// its URL. `grants` has `{}` where that name belongs.
     pub async fn account(&self, grants: &str) -> String {
-        let sql = format!("CREATE ROLE {{}} LOGIN PASSWORD 'p@ss w/rd'; {grants}");
+        // One round of SCRAM, as for the superuser.
+        let password = "SCRAM-SHA-256$1:ZG91ZG91$EiDsVoRUkWoDnbrT2q5z0LMPwYQWZ7pnTeyLZFtaCeU=:\
+                        65AySF5FCxFTBOAzNuul3TW7z+HeM0tkgon0/N4KXAM=";
+        let sql = format!("CREATE ROLE {{}} LOGIN PASSWORD '{password}'; {grants}");
         self.run(&sql.replace("{}", &format!("\"{}\"", self.name))).await.unwrap();
         format!("postgres://{0}:p%40ss%20w%2Frd@{1}/{0}", self.name, self.server.address())
     }

@@ -23,7 +23,6 @@ async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() 
     let direct = database.account("GRANT CREATE ON SCHEMA public TO {}").await;
     let url = direct.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
     for tables in [version(""), version("#[dd(index)] b: Option<i32>")] {
-        // Concurrent logins would hash their passwords on this one thread, within one timeout.
         let mut replicas = [connect(&url).await, connect(&url).await, connect(&url).await];
         let reports = join_all(replicas.iter_mut().map(|replica| sync(replica, &tables))).await;
         let done = Vec::from_iter(reports.iter().map(|report| report.done.len()));

@@ -123,6 +123,8 @@ async fn a_sql_proxy_gets_no_id_to_kill_and_blocks_no_connection() {
         let survives = survives_its_drop(&db, &database.url, &format!("by_{kills:?}"), || {}).await;
         assert_eq!(survives, kills != Kills::Pass, "{kills:?}");
         assert_eq!(proxy.killed.lock().unwrap().is_empty(), kills != Kills::Unknown, "{kills:?}");
+        // Its removal blocks this thread, and so must wait for the other cancellations.
+        database
     }))
     .await;
 }

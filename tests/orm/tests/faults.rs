@@ -8,7 +8,7 @@ use doudou_test_support::mysql_server::{self, Database, TestServer};
 use doudou_test_tables::dao::{sample, user};
 use doudou_test_tables::domain::{Sample, User};
 use futures_util::future::join_all;
-use tokio::time::sleep;
+use tokio::time::{pause, resume, sleep};
 
 use crate::proxy::Proxy;
 use crate::{all_urls, named, names, start};
@@ -66,7 +66,12 @@ async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
     let (urls, _guard) = all_urls().await;
     for url in urls {
         let holder = start(&url, &[]).await.unwrap();
-        let settings = [("DB_POOL_SIZE", "1"), ("DB_TIMEOUT_MS", "1500"), ("DB_WAIT_MS", "300000")];
+        let settings = [
+            ("DB_POOL_SIZE", "1"),
+            ("DB_TIMEOUT_MS", "1500"),
+            ("DB_SYNC", "off"),
+            ("DB_WAIT_MS", "300000"),
+        ];
         let db = start(&url, &settings).await.unwrap();
         holder.insert(named("a")).await.unwrap();
         let endless = match url.starts_with("sqlite") {
@@ -100,7 +105,7 @@ async fn writes_and_readiness_follow_a_failover() {
         start(&format!("{}app", schema.server.url), &[]).await.unwrap();
     }
     let proxy = Proxy::new(&format!("{}app", old.server.url.replace("doudou:secret", "app"))).await;
-    let settings = [("DB_TIMEOUT_MS", "2000"), ("DB_SYNC", "off")];
+    let settings = [("DB_TIMEOUT_MS", "20000"), ("DB_SYNC", "off")];
     let (writer, checked) =
         (start(&proxy.url, &settings).await.unwrap(), start(&proxy.url, &settings).await.unwrap());
     fill(&writer, 5).await;
@@ -122,8 +127,11 @@ async fn writes_and_readiness_follow_a_failover() {
     // A frozen server closes no connection and sends no error.
     let frozen = writer.connection().await.unwrap();
     proxy.freeze(&new.url);
-    fails!(frozen.ping(), Error::Timeout);
+    // No answer can come, so the clock may jump to each limit.
+    pause();
     fails!(checked.ready()(), Error::Timeout | Error::Connection(_));
+    fails!(frozen.ping(), Error::Timeout);
+    resume();
     old.run("SET GLOBAL read_only = 0").await.unwrap();
     proxy.lead_to(&old.url);
     sleep(Duration::from_millis(600)).await;
@@ -176,18 +184,24 @@ async fn a_server_may_refuse_the_limit_of_group_concat() {
 #[tokio::test]
 async fn a_write_without_an_answer_is_unconfirmed() {
     let (urls, _guard) = all_urls().await;
-    let check = async |url: &String, is_commit: bool| {
+    for (url, is_commit) in urls[1..].iter().flat_map(|url| [(url, true), (url, false)]) {
         let proxy = Proxy::new(url).await;
-        let db = start(&proxy.url, &[("DB_TIMEOUT_MS", "5000"), ("DB_SYNC", "off")]).await.unwrap();
+        let db =
+            start(&proxy.url, &[("DB_TIMEOUT_MS", "60000"), ("DB_SYNC", "off")]).await.unwrap();
         let db = db.connection().await.unwrap();
-        if is_commit {
-            let transaction =
-                db.transaction(async |db| db.ping().await.map(|()| proxy.freeze(url)));
-            fails!(transaction, Error::Unconfirmed);
-        } else if !doudou_test_support::production::is_pooled(&db) {
+        // No answer can come after this, so the clock may jump to the limit.
+        let freeze = || {
             proxy.freeze(url);
+            pause();
+        };
+        if is_commit {
+            let transaction = db.transaction(async |db| db.ping().await.map(|()| freeze()));
+            fails!(transaction, Error::Unconfirmed);
+            resume();
+        } else if !doudou_test_support::production::is_pooled(&db) {
+            freeze();
             fails!(db.insert_many([named("a")]), Error::Unconfirmed);
+            resume();
         }
-    };
-    join_all(urls[1..].iter().flat_map(|url| [check(url, true), check(url, false)])).await;
+    }
 }

@@ -20,17 +20,25 @@ use crate::{named, start};
 
 /// Runs a test on each server without a pooler, through a counter.
 async fn on_servers(settings: &[(&str, &str)], test: impl AsyncFn(Db, &Counter)) {
-    let run = async |url: &str| {
+    // Starting a server, syncing and removing a database hold up this thread. Beside a test, they
+    // would use up the pool's short limits for pings and cancellations.
+    let mut mysql = Vec::new();
+    for server in [mysql_server::mariadb()].into_iter().chain(counter::mysql()) {
+        mysql.push(server.database("kept").await);
+    }
+    let postgres = postgres_server::servers()[0].database("kept").await;
+    let urls = Vec::from_iter(mysql.iter().map(|database| &database.url).chain([&postgres.url]));
+    join_all(urls.iter().map(async |url| {
         start(url, &[]).await.unwrap().insert(named("a")).await.unwrap();
+    }))
+    .await;
+    join_all(urls.iter().map(async |url| {
         let counter = Counter::new(url).await;
         let db = start(&counter.url, &[settings, &[("DB_SYNC", "off")]].concat()).await.unwrap();
         db.ping().await.unwrap();
         test(db, &counter).await;
-    };
-    let servers = [mysql_server::mariadb()].into_iter().chain(counter::mysql());
-    let mysql = servers.map(async |server| run(&server.database("kept").await.url).await);
-    let postgres = async { run(&postgres_server::servers()[0].database("kept").await.url).await };
-    tokio::join!(join_all(mysql), postgres);
+    }))
+    .await;
 }
 
 /// Sleeps on the server, and fails if that is cancelled.
@@ -130,7 +138,11 @@ async fn a_transaction_that_is_dropped_at_any_step_keeps_its_connection() {
 #[tokio::test]
 async fn a_read_that_takes_too_long_keeps_its_connection() {
     on_servers(&[("DB_POOL_SIZE", "3"), ("DB_TIMEOUT_MS", "2000")], async |db, counter| {
-        let fill = async || drop(try_join_all((0..3).map(|_| db.connection())).await.unwrap());
+        // The timeout also limits each login, so these take turns.
+        let fill = async || {
+            let held = [db.connection().await, db.connection().await, db.connection().await];
+            drop(held.map(Result::unwrap));
+        };
         fill().await;
         let before = counter.logins();
         join_all((0..3).map(async |_| fails!(nap(&db, 1000.0), Error::Timeout))).await;

@@ -96,7 +96,7 @@ async fn skipped_diverted_and_forbidden_rows_are_reported_as_they_are() {
 #[tokio::test]
 async fn a_block_that_has_committed_does_not_report_a_timeout() {
     let database = servers()[0].database("committed").await;
-    let db = start(&database.url, &[("DB_TIMEOUT_MS", "2000")]).await.unwrap();
+    let db = start(&database.url, &[("DB_TIMEOUT_MS", "2000"), ("DB_SYNC", "off")]).await.unwrap();
     fails!(db.execute("DO 'BEGIN COMMIT; PERFORM pg_sleep(60); END'", ()), Error::Unconfirmed);
 }
 

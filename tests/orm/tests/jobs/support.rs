@@ -65,5 +65,5 @@ pub(crate) async fn until(mut holds: impl AsyncFnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(Duration::from_mins(2), wait).await.expect("the condition never held");
+    tokio::time::timeout(Duration::from_mins(5), wait).await.expect("the condition never held");
 }

@@ -38,11 +38,20 @@ async fn failed_logins_name_their_cure() {
 
 #[tokio::test]
 async fn a_server_that_never_answers_is_skipped() {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (silent, server) = (listener.local_addr().unwrap(), servers()[0].address());
-    let url = |hosts| format!("postgres://doudou:secret@{hosts}/postgres?connect_timeout=2");
+    let url = |hosts| format!("postgres://doudou:secret@{hosts}/postgres?connect_timeout=60");
     let (alone, first) = (url(silent.to_string()), url(format!("{silent},{server}")));
-    let (opened, ()) = tokio::join!(connect(&first), refused(&alone, "no answer within 2 s"));
+    // The limit also applies to the real server. So it is long, and the clock skips it once.
+    let skip = async {
+        let sockets = [listener.accept().await.unwrap(), listener.accept().await.unwrap()];
+        tokio::time::pause();
+        tokio::time::advance(std::time::Duration::from_mins(1)).await;
+        tokio::time::resume();
+        sockets
+    };
+    let (opened, (), _sockets) =
+        tokio::join!(connect(&first), refused(&alone, "no answer within 60 s"), skip);
     assert_eq!(opened.unwrap().server.to_string(), format!("doudou@{server}/postgres"));
 }
 

@@ -67,7 +67,7 @@ async fn a_standby_serves_reads_and_takes_over_after_a_failover() {
     }
     primary.process.as_ref().unwrap().stop();
     fails!(start(&url("read-write"), &[]), _, "the server is read-only");
-    standby.run("SELECT pg_promote()").await.unwrap();
+    standby.run("SELECT pg_promote(true, 300)").await.unwrap();
     // The pool tests a connection that was idle for this long, and replaces it if it is lost.
     tokio::time::sleep(Duration::from_millis(500)).await;
     assert_eq!(names(&writer).await.len(), 2);

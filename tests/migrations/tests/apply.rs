@@ -153,7 +153,9 @@ async fn runs_never_interleave_and_a_lost_connection_is_reported() {
         let mut other = database.connect().await;
         sqlx::raw_sql("BEGIN; SELECT * FROM a").execute(&mut other).await.unwrap();
         let first = async {
-            let mut first = open(&database).await;
+            let mut options: ConnectOptions = database.url.parse().unwrap();
+            options.lock_wait_timeout = Duration::from_mins(5);
+            let mut first = Connection::open(&options).await.unwrap();
             run(&mut first, &desired, &allow(&[])).await.unwrap()
         };
         let second = async {
@@ -169,6 +171,8 @@ async fn runs_never_interleave_and_a_lost_connection_is_reported() {
             assert_eq!(*said, holder);
             assert!(holder.user.is_some() && holder.host.is_some(), "{holder}");
             assert!(error.to_string().contains(&holder.to_string()), "{error}");
+            // The first run may still be planning.
+            crate::cli::waits(&database).await;
             database.run(&format!("KILL {}", holder.connection)).await.unwrap();
         };
         let (report, ()) = tokio::join!(first, second);

@@ -25,7 +25,7 @@ async fn runs_at_once_take_turns_and_one_does_the_work() {
         let expected = alone.database.dump().await;
         for count in [2, 5] {
             let project = Project::new(server.database("together").await, STRUCTS);
-            let running: Vec<_> = (0..count).map(|_| project.start("sync")).collect();
+            let running: Vec<_> = (0..count).map(|_| project.start("sync --wait 300")).collect();
             let ended = running.into_iter().map(|run| Run::from(run.wait_with_output().unwrap()));
             let mut did = 0;
             for run in ended {
@@ -76,7 +76,7 @@ async fn a_sync_blocked_by_a_long_select_fails_with_a_clear_error() {
             sqlx::query_scalar("SELECT CONNECTION_ID()").fetch_one(&mut reader).await.unwrap();
         let select = tokio::spawn(async move {
             // Another session ends it.
-            let _ = sqlx::raw_sql("SELECT SLEEP(60) FROM note").execute(&mut reader).await;
+            let _ = sqlx::raw_sql("SELECT SLEEP(600) FROM note").execute(&mut reader).await;
         });
         let sql = format!(
             "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE ID = {id} AND STATE = 'User sleep'"

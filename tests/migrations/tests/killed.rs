@@ -6,6 +6,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use doudou_test_support::mysql_server::{TestServer, killable, servers};
+use sqlx::{Connection as _, Executor as _, MySqlConnection};
 
 use crate::cli::{Project, Run};
 
@@ -24,17 +25,19 @@ fn before() -> String {
     })
 }
 
-/// Structs that change every old table and add new ones: thirty statements.
+/// Structs that change every old table and add new ones: thirty statements, the last for `old19`.
 fn after() -> String {
     let mut structs = String::new();
+    let mut last = String::new();
     for n in 0..OLD {
         let note = match n % 3 {
             0 => "#[dd(type = \"text\")] pub note: Option<String>",
             1 => "#[dd(default = \"'none'\", unique(name = \"both\"))] pub note: Option<String>",
             _ => "#[dd(rename_from = \"note\")] pub remark: Option<String>",
         };
+        let text = if n + 1 == OLD { &mut last } else { &mut structs };
         writeln!(
-            structs,
+            text,
             "#[derive(Table)] #[dd(name = \"old{n}\")] pub struct Old{n} {{ #[dd(pk, auto)] pub id: u64, \
              #[dd(rename_from = \"name\", index)] pub title: String, #[dd(default = 7)] \
              pub more: i32, {note}, pub up: Option<u64> }}"
@@ -49,7 +52,7 @@ fn after() -> String {
         )
         .unwrap();
     }
-    structs
+    structs + &last
 }
 
 /// A project whose tables hold rows and whose next run has thirty statements.
@@ -67,6 +70,13 @@ async fn prepared(server: &'static TestServer) -> Project {
     project.database.run(&rows).await.unwrap();
     project.write(&after());
     project
+}
+
+/// Starts a run whose last statement waits until the returned connection is closed.
+async fn start_held(project: &Project) -> (Child, MySqlConnection) {
+    let mut reader = project.database.connect().await;
+    reader.execute("BEGIN; SELECT * FROM old19").await.unwrap();
+    (project.start("sync --lock-wait-timeout 300"), reader)
 }
 
 /// Reads the program's output until the first `count` statements are done.
@@ -94,7 +104,7 @@ async fn a_killed_run_can_be_resumed() {
     for (number, server) in servers().enumerate() {
         let undisturbed = prepared(server).await;
         let run = undisturbed.run("sync").ended(0);
-        assert!(run.err.contains("[30/30] "), "{}", run.err);
+        assert!(run.err.contains("[30/30] ~ old19"), "{}", run.err);
         let expected = undisturbed.database.dump().await;
         // The sample meets each kind of statement and each pause. The other servers behave much
         // like the first here.
@@ -110,20 +120,15 @@ async fn a_killed_run_can_be_resumed() {
 
 /// Returns a project whose run was killed before, during or after a given statement.
 async fn killed(server: &'static TestServer, at: usize) -> Project {
-    // If the run ends before it is killed, retry without a delay.
-    for pause in [[0, 3, 9][at % 3], 0, 0, 0, 0] {
-        let project = prepared(server).await;
-        let mut child = project.start("sync");
-        wait_for(&mut child, at);
-        tokio::time::sleep(Duration::from_millis(pause)).await;
-        child.kill().unwrap();
-        let killed = Run::from(child.wait_with_output().unwrap());
-        // The last statement may be over by then.
-        if killed.code.is_none() || at + 1 == STATEMENTS {
-            return project;
-        }
-    }
-    panic!("on {} every run ended before it was killed at {at}", server.name);
+    let project = prepared(server).await;
+    let (mut child, reader) = start_held(&project).await;
+    wait_for(&mut child, at);
+    tokio::time::sleep(Duration::from_millis([0, 3, 9][at % 3])).await;
+    child.kill().unwrap();
+    let killed = Run::from(child.wait_with_output().unwrap());
+    assert_eq!(killed.code, None, "{} at {at}: {killed:?}", server.name);
+    reader.close().await.unwrap();
+    project
 }
 
 #[tokio::test]
@@ -134,7 +139,7 @@ async fn a_killed_server_is_reported_in_one_sentence() {
     let expected = undisturbed.database.dump().await;
 
     let project = prepared(server).await;
-    let mut child = project.start("sync");
+    let (mut child, _reader) = start_held(&project).await;
     wait_for(&mut child, 12);
     std::fs::write(home.join("again"), "").unwrap();
     let pid = std::fs::read_to_string(home.join("data/pid")).unwrap();
@@ -146,7 +151,7 @@ async fn a_killed_server_is_reported_in_one_sentence() {
     assert!(error.contains("the connection was lost"), "{error}");
     assert!(stopped.err.ends_with("run again to continue\n"), "{}", stopped.err);
 
-    for _ in 0..200 {
+    for _ in 0..6000 {
         if project.run("lock-status").code == Some(0) {
             break;
         }

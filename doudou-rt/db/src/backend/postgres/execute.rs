@@ -11,7 +11,8 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::exchange::{Results, Work};
 use super::fields::malformed;
-use super::link::{PostgresLink, Request};
+use super::link::PostgresLink;
+use super::request::Request;
 use super::statements::{Described, Preparation};
 use super::types::{Column, Type, Types};
 use super::wire::Wire;

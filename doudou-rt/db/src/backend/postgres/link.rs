@@ -21,8 +21,7 @@ use std::{io, mem};
 
 use doudou_schema::postgres::connect::{self, SharedSocket};
 use futures_util::future::BoxFuture;
-use sea_query::Value;
-use sqlx::{Connection as _, PgConnection, SqlStr};
+use sqlx::{Connection as _, PgConnection};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -31,6 +30,7 @@ use super::execute::Memory;
 use super::local::Local;
 #[cfg(feature = "pipeline")]
 use super::messages::Messages;
+use super::request::Request;
 use super::server::{self, Identity, Server};
 use super::statements::Statements;
 use super::{errors, handwritten, position, settings};
@@ -42,7 +42,7 @@ use crate::driver::{
 };
 use crate::error::{Error, Index};
 use crate::options::Isolation;
-use crate::sql::{Effect, Settings, Statement};
+use crate::sql::{Effect, Statement};
 use crate::table::Shape;
 
 const SET_GUARD: &str = "SAVEPOINT doudou_0";
@@ -107,41 +107,6 @@ enum Guard {
     /// before the next statement.
     Current,
     Behind,
-}
-
-/// A statement to run, with its arguments. Its placeholders have the form `$1`.
-pub(super) struct Request {
-    pub(super) text: SqlStr,
-    pub(super) values: Vec<Value>,
-    pub(super) fetch: bool,
-    /// Whether the statement is sent directly, without first asking the server for its parameter
-    /// and column types.
-    pub(super) is_simple: bool,
-    pub(super) effect: Effect,
-    pub(super) shape: Option<&'static Shape>,
-    /// For an insert that skips conflicts, the unique index to report as violated if no row is
-    /// affected.
-    pub(super) conflict: Option<Index>,
-    pub(super) settings: Settings,
-}
-
-impl Request {
-    fn new(statement: Statement, fetch: bool) -> Self {
-        let Statement { text, values, shape, conflict, effect, settings, .. } = statement;
-        let shape = Some(shape);
-        Self { text, values, fetch, is_simple: false, effect, shape, conflict, settings }
-    }
-
-    /// Returns whether this is a `SET` or `LOCK` statement, which may have to run before the
-    /// transaction takes its snapshot.
-    fn precedes_snapshot(&self) -> bool {
-        self.starts_with(["SET", "LOCK"])
-    }
-
-    pub(super) fn starts_with(&self, words: [&str; 2]) -> bool {
-        let first = self.text.as_str().split_whitespace().next().unwrap_or_default();
-        words.iter().any(|word| first.eq_ignore_ascii_case(word))
-    }
 }
 
 /// Closes a connection gracefully, by sending `Terminate`.

@@ -75,6 +75,7 @@ mod multiranges;
 mod pipeline;
 mod plain;
 mod position;
+mod request;
 #[cfg(feature = "pipeline")]
 mod responses;
 mod rows;

@@ -64,6 +64,7 @@ pub mod __private {
     pub use doudou_schema::{declared, release};
 
     pub use crate::db::surveys;
+    pub use crate::driver::errors::warn_once;
     pub use crate::driver::in_background;
     pub use crate::error::invalid;
     pub use crate::value::{FieldKind, FieldType, kind_of};

@@ -5,7 +5,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::time::{Duration, SystemTime};
 
-use doudou_db::__private::invalid;
+use doudou_db::__private::{invalid, warn_once};
 use doudou_db::{Db, Error, Result};
 use serde::Serialize;
 
@@ -156,8 +156,8 @@ impl Later {
     }
 
     /// Stores nothing if a job of the same method with this key is waiting or running. Only the
-    /// running job itself can pass its key on, by storing its next run. For a job that must see
-    /// every change, use [`debounce`](Self::debounce).
+    /// running job itself can pass its key on, by storing its next run with a delay or a time. For
+    /// a job that must see every change, use [`debounce`](Self::debounce).
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
     ///
@@ -235,8 +235,9 @@ impl Later {
         context.priority = priority;
         context.unique.clone_from(&unique);
         let own = OWN_UNIQUE_KEY.try_get().ok().flatten();
-        let follows_running = is_debounced
-            || own.is_some_and(|(own_kind, own_key)| own_kind == kind && Some(own_key) == unique);
+        let is_own =
+            own.is_some_and(|(own_kind, own_key)| own_kind == kind && Some(own_key) == unique);
+        let follows_running = is_debounced || is_own && is_next_run(&kind, due);
         Ok(Some(NewJob { unique, follows_running, ..NewJob::of(&kind, payload, context, due) }))
     }
 }
@@ -283,6 +284,19 @@ pub fn store_all<I: IntoIterator<Item = Later>>(jobs: I) -> Storing<Vec<Option<S
         let duplicates = store.insert(&rows).await?;
         Ok(ids.into_iter().map(|id| id.filter(|id| !duplicates.contains(id))).collect())
     })
+}
+
+/// Whether a job that stores itself under its own unique key means its next run. Without a delay,
+/// the call may come from code that it shares with a handler, and it would then run without end.
+fn is_next_run(kind: &str, due: Due) -> bool {
+    let is_immediate = matches!(due, Due::After(0));
+    if is_immediate {
+        warn_once(format!(
+            "the job `{kind}` has enqueued itself with its own unique key, which was dropped as a \
+             duplicate; to run it again, add a `delay`, or use `debounce`"
+        ));
+    }
+    !is_immediate
 }
 
 impl IntoFuture for Later {

@@ -41,6 +41,8 @@ async fn a_job_passes_its_unique_key_to_its_next_run(url: &str) {
     let poll = async |attempt: Attempt| {
         let number: i64 = attempt.decode()?;
         let db = attempt.db();
+        // Without a delay, this would be an endless loop.
+        assert_eq!(job(9).later(&db).unique("feed").await?, None);
         if number < 3 {
             job(number + 1).later(&db).unique("feed").delay(HOUR).await?;
             assert_eq!(job(9).later(&db).unique("feed").await?, None);

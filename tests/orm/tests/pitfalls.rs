@@ -2,7 +2,7 @@
 
 use doudou_db::{Backend, Condition, Db};
 use doudou_test_tables::dao::{self, reading, team, user};
-use doudou_test_tables::domain::{Reading, User};
+use doudou_test_tables::domain::{Reading, Sample, User};
 
 use crate::warnings::logged;
 use crate::{all_urls, named, start};
@@ -87,6 +87,7 @@ async fn an_empty_list_that_widens_a_write_to_all_rows_is_warned_of() {
     assert!(logged(db.delete_where(none().not())).await.contains("every_row"));
     let update = db.update_returning(some.or(none().not()), reading::LEVEL.set(1.0_f32));
     assert!(logged(update).await.contains("every_row"));
+    assert!(logged(db.delete_where(team::NAME.contains(""))).await.contains("every_row"));
 }
 
 #[tokio::test]
@@ -149,5 +150,56 @@ async fn raw_sql_on_sqlite_compares_decimals_and_times_by_value() {
     for (sum, is_inexact) in [("sum(CAST(amount AS REAL))", false), ("sum(amount)", true)] {
         let log = logged(db.execute(&format!("SELECT {sum} FROM reading"), ())).await;
         assert_eq!(log.contains("`reading.amount`"), is_inexact, "{log}");
+    }
+}
+
+#[tokio::test]
+async fn a_raw_upsert_on_sqlite_finds_a_partial_index_on_a_decimal() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    db.execute("CREATE UNIQUE INDEX paid ON reading (level) WHERE amount > 0", ()).await.unwrap();
+    let upsert = "INSERT INTO reading (at, amount, level) VALUES ('2026-01-05T08:00:00', ?, 1) \
+                  ON CONFLICT (level) WHERE amount > 0 DO NOTHING";
+    assert_eq!(db.execute(upsert, ("1.00",)).await.unwrap(), 1);
+    assert_eq!(db.execute(upsert, ("2.00",)).await.unwrap(), 0);
+}
+
+#[tokio::test]
+async fn raw_sql_on_sqlite_compares_times_of_day_and_columns_of_different_types() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    let clock = "09:00:00".parse().unwrap();
+    db.insert(&Sample { clock, ..Sample::default() }).await.unwrap();
+    for condition in [
+        "clock > '01:00:00' AND clock < '100:00:00.5'",
+        "clock IN ('09:00')",
+        "span > '-00:00:01'",
+        "price = huge",
+        "price IN (SELECT huge FROM sample)",
+        "moment = day",
+        "coalesce(instant, moment) < '1970-01-01 10:00:00'",
+    ] {
+        let count = db.count(Condition::<Sample>::raw(condition, ())).await;
+        assert_eq!(count.unwrap(), 1, "{condition}");
+    }
+    assert_eq!(db.execute("DELETE FROM sample WHERE clock < ?", ("01:00:00",)).await.unwrap(), 0);
+}
+
+#[tokio::test]
+async fn a_comparison_that_sqlite_gets_wrong_is_warned_of() {
+    let statements = [
+        ("SELECT max(price), coalesce(price, 0), price p, clock FROM {} ORDER BY price, id", false),
+        ("SELECT 1 FROM {} WHERE price IN (SELECT price FROM {}) AND clock > '01:00'", false),
+        ("SELECT max(price, 50) FROM {}", true),
+        ("SELECT min(coalesce(price, 50)) FROM {}", true),
+        ("SELECT CASE price WHEN 20 THEN 1 END FROM {}", true),
+        ("SELECT 20 IN (SELECT price FROM {})", true),
+        ("SELECT price p FROM {} ORDER BY p", true),
+        ("WITH x(p) AS (SELECT price FROM {}) SELECT 1 FROM x WHERE p > 20", true),
+        ("SELECT time(clock) FROM {}", true),
+    ];
+    for (number, (sql, is_wrong)) in statements.into_iter().enumerate() {
+        // A warning appears once for each table name.
+        let db = start("sqlite::memory:", &[("DB_PREFIX", &format!("c{number}_"))]).await.unwrap();
+        let sql = sql.replace("{}", &format!("c{number}_sample"));
+        assert_eq!(logged(db.execute(&sql, ())).await.contains("as text"), is_wrong, "{sql}");
     }
 }

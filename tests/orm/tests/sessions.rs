@@ -2,8 +2,8 @@
 
 use doudou_db::{Backend, Db, Error};
 use doudou_test_support::orm::connect;
+use doudou_test_support::postgres_server;
 
-use crate::all_urls;
 use crate::lent::run;
 use crate::warnings::logged;
 
@@ -35,13 +35,21 @@ fn states(db: &Db) -> &'static [(&'static str, &'static str)] {
     }
 }
 
+/// Returns a database of each kind without a pooler, behind which session state is refused.
+async fn direct_urls() -> (Vec<String>, impl Sized) {
+    let (mut urls, guard) = crate::urls().await;
+    let database = postgres_server::servers()[0].database("state").await;
+    urls.push(database.url.clone());
+    (urls, (guard, database))
+}
+
 async fn read(db: &Db, sql: &str) -> Option<Vec<i64>> {
     db.query(sql, ()).await.ok()
 }
 
 #[tokio::test]
 async fn state_ends_with_its_connection_transaction_or_loan() {
-    let (urls, _guard) = all_urls().await;
+    let (urls, _guard) = direct_urls().await;
     let mut leaks = Vec::new();
     for url in urls.iter().map(String::as_str).chain(["sqlite::memory:"]) {
         for route in ["connection", "transaction", "sqlx", "sqlx on a connection"] {
@@ -76,7 +84,7 @@ async fn state_ends_with_its_connection_transaction_or_loan() {
 
 #[tokio::test]
 async fn a_loan_or_a_variable_costs_no_login() {
-    let (urls, _guard) = all_urls().await;
+    let (urls, _guard) = direct_urls().await;
     for url in &urls[1..] {
         let db = connect(url, &[("DB_POOL_SIZE", "1")]).await;
         let (id, set) = match db.backend() {
@@ -120,7 +128,7 @@ async fn a_failed_script_leaves_the_foreign_keys_on() {
 
 #[tokio::test]
 async fn each_reset_keeps_the_settings_of_the_url() {
-    let database = doudou_test_support::postgres_server::servers()[0].database("reset").await;
+    let database = postgres_server::servers()[0].database("reset").await;
     database.run("CREATE SCHEMA a; CREATE EXTENSION citext").await.unwrap();
     let url = format!("{}?keepalives_count=3&TimeZone=Asia/Tokyo&currentSchema=a", database.url);
     let db = connect(&url, &[("DB_POOL_SIZE", "1")]).await;

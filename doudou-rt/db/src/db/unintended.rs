@@ -5,7 +5,7 @@ use sea_query::BinOper;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::errors::warn_once;
-use crate::sql::tree::{Node, Rows, Select};
+use crate::sql::tree::{Node, Pattern, Rows, Select};
 use crate::table::Type;
 use crate::value::{Bound, Fetched};
 
@@ -22,22 +22,25 @@ pub(super) fn warn_if_long(select: &Select, found: &Fetched) {
     }
 }
 
-/// Warns if an empty list makes the condition of a write match every row.
+/// Warns if an empty list or text makes the condition of a write match every row.
 pub(super) fn warn_if_widened(operation: &str, rows: &Rows) {
     if forced_result(&rows.node) == Some(true) {
         warn_once(format!(
-            "an empty list made `{operation}` match every row of `{}`; test for an empty list \
+            "an empty list or text made `{operation}` match every row of `{}`; test for it \
              first, and pass `Condition::every_row()` if that is meant",
             rows.shape.name()
         ));
     }
 }
 
-/// Returns the result of a condition, if its empty lists alone decide it.
+/// Returns the result of a condition, if its empty lists and texts alone decide it.
 fn forced_result(node: &Node) -> Option<bool> {
     match node {
         Node::In(_, values) if values.is_empty() => Some(false),
         Node::Includes { needs_all, elements, .. } if elements.is_empty() => Some(*needs_all),
+        Node::Matches(_, pattern, text) => {
+            (text.is_empty() && !matches!(pattern, Pattern::Like)).then_some(true)
+        }
         Node::With(_, node) => forced_result(node),
         Node::Not(node) => forced_result(node).map(|result| !result),
         Node::List(operator, nodes) => {

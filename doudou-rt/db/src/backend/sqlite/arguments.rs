@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use chrono::{NaiveTime, TimeDelta};
 use sea_query::Value;
 
 use super::catalogue::{Catalogue, Stored};
@@ -155,7 +156,7 @@ impl<'a> Columns<'a> {
         let mut all = self.tables.iter().filter_map(|table| self.catalogue.column(table, &name));
         match all.next()? {
             first @ Stored::Own(
-                ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. }),
+                ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. } | Type::Time(_)),
             ) => all.all(|other| other == first).then_some(ty),
             _ => None,
         }
@@ -168,10 +169,20 @@ fn parsed(value: &Bound, ty: Option<&Type>) -> Bound {
         (Bound::Text(_), Some(Type::Decimal { .. })) => {
             coerce(value.clone(), ty, Purpose::Compare).ok()
         }
+        (Bound::Text(text), Some(Type::Time(_))) => parse_time(text).map(Bound::Time),
         (Bound::Text(text), Some(_)) => parse_date_time(text).ok().map(Bound::DateTime),
         _ => None,
     };
     found.unwrap_or_else(|| value.clone())
+}
+
+/// Returns the microseconds of a time of day or a duration, such as `09:30` or `-100:00:00.5`.
+fn parse_time(text: &str) -> Option<i64> {
+    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let (hours, rest) = text.split_once(':')?;
+    let rest = format!("00:{rest}").parse::<NaiveTime>().ok()? - NaiveTime::MIN;
+    let time = TimeDelta::hours(hours.parse::<u32>().ok()?.into()) + rest;
+    Some(sign * time.num_microseconds()?)
 }
 
 /// Rewrites a string literal that spells a time or a decimal in the form of its column.
@@ -181,6 +192,7 @@ fn stored_form(literal: &Token<'_>, ty: &Type) -> Option<String> {
     let value = coerce(value, Some(ty), Purpose::Compare).ok()?;
     match encode(value, Some(ty), Purpose::Compare) {
         Ok(Value::String(Some(text))) if !text.contains('\'') => Some(format!("'{text}'")),
+        Ok(Value::BigInt(Some(micros))) => Some(format!(" {micros} ")),
         _ => None,
     }
 }
@@ -259,6 +271,13 @@ pub(super) fn bind(
     others.extend(literals.iter().map(|(range, text)| (range.clone(), text.as_str())));
     // A definition is stored as it is written, and other programs lack our collations.
     if !others.is_empty() && !tokens.iter().any(|token| token.is("CREATE ALTER")) {
+        // The target of an upsert must repeat the condition of its partial index exactly.
+        for at in (0..tokens.len()).filter(|at| is_at(tokens, *at, "CONFLICT")) {
+            if let Some(action) = tokens[at..].iter().find(|token| token.is("DO")) {
+                let target = tokens[at].start..=action.start;
+                others.retain(|(range, _)| !target.contains(&range.start));
+            }
+        }
         edits.extend(others);
     }
     edits.sort_by_key(|(range, _)| (range.start, range.end));

@@ -60,13 +60,13 @@ impl Catalogue {
     }
 
     /// Returns the table's decimals and times that doudou made, by their names in lower case.
-    pub(super) fn stored_as_text(&self, table: &str) -> impl Iterator<Item = (&str, &Type)> {
+    pub(super) fn encoded_columns(&self, table: &str) -> impl Iterator<Item = (&str, &Type)> {
         let found = self.tables.get(table).into_iter();
         let columns = found.flat_map(|(sql, columns)| columns.get_or_init(|| read_columns(sql)));
         columns.filter_map(|(name, stored)| match stored {
-            Stored::Own(ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. })) => {
-                Some((name.as_str(), ty))
-            }
+            Stored::Own(
+                ty @ (Type::Date | Type::DateTime { .. } | Type::Decimal { .. } | Type::Time(_)),
+            ) => Some((name.as_str(), ty)),
             _ => None,
         })
     }

@@ -9,6 +9,7 @@ use super::catalogue::Stored;
 use crate::driver::errors::warn_once;
 use crate::sql::tokens::{Kind, Token, is_at};
 use crate::table::Type;
+use crate::value::parse_date_time;
 
 const CLAUSES: &str = "; SELECT FROM WHERE SET GROUP HAVING ORDER LIMIT RETURNING";
 /// SQLite's own times have a space where the stored ones have a `T`.
@@ -26,28 +27,56 @@ pub(super) fn collate<'a>(
     columns: &Columns<'_>,
 ) -> Vec<(Range<usize>, &'a str)> {
     let Columns { catalogue, tables, .. } = columns;
-    let mut edits = Vec::new();
+    let mut mentions = Vec::new();
+    let mut types = Vec::new();
     for table in tables {
-        for (name, ty) in catalogue.stored_as_text(table) {
+        for (name, ty) in catalogue.encoded_columns(table) {
             // Another table may have a text of this name. Numbers ignore a collation.
             let is_text = |table: &String| matches!(catalogue.column(table, name), Some(Stored::Own(ty)) if ty.is_string());
             for mention in Mention::all(tokens, name).filter(|_| !tables.iter().any(is_text)) {
-                match ty {
-                    Type::Decimal { scale, .. } => {
-                        mention.order_decimal(columns, &mut edits);
-                        if *scale > 0 && mention.outwards().any(|it| it.is_computed()) {
-                            warn_once(format!(
-                                "raw SQL computes with the decimal `{table}.{name}` in floating \
-                                 point, which is inexact; use typed arithmetic, or write \
-                                 `CAST({name} AS REAL)`"
-                            ));
-                        }
-                    }
-                    Type::DateTime { .. } if mention.meets_clock() => {
-                        edits.push((mention.end(), " COLLATE doudou_time "));
-                    }
-                    _ => {}
+                mentions.push((table, name, ty, mention));
+                types.extend((!types.contains(&ty)).then_some(ty));
+            }
+        }
+    }
+    // Columns of different types spell the same value differently.
+    let are_mixed = |is_kind: fn(&Type) -> bool| types.iter().filter(|ty| is_kind(ty)).count() > 1;
+    let mixes_decimals = are_mixed(|ty| matches!(ty, Type::Decimal { .. }));
+    let mixes_times = are_mixed(|ty| matches!(ty, Type::Date | Type::DateTime { .. }));
+    let mut edits = Vec::new();
+    for (table, name, ty, mention) in mentions {
+        match ty {
+            Type::Decimal { scale, .. } => {
+                mention.order_decimal(columns, &mut edits);
+                if mixes_decimals && mention.meets_column() {
+                    edits.push((mention.end(), BY_VALUE));
                 }
+                if *scale > 0 && mention.outwards().any(|it| it.is_computed()) {
+                    warn_once(format!(
+                        "raw SQL computes with the decimal `{table}.{name}` in floating point, \
+                         which is inexact; use typed arithmetic, or accept that by writing \
+                         `CAST({name} AS REAL)`"
+                    ));
+                } else if mention.escapes() {
+                    warn_once(format!(
+                        "raw SQL may compare the decimal `{table}.{name}` as text; write \
+                         `CAST({name} AS REAL)`"
+                    ));
+                }
+            }
+            Type::Time(_) if mention.is_read_as_text() => warn_once(format!(
+                "raw SQL treats `{table}.{name}` as text, but it holds microseconds; write \
+                 `time({name} / 1000000, 'unixepoch')`"
+            )),
+            Type::Time(_) => {}
+            _ => {
+                let differs = |value: &Mention<'_>| {
+                    value.meets_clock()
+                        || mixes_times && value.meets_column()
+                        || value.last != mention.last && value.meets_time_literal()
+                };
+                let values = mention.outwards().filter(differs);
+                edits.extend(values.map(|value| (value.end(), " COLLATE doudou_time ")));
             }
         }
     }
@@ -247,6 +276,80 @@ impl<'a> Mention<'a> {
             && self.enclosure("(", ")").is_some_and(|row| {
                 row.after(1, ORDERINGS) && (row.first == 0 || row.before(1, BEFORE_OPERAND))
             })
+    }
+
+    /// Returns the position of the operand to its right, if it is compared with one.
+    fn right_operand(&self) -> Option<usize> {
+        let operator = 1 + usize::from(self.after(1, "NOT"));
+        let has_operator =
+            [ORDERINGS, EQUALITIES, "BETWEEN IN"].into_iter().any(|it| self.after(operator, it));
+        (has_operator && self.is_compared())
+            .then(|| self.last + operator + 1 + usize::from(self.after(operator + 1, "NOT")))
+            .filter(|at| *at < self.tokens.len())
+    }
+
+    /// Whether it is compared with a column or a subquery.
+    fn meets_column(&self) -> bool {
+        let tokens = self.tokens;
+        self.right_operand().is_some_and(|at| {
+            let is_column = is_name(&tokens[at]) && !tokens[at].is("NULL");
+            is_column && !is_at(tokens, at + 1, "(")
+                || tokens[at].is("(") && is_at(tokens, at + 1, "SELECT")
+        })
+    }
+
+    fn meets_time_literal(&self) -> bool {
+        let text = self.right_operand().and_then(|at| self.tokens[at].text.strip_prefix('\''));
+        text.is_some_and(|text| parse_date_time(text.trim_end_matches('\'')).is_ok())
+    }
+
+    /// Whether a time of day meets one of SQLite's functions, or a literal that keeps its form.
+    fn is_read_as_text(&self) -> bool {
+        let meets_text = |value: Self| {
+            value.right_operand().is_some_and(|at| {
+                let other = &self.tokens[at];
+                other.is("CURRENT_TIME")
+                    || other.is("time") && is_at(self.tokens, at + 1, "(")
+                    || value.last != self.last && other.text.starts_with('\'')
+            })
+        };
+        self.is_argument("time")
+            || self.before(4, "strftime") && self.after(1, ")")
+            || self.outwards().any(meets_text)
+    }
+
+    /// Whether a decimal reaches a comparison that no collation can correct.
+    fn escapes(&self) -> bool {
+        let Self { tokens, last, .. } = *self;
+        let is_chosen = |value: Self| {
+            let is_item = value.before(1, "( ,") && value.after(1, ") ,");
+            let has_others = value.last != last || value.before(1, ",") || value.after(1, ",");
+            let is_call = |list: Self| list.before(1, "min max nullif");
+            is_item && has_others && value.enclosure("(", ")").is_some_and(is_call)
+        };
+        if self.before(1, "CASE") || self.outwards().any(is_chosen) {
+            return true;
+        }
+        if !self.before(1, "( , SELECT DISTINCT") {
+            return false;
+        }
+        if !self.after(1, ") , FROM") {
+            // An alias without `AS`, which is used again.
+            let alias = tokens.get(last + 1).and_then(Token::name);
+            return self.after(2, ", FROM")
+                && self.begins_item("SELECT")
+                && alias.is_some_and(|alias| Self::all(tokens, &alias).count() > 1);
+        }
+        self.enclosure("(", ")").is_some_and(|list| {
+            let sought =
+                tokens.get(list.first.wrapping_sub(2 + usize::from(list.before(2, "NOT"))));
+            let is_value = |token: &Token<'_>| {
+                token.kind == Kind::Mark || token.text.starts_with(|it: char| it.is_ascii_digit())
+            };
+            // `WITH x(a, b) AS (…)` renames its results.
+            list.before(1, "AS") && list.before(2, ")") && self.begins_item("SELECT")
+                || list.before(1, "IN") && sought.is_some_and(is_value)
+        })
     }
 
     fn meets_clock(&self) -> bool {

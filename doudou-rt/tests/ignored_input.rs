@@ -1,6 +1,6 @@
 //! Warnings about input that the decoders of generated servers accept.
 
-use doudou_rt::codec::{self, Fields, Shape, Slot};
+use doudou_rt::codec::{self, Fields, Part, PartKind, Shape, Slot};
 use tracing::Level;
 
 use crate::log::Log;
@@ -44,7 +44,25 @@ fn a_path_parameter_with_a_parent_segment_is_reported_once() {
     for _ in 0..2 {
         assert_eq!(codec::path::<String>("leaflet", "..%2Fprivate").unwrap(), "../private");
     }
-    assert_lines(&log, &["{*leaflet}"]);
+    codec::path::<String>("poster", "%2Fprivate").unwrap();
+    assert_lines(&log, &["{*leaflet}", "{*poster}"]);
+}
+
+#[tokio::test]
+async fn a_part_that_is_meant_for_an_absent_one_is_reported() {
+    const PARTS: &[Part] = &[
+        Part { name: "photo", kind: PartKind::File, limit: None },
+        Part { name: "caption", kind: PartKind::Text, limit: None },
+    ];
+    let log = Log::collect(Level::WARN);
+    let mut headers = doudou_rt::http::HeaderMap::new();
+    headers.insert("content-type", "multipart/form-data; boundary=b".parse().unwrap());
+    for name in ["submit", "captoin", "file; filename=a"] {
+        let head = format!("--b\r\nContent-Disposition: form-data; name={name}");
+        let body = format!("{head}\r\n\r\nprivate\r\n--b--");
+        codec::multipart(&headers, body.into(), PARTS).await.unwrap();
+    }
+    assert_lines(&log, &["`captoin` was ignored", "`file` was ignored"]);
 }
 
 #[cfg(feature = "jobs")]

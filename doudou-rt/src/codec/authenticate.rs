@@ -145,7 +145,7 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
                 }
             };
             // Shared caches know only the header `authorization` (RFC 9111, section 3.5).
-            if !matches!(key, Ok(None)) && parts.method.is_safe() {
+            if !matches!(key, Ok(None)) {
                 crate::context::input::mark_private();
             }
             Ok(key.map_err(|_| Malformed)?.map(Credentials::ApiKey))

@@ -5,6 +5,7 @@ use super::text::{self, TextError};
 use super::{Rejection, urlencoded, warnings};
 use crate::Problem;
 use crate::body::shape::{Member, find_member};
+use crate::context::input::mark_private;
 use crate::path::template::check_rest;
 use crate::service::RouteError;
 use doudou_text::is_alike;
@@ -57,18 +58,20 @@ impl fmt::Display for Place {
 /// 404 for an empty segment, 400 for one that isn't a `T`.
 pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejection> {
     let text = decode_segment(name, segment)?;
-    let has_parent = has_parent_segment(&text);
+    let is_unsafe = leaves_folder(&text);
     let value = required(Place::Path, name, Some(text));
-    if has_parent && value.is_ok() {
-        warnings::parent_segment(name);
+    if is_unsafe && value.is_ok() {
+        warnings::unsafe_path(name);
     }
     value
 }
 
-fn has_parent_segment(text: &str) -> bool {
-    text.len() >= 2
-        && memchr::memchr(b'.', text.as_bytes()).is_some()
-        && text.split(['/', '\\']).any(|segment| segment == "..")
+/// Whether `Path::join` would leave its folder with this text.
+fn leaves_folder(text: &str) -> bool {
+    matches!(text.as_bytes(), [b'/' | b'\\', ..])
+        || text.len() >= 2
+            && memchr::memchr(b'.', text.as_bytes()).is_some()
+            && text.split(['/', '\\']).any(|segment| segment == "..")
 }
 
 /// Like [`path`], for a rest parameter.
@@ -330,6 +333,7 @@ pub fn cookie_alike<'h>(
     let mut first = None;
     let mut differing = None;
     for (sent, value) in cookies(headers, name) {
+        mark_private();
         if sent == name {
             return decode_cookie((sent, value)).map(Some);
         }

@@ -78,13 +78,13 @@ pub(super) fn misspelled(sent: &str, meant: &str, all: &str) {
     }
 }
 
-/// Reports a path parameter whose value has a `..` segment.
+/// Reports a path parameter whose value is an absolute path, or has a `..` segment.
 #[cold]
-pub(super) fn parent_segment(name: &str) {
+pub(super) fn unsafe_path(name: &str) {
     let place = format!("path parameter `{name}`");
     if is_new(&place, "") {
         tracing::warn!(
-            "{place} accepted a value with a `..` segment, which is unsafe in a file's path; to \
+            "{place} accepted a leading slash or a `..` segment, which is unsafe in a file's path; to \
              refuse such values, write `{{*{name}}}` in the route, or use a type that rejects them"
         );
     }

@@ -257,7 +257,7 @@ fn keep(add: impl FnOnce(&mut Buffers)) {
     with_active(|input| input.0.as_deref_mut().map(add));
 }
 
-/// Records that the current request has credentials which a shared cache doesn't recognise.
+/// Records that the current request has a cookie or a key that shared caches ignore.
 pub(crate) fn mark_private() {
     keep(|buffers| buffers.is_private = true);
 }

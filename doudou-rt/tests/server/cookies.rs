@@ -39,6 +39,7 @@ impl Service for Profile {
         if let Err(rejection) = codec::admit(&self.0, &ROUTES[0], &parts).await {
             return rejection.into_response();
         }
+        codec::cookie_alike(&parts.headers, "cart").unwrap();
         let mut response = Response::default();
         if let Some(query) = parts.uri.query() {
             response.headers_mut().insert("cache-control", query.parse().unwrap());
@@ -71,6 +72,7 @@ async fn a_response_for_a_cookie_or_a_key_is_private_by_default() {
     for (query, name, prefix, expected) in [
         ("", "cookie", "session=", &["private"][..]),
         ("", "cookie", "other=", &[]),
+        ("", "cookie", "cart=", &["private"]),
         ("", "x-key", "", &["private"]),
         ("", "authorization", "Bearer ", &[]),
         ("?public", "cookie", "session=", &["public"]),

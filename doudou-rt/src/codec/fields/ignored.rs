@@ -41,7 +41,7 @@ impl Fields {
 }
 
 /// Whether a name has the initial of a declared one, and is one edit away, or two if that is long.
-fn is_typo(sent: &[u8], declared: &str) -> bool {
+pub(in crate::codec) fn is_typo(sent: &[u8], declared: &str) -> bool {
     let most = if declared.len() < 8 { 1 } else { 2 };
     sent.len() > 2
         && sent.len().abs_diff(declared.len()) <= most

@@ -4,7 +4,7 @@
 //! name for a sent one, [`values`] adapts a text to its shape, and [`slots`] collects the results.
 //! [`nested`](super::nested) applies the same rules at each level of a `#[body]` form.
 
-mod ignored;
+pub(super) mod ignored;
 mod index;
 mod misplaced;
 pub(super) mod names;

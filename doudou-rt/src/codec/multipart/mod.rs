@@ -5,11 +5,12 @@ mod reader;
 mod received;
 
 use super::body::{check_encoding, content_type, unsupported};
+use super::fields::ignored::is_typo;
 use super::fields::slots::{NOT_A_LIST, Spellings};
 use super::fields::values::{adapt, is_list};
 use super::fields::{Fields, Slot};
 use super::parameter::{invalid, not_utf8, refuse};
-use super::{BodyKind, Place, Rejection, Shape, nested};
+use super::{BodyKind, Place, Rejection, Shape, nested, warnings};
 use crate::body::BodyError;
 use crate::body::content::Spool;
 use crate::body::disposition::Disposition;
@@ -302,6 +303,7 @@ async fn read(
     reader.begin().await?;
     let mut spellings = Spellings::default();
     let mut misplaced = Vec::new();
+    let mut ignored = Vec::new();
     let mut count = 0;
     while let Some(mut head) = reader.head().await? {
         count += 1;
@@ -353,6 +355,8 @@ async fn read(
             let bytes = collect(&mut reader, &head, &name, LARGEST_VALUE).await?;
             misplaced.push((name.into(), [String::from_utf8_lossy(&bytes).into_owned().into()]));
         } else {
+            let is_file = head.disposition.file_name.as_ref().is_some_and(|name| !name.is_empty());
+            ignored.push((format!("{name:.64}"), is_file));
             while reader.chunk().await?.is_some() {}
         }
     }
@@ -365,7 +369,21 @@ async fn read(
             return Err(invalid(Place::Part, names[0], NOT_A_LIST));
         }
     }
-    expected.complete(form)
+    expected.complete(form).inspect(|form| report_ignored(form, &ignored))
+}
+
+/// Reports the unknown parts that were probably meant for an absent one. Each has its name, and
+/// whether it is a file.
+fn report_ignored(form: &Multipart, ignored: &[(String, bool)]) {
+    for (name, is_file) in ignored {
+        let mut absent = form.parts.iter().zip(&form.slots).filter(|(_, slot)| slot.is_absent());
+        if let Some((meant, _)) = absent.find(|(part, _)| {
+            *is_file && part.kind == PartKind::File || is_typo(name.as_bytes(), part.name)
+        }) {
+            let all = Vec::from_iter(form.parts.iter().map(|part| part.name));
+            warnings::misspelled(name, meant.name, &all.join("`, `"));
+        }
+    }
 }
 
 /// Reads the part that was sent as `name` to its end. Returns `None` for an input that was left empty.

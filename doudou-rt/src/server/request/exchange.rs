@@ -188,7 +188,7 @@ impl State {
             let caller = self.arrival.current.caller.as_deref();
             bookmark::send(caller, &self.method, response.headers_mut());
         }
-        if self.input.is_private() {
+        if self.input.is_private() && self.method.is_safe() {
             keep_private(response);
         }
         let mut is_last = shared.draining.load(Ordering::Relaxed);

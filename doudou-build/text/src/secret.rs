@@ -73,8 +73,16 @@ pub fn is_secret_name(name: &str) -> bool {
 
 /// Returns whether the name of a table's field suggests a secret.
 pub fn is_stored_secret(name: &str) -> bool {
-    const COLUMNS: [&str; 5] = ["pass_hash", "password_digest", "pw_hash", "pwd", "token_digest"];
-    is_secret_name(name) || is_among(name, &COLUMNS)
+    const COLUMNS: [&str; 7] = [
+        "pass_hash",
+        "password_digest",
+        "pw_hash",
+        "pwd",
+        "recovery_codes",
+        "reset_code",
+        "token_digest",
+    ];
+    (is_secret_name(name) || is_among(name, &COLUMNS)) && !is_among(name, &["page_token"])
 }
 
 fn is_secret_variable(name: &str) -> bool {

@@ -86,6 +86,15 @@ impl Kind {
             Self::MySql
         }
     }
+
+    /// Whether any database that a package links [rounds decimals](Self::rounds_decimals).
+    #[must_use]
+    pub fn any_rounds_decimals(has: impl Fn(&str) -> bool) -> bool {
+        Self::of_features(&has).rounds_decimals()
+            || has("db")
+            || has("db-mysql")
+            || has("db-sqlite")
+    }
 }
 
 /// The properties that decide how two versions can share a table.

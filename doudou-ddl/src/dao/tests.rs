@@ -179,6 +179,16 @@ fn the_build_checks_by_the_databases_that_the_package_enables() {
 }
 
 #[test]
+fn a_narrow_decimal_is_a_warning_if_any_enabled_database_rounds_it() {
+    let table = "#[derive(Table)] pub struct A { pub a: rust_decimal::Decimal }";
+    for (features, warns) in [(r#""db-postgres""#, false), (r#""db", "db-postgres""#, true)] {
+        let manifest = format!("[dependencies]\ndoudou-rt = {{ features = [{features}] }}");
+        let output = generate_in(&manifest, "decimals", Some(table));
+        assert_eq!(output.contains("rounds 0.075"), warns, "{features}");
+    }
+}
+
+#[test]
 fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
     let known = "#[derive(Table)] pub struct Org { #[dd(pk, tenant)] pub id: u8 }
         #[derive(Table)] pub struct A { #[dd(tenant)] pub owner: u8 } #[derive(Table)]";

@@ -32,10 +32,20 @@ pub(crate) fn depends_on(domain: &Path, name: &str) -> bool {
 #[doc(hidden)]
 #[must_use]
 pub fn database(domain: &Path) -> Kind {
+    Kind::of_features(enabled_features(domain))
+}
+
+/// Whether the package of a domain can use a database that rounds decimals.
+pub(crate) fn rounds_decimals(domain: &Path) -> bool {
+    Kind::any_rounds_decimals(enabled_features(domain))
+}
+
+/// Returns a test for the features of doudou-rt that the package of a domain enables.
+fn enabled_features(domain: &Path) -> impl Fn(&str) -> bool {
     let package = package_of(domain);
     let mut features = dependency_features(&package, "doudou-rt");
     features.extend(dependency_features(&package, "doudou-db").iter().map(|it| format!("db-{it}")));
-    Kind::of_features(|name| features.iter().any(|feature| feature == name))
+    move |name| features.iter().any(|feature| feature == name)
 }
 
 /// Whether the package of a domain enables doudou-rt's feature `jobs`, and so needs their tables.

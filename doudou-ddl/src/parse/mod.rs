@@ -154,14 +154,14 @@ pub(crate) struct Site {
 fn check(
     drafts: &mut [table::Draft],
     kind: Kind,
+    rounds_decimals: bool,
     problems: &mut Vec<problem::Problem>,
 ) -> Vec<declared::Table> {
     tenants::check(drafts, kind, problems);
     distribution::check(drafts, problems);
     fills::check(drafts, problems);
     for draft in &mut *drafts {
-        let rounds =
-            kind.rounds_decimals() && !draft.table.has_wide_columns && !draft.table.is_view;
+        let rounds = rounds_decimals && !draft.table.has_wide_columns && !draft.table.is_view;
         for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {
             if rounds && column.ty == declared::Type::Decimal && column.sql_type.is_none() {
                 let message = format!(
@@ -197,7 +197,7 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
     let mut reader = reader::Reader::new(domain, files::Syntax::Discard)?;
     let structs = reader.tables();
     let mut drafts = table::assemble(&mut reader, &structs, prefix);
-    let declared = check(&mut drafts, kind, &mut reader.problems);
+    let declared = check(&mut drafts, kind, kind.rounds_decimals(), &mut reader.problems);
     // The block moves the whole reader, so that only `structs` still refers to the structs.
     let reader::Reader { mut modules, problems, .. } = { reader };
     let found = problem::locate_all(problems, &mut modules);

@@ -89,7 +89,8 @@ pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let mut reader = Reader::new(domain, files::Syntax::Keep)?;
     let structs = reader.tables();
     let mut drafts = table::assemble(&mut reader, &structs, "");
-    check(&mut drafts, manifest::database(domain), &mut reader.problems);
+    let rounds_decimals = manifest::rounds_decimals(domain);
+    check(&mut drafts, manifest::database(domain), rounds_decimals, &mut reader.problems);
     let mut problems = std::mem::take(&mut reader.problems);
     let drafts = table::assemble(&mut reader, &structs, PREFIX);
     reader.problems.clear();

@@ -50,6 +50,8 @@ fn only_a_stored_secret_that_is_serialized_gets_a_warning() {
         ("Table", "#[serde(skip_serializing)] password: String", ""),
         ("Table", "// doudou: keep\ntoken: String", ""),
         ("Table", "#[serde(rename = \"a\")] hashed_password: Vec<u8>", "`Row.hashed_password`"),
+        ("Table", "next_page_token: String", ""),
+        ("Table", "recovery_codes: Vec<String>", "`Row.recovery_codes`"),
         ("Table", "password_digest: Hash", "`Row.password_digest`"),
         ("Table", "reset_token: Option<uuid::Uuid>", "`Row.reset_token`"),
         ("Table", "#[dd(embed)] login: Login", "`Login.totp_secret`"),

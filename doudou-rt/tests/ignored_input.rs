@@ -55,7 +55,7 @@ async fn a_part_that_is_meant_for_an_absent_one_is_reported() {
         Part { name: "caption", kind: PartKind::Text, limit: None },
     ];
     let log = Log::collect(Level::WARN);
-    let mut headers = doudou_rt::http::HeaderMap::new();
+    let mut headers = http::HeaderMap::new();
     headers.insert("content-type", "multipart/form-data; boundary=b".parse().unwrap());
     for name in ["submit", "captoin", "file; filename=a"] {
         let head = format!("--b\r\nContent-Disposition: form-data; name={name}");

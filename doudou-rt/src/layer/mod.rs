@@ -21,8 +21,8 @@
 //! headers only if a layer or a method can read them.
 //!
 //! **Traces.** The headers `traceparent` and `tracestate` identify the trace of a request
-//! ([`TraceContext`], [`Context::trace`](crate::Context::trace)). Only the `otel` layer starts new
-//! traces.
+//! ([`TraceContext`], [`Context::trace`](crate::Context::trace)). Only the `otel` layer and the
+//! export of the feature `otlp` start new traces.
 //!
 //! **Deadlines.** The header `x-request-timeout` is the caller's remaining time in milliseconds,
 //! capped at one day ([`Context::deadline`](crate::Context::deadline)). After the deadline the

@@ -175,12 +175,23 @@ async fn raw_sql_on_sqlite_compares_times_of_day_and_columns_of_different_types(
         "price = huge",
         "price IN (SELECT huge FROM sample)",
         "moment = day",
+        "coalesce(instant, '') < '1970-01-01'",
+        "strftime('%Y-%m', '1970-01-09') <= moment",
+        "CASE WHEN price < 1 THEN '007' END <> '7'",
         "coalesce(instant, moment) < '1970-01-01 10:00:00'",
     ] {
         let count = db.count(Condition::<Sample>::raw(condition, ())).await;
         assert_eq!(count.unwrap(), 1, "{condition}");
     }
     assert_eq!(db.execute("DELETE FROM sample WHERE clock < ?", ("01:00:00",)).await.unwrap(), 0);
+
+    let script = "CREATE INDEX by_day ON sample (day); DELETE FROM sample WHERE price > 0";
+    assert_eq!(db.execute(script, ()).await.unwrap(), 0);
+    // Columns of one type need no collation, which would keep the index from being used.
+    let explain = "EXPLAIN QUERY PLAN SELECT moment, \
+                   (SELECT count(*) FROM sample b WHERE b.day = a.day) FROM sample a";
+    let steps = db.query::<(i64, i64, i64, String)>(explain, ()).await.unwrap();
+    assert!(steps.iter().any(|step| step.3.contains("by_day (day=?)")), "{steps:?}");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@
 //! one gets that column's form, which keeps its index usable. Any other gets a collation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use chrono::{NaiveTime, TimeDelta};
 use sea_query::Value;
@@ -12,6 +12,7 @@ use sea_query::Value;
 use super::catalogue::{Catalogue, Stored};
 use super::comparisons;
 use super::forms::encode;
+use super::handwritten::statements;
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Token, is_at};
 use crate::sql::{Purpose, coerce};
@@ -64,7 +65,7 @@ pub(super) fn column_before(tokens: &[Token<'_>], operator: usize) -> Option<usi
 }
 
 /// Returns the position of the column that is the whole operand after the token `operator`.
-fn column_after(tokens: &[Token<'_>], operator: usize) -> Option<usize> {
+pub(super) fn column_after(tokens: &[Token<'_>], operator: usize) -> Option<usize> {
     let name = operator + if is_at(tokens, operator + 2, ".") { 3 } else { 1 };
     (is_name(tokens.get(name)?) && !is_at(tokens, name + 1, TIGHTER)).then_some(name)
 }
@@ -151,7 +152,7 @@ impl<'a> Columns<'a> {
     }
 
     /// Returns the type of a time or a decimal, if all columns of this name are ours and have it.
-    fn ty(&self, name: &Token<'_>) -> Option<&'a Type> {
+    pub(super) fn ty(&self, name: &Token<'_>) -> Option<&'a Type> {
         let name = name.name().filter(|name| !self.aliases.contains(name))?;
         let mut all = self.tables.iter().filter_map(|table| self.catalogue.column(table, &name));
         match all.next()? {
@@ -195,6 +196,22 @@ fn stored_form(literal: &Token<'_>, ty: &Type) -> Option<String> {
         Ok(Value::BigInt(Some(micros))) => Some(format!(" {micros} ")),
         _ => None,
     }
+}
+
+/// Returns the byte ranges of a statement whose comparisons must stay as they are written.
+///
+/// A definition is stored, and other programs lack our collations. `INDEXED BY` and the target of
+/// an upsert must match the condition of a partial index exactly.
+fn fixed_text(statement: &[Token<'_>]) -> Vec<RangeInclusive<usize>> {
+    let has = |word| statement.iter().any(|token| token.is(word));
+    let copies_rows = has("TABLE") && has("SELECT");
+    let is_whole = is_at(statement, 0, "CREATE ALTER") && !copies_rows
+        || statement.windows(2).any(|pair| pair[0].is("INDEXED") && pair[1].is("BY"));
+    let targets =
+        (0..statement.len()).filter(|at| statement[*at].is("CONFLICT")).filter_map(|at| {
+            Some(statement[at].start..=statement[at..].iter().find(|token| token.is("DO"))?.start)
+        });
+    targets.chain(is_whole.then_some(0..=usize::MAX)).collect()
 }
 
 /// Returns the SQL with a bare `?` for each returned value. `table` is one that it may not name.
@@ -267,18 +284,16 @@ pub(super) fn bind(
         let encoded = coerce(value.clone(), ty, purpose).and_then(|it| encode(it, ty, purpose));
         values.push(encoded.map_err(|reason| Error::invalid(format!("invalid value: {reason}")))?);
     }
-    let mut others = comparisons::collate(tokens, &columns);
-    others.extend(literals.iter().map(|(range, text)| (range.clone(), text.as_str())));
-    // A definition is stored as it is written, and other programs lack our collations.
-    if !others.is_empty() && !tokens.iter().any(|token| token.is("CREATE ALTER")) {
-        // The target of an upsert must repeat the condition of its partial index exactly.
-        for at in (0..tokens.len()).filter(|at| is_at(tokens, *at, "CONFLICT")) {
-            if let Some(action) = tokens[at..].iter().find(|token| token.is("DO")) {
-                let target = tokens[at].start..=action.start;
-                others.retain(|(range, _)| !target.contains(&range.start));
-            }
+    for statement in statements(tokens) {
+        let mut own = comparisons::collate(statement, &columns);
+        let [first, end] = [statement[0].start, statement[statement.len() - 1].range().end]
+            .map(|at| literals.partition_point(|(range, _)| range.start < at));
+        own.extend(literals[first..end].iter().map(|(range, text)| (range.clone(), text.as_str())));
+        if !own.is_empty() {
+            let fixed = fixed_text(statement);
+            own.retain(|(range, _)| !fixed.iter().any(|part| part.contains(&range.start)));
+            edits.extend(own);
         }
-        edits.extend(others);
     }
     edits.sort_by_key(|(range, _)| (range.start, range.end));
     edits.dedup();

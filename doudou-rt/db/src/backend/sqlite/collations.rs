@@ -38,13 +38,18 @@ fn numbers(left: &str, right: &str) -> Ordering {
     }
 }
 
-/// Compares by the microsecond. Texts that are no times come last.
+/// Compares by the microsecond. Another text, such as `2026-01`, is compared with the ISO form of
+/// a time.
 fn times(left: &str, right: &str) -> Ordering {
     let read = |text| {
         let time = parse_date_time(text).map_err(|_| text)?.trunc_subsecs(6);
         Ok::<_, &str>(time.with_nanosecond(time.nanosecond().min(999_999_000)))
     };
-    read(left).cmp(&read(right))
+    match (read(left), read(right)) {
+        (Ok(Some(time)), Err(text)) => format!("{time:?}").as_str().cmp(text),
+        (Err(text), Ok(Some(time))) => text.cmp(format!("{time:?}").as_str()),
+        (one, other) => one.cmp(&other),
+    }
 }
 
 /// Makes JSON documents equal if they differ only in spelling and in the order of their members.

@@ -4,7 +4,9 @@
 
 use std::ops::Range;
 
-use super::arguments::{Columns, EQUALITIES, ORDERINGS, TIGHTER, column_before, is_name};
+use super::arguments::{
+    Columns, EQUALITIES, ORDERINGS, TIGHTER, column_after, column_before, is_name,
+};
 use super::catalogue::Stored;
 use crate::driver::errors::warn_once;
 use crate::sql::tokens::{Kind, Token, is_at};
@@ -48,7 +50,7 @@ pub(super) fn collate<'a>(
         match ty {
             Type::Decimal { scale, .. } => {
                 mention.order_decimal(columns, &mut edits);
-                if mixes_decimals && mention.meets_column() {
+                if mixes_decimals && mention.meets_other_type(columns, ty) {
                     edits.push((mention.end(), BY_VALUE));
                 }
                 if *scale > 0 && mention.outwards().any(|it| it.is_computed()) {
@@ -72,7 +74,7 @@ pub(super) fn collate<'a>(
             _ => {
                 let differs = |value: &Mention<'_>| {
                     value.meets_clock()
-                        || mixes_times && value.meets_column()
+                        || mixes_times && value.meets_other_type(columns, ty)
                         || value.last != mention.last && value.meets_time_literal()
                 };
                 let values = mention.outwards().filter(differs);
@@ -117,7 +119,10 @@ impl<'a> Mention<'a> {
     /// Adds the edits for a decimal column, and for the expressions and aliases with its value.
     fn order_decimal(self, columns: &Columns<'_>, edits: &mut Vec<(usize, &'a str)>) {
         let Self { tokens, last, .. } = self;
-        if self.needs_order() {
+        if self.before(1, "WHEN") && self.needs_order() {
+            // A collation would spread to the results of the `CASE`, and equate `007` with `7`.
+            edits.extend([(tokens[self.first].start, " CAST("), (self.end(), " AS NUMERIC) ")]);
+        } else if self.needs_order() {
             edits.push((self.end(), BY_VALUE));
             // The result would otherwise be named after its whole expression.
             if self.after(1, ", FROM") && self.begins_item("SELECT") {
@@ -288,12 +293,12 @@ impl<'a> Mention<'a> {
             .filter(|at| *at < self.tokens.len())
     }
 
-    /// Whether it is compared with a column or a subquery.
-    fn meets_column(&self) -> bool {
+    /// Whether it is compared with a subquery, or with a column that may have another type.
+    fn meets_other_type(&self, columns: &Columns<'_>, ty: &Type) -> bool {
         let tokens = self.tokens;
         self.right_operand().is_some_and(|at| {
-            let is_column = is_name(&tokens[at]) && !tokens[at].is("NULL");
-            is_column && !is_at(tokens, at + 1, "(")
+            let column = column_after(tokens, at - 1).map(|at| &tokens[at]);
+            column.is_some_and(|name| !name.is("NULL") && columns.ty(name) != Some(ty))
                 || tokens[at].is("(") && is_at(tokens, at + 1, "SELECT")
         })
     }

@@ -34,7 +34,7 @@ fn split(sql: &str) -> Result<Vec<Token<'_>>> {
 }
 
 /// Splits a script at each `;` outside the body of a trigger.
-fn statements<'a, 't>(mut tokens: &'a [Token<'t>]) -> Vec<&'a [Token<'t>]> {
+pub(super) fn statements<'a, 't>(mut tokens: &'a [Token<'t>]) -> Vec<&'a [Token<'t>]> {
     let mut found = Vec::new();
     while !tokens.is_empty() {
         let is = |at, list| is_at(tokens, at, list);

@@ -281,7 +281,7 @@ async fn a_large_upload_takes_little_memory_on_either_side() {
     let received: Received = request.part_upload("file", upload).send::<_, Error>().await.unwrap();
     let expected = Info {
         name: Some("large.bin".to_owned()),
-        content_type: None,
+        content_type: Some("application/octet-stream".to_owned()),
         size: SIZE,
         checksum: checksum.0,
     };
@@ -320,7 +320,7 @@ async fn all_parts_of_a_form_arrive_as_they_were_sent() {
     assert_eq!((received.more[0].size, received.more[0].checksum), (700_000, checksum.0));
     assert_eq!(received.more[0].name.as_deref(), Some("1"));
     assert_eq!(received.more.len(), 2);
-    assert_eq!((received.more[1].size, received.more[1].name.as_deref()), (0, None));
+    assert_eq!((received.more[1].size, received.more[1].name.as_deref()), (0, Some("blob")));
     assert_eq!(received.tags, ["one", "", "--\r\nthree"]);
     assert_eq!(received.note, Some(note));
 }

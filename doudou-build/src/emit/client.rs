@@ -1,5 +1,7 @@
 //! Generates the client, with one function per service method.
 
+use std::collections::BTreeSet;
+
 use super::code::{Code, lines};
 use super::{Products, envelope, push_deprecation, replies};
 use crate::model::{Method, Param, Place, Scheme, Service, Type, pascal};
@@ -11,6 +13,7 @@ pub(crate) fn type_name(service: &Service) -> String {
 
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     let (name, client, rust) = (&service.name, type_name(service), &service.rust);
+    let rivalled = super::rivals::emit(service, code);
     let variable = name.to_uppercase();
     let field = match service.has_callers() {
         true => format!("client: client.calling({:?})", service.callee()),
@@ -72,7 +75,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     );
     push_credentials(service, code);
     for method in &service.methods {
-        push_method(service, method, code);
+        push_method(service, method, &rivalled, code);
     }
     code.push("}");
 }
@@ -130,7 +133,7 @@ fn push_credentials(service: &Service, code: &mut Code) {
     );
 }
 
-fn push_method(service: &Service, method: &Method, code: &mut Code) {
+fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, code: &mut Code) {
     code.push("\n");
     let route = format!("`{} {}`", method.verb.as_str(), method.path);
     let errors = "# Errors\nFails if the service is unreachable or returns an error.";
@@ -150,6 +153,9 @@ fn push_method(service: &Service, method: &Method, code: &mut Code) {
     code.indent();
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
     super::request::push_path(method, code);
+    if rivalled.contains(&*method.name) {
+        lines!(code, ".check_route(&RIVAL_ROUTES, {:?})", method.name);
+    }
     push_annotations(method, code);
     let mut arguments = Vec::from_iter(method.params.iter().filter(|it| it.place != Place::Path));
     // The parts decide whether such a body is JSON.
@@ -189,7 +195,7 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
         Place::Header => lines!(code, ".header({wire:?}, &{ident})"),
         Place::Cookie => lines!(code, ".cookie({wire:?}, &{ident})"),
         Place::Form => lines!(code, ".form({wire:?}, &{ident})"),
-        Place::Body | Place::Text | Place::Bytes => super::request::push_body(param, code),
+        Place::Body | Place::Text | Place::Bytes => super::request::push_body(service, param, code),
         Place::Part => match &param.ty.ty {
             Type::Upload => lines!(code, ".part_upload({wire:?}, {ident})"),
             Type::Option(inner) if **inner == Type::Upload => {
@@ -197,6 +203,10 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
             }
             Type::List(inner, None) if **inner == Type::Upload => {
                 lines!(code, ".part_uploads({wire:?}, {ident})");
+            }
+            // Other servers would keep the quotes of a JSON string.
+            ty if ty.without_option().is_built_in("Decimal") => {
+                lines!(code, ".part_text({wire:?}, &{ident})");
             }
             ty @ Type::Option(_) if service.is_json_part(ty) => {
                 lines!(code, ".part_optional_json({wire:?}, {ident}.as_ref())");

@@ -214,10 +214,10 @@ fn push_decoder(service: &Service, envelope: &TypeRef, code: &mut Code) {
         lines!(code, "Some({} {{", without_arguments(&envelope.rust));
         decode::push_error_fields(service, reply, code);
         code.push("})");
-        decode::error_condition(Statuses::Default, reply, false)
+        decode::error_condition(Statuses::Default, reply, "fits")
     } else {
         code.push(&decode::error_json(service, &envelope.ty));
-        "problem.may_be(400..=599, \"application/json\")".to_owned()
+        "problem.fits(400..=599, \"application/json\")".to_owned()
     };
     lines!(
         code,

@@ -6,7 +6,7 @@
 use super::code::{Code, lines};
 use super::replies::encode::Access;
 use super::replies::{decode, encode};
-use crate::model::{ErrorDef, ErrorVariant, Service};
+use crate::model::{ErrorDef, ErrorVariant, Service, Statuses};
 
 pub(super) fn emit(service: &Service, errors: &[&ErrorDef], serves: bool, code: &mut Code) {
     // The enum of a path dependency has its implementation there.
@@ -68,10 +68,18 @@ fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code:
             && (strict[at + 1] || next.reply.media_types() != variant.reply.media_types());
     }
     for (variant, is_strict) in variants.iter().zip(strict) {
+        // For these, the service itself sends no problem details.
+        let is_converted = service.envelope.is_some()
+            || variant.from_problem && matches!(variant.statuses, Statuses::Exact(_));
+        let function = match is_strict {
+            true => "is",
+            false if is_converted => "fits",
+            false => "may_be",
+        };
         lines!(
             code,
             "if {} {{",
-            decode::error_condition(variant.statuses, &variant.reply, is_strict)
+            decode::error_condition(variant.statuses, &variant.reply, function)
         );
         push_read(service, variant, code);
         code.push("}");

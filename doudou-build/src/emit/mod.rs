@@ -16,6 +16,7 @@ mod mock;
 mod openapi;
 mod replies;
 mod request;
+mod rivals;
 mod rules;
 mod server;
 mod shapes;

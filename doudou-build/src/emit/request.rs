@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::code::{Code, lines};
 use super::fields::{Table, is_opaque};
 use super::shapes::{self, of_form, read_body};
-use crate::model::{Method, Param, Piece, Place, Service, Type};
+use crate::model::{Method, Param, Piece, Place, Service, Type, Wrapper, flat_fields};
 
 const CODEC: &str = "::doudou_rt::codec";
 
@@ -81,6 +81,7 @@ pub(super) fn push_body_decoder(
         {
             let shape = shapes::checked(service, ty)
                 .map_or("None".to_owned(), |shape| format!("Some({shape})"));
+            let bytes = shapes::normalised(service, ty, bytes);
             format!(
                 "{}.beside_json({parts}, &{bytes}, {shape}, &{:?})?",
                 table.path(),
@@ -108,8 +109,30 @@ pub(super) fn push_body_decoder(
     lines!(code, "let {}: {} = {value};", param.ident, param.ty.rust);
 }
 
+/// Returns the fields of a form that the server reads as `null` or `[]` if they are absent.
+fn implied<'s>(service: &'s Service, ty: &Type) -> Vec<(&'s str, &'static str)> {
+    let options = flat_fields(ty, &service.types).into_iter().filter(|field| {
+        matches!(&field.ty.wrappers[..], [Wrapper::Option, inner @ ..] if inner.first() != Some(&Wrapper::Option))
+            && !field.required
+            && (!field.has_default || field.defaults_to_null)
+    });
+    let lists = service.fields_of(ty).into_iter().flatten().filter(|field| {
+        let is_empty = field.default.as_ref().and_then(Value::as_array).is_some_and(Vec::is_empty);
+        matches!(field.ty.ty, Type::List(_, None)) && (field.required || is_empty)
+    });
+    let all = options.map(|field| (field, "null")).chain(lists.map(|field| (field, "[]")));
+    let all = all.filter(|(field, _)| field.always_written && !field.ty.is_declared);
+    all.map(|(field, json)| (&*field.wire, json)).collect()
+}
+
 /// Emits the client's calls that set a whole body.
-pub(super) fn push_body(param: &Param, code: &mut Code) {
+pub(super) fn push_body(service: &Service, param: &Param, code: &mut Code) {
+    if param.takes_parts() && !is_opaque(service, param) {
+        let fields = implied(service, &param.ty.ty);
+        if !fields.is_empty() {
+            lines!(code, ".implying(&{fields:?})");
+        }
+    }
     let set = |value: &str| match param.place {
         Place::Body => format!(".json(&{value})"),
         Place::Text => format!(".text_body({value})"),

@@ -370,6 +370,12 @@ impl<'a> Server<'a> {
             400 => (String::new(), ""),
             status => (format!("::doudou_rt::codec::with_invalid_status({status}, "), ")"),
         };
+        let (before, after) = match service.is_lenient {
+            true => {
+                (format!("::doudou_rt::imported::with_chosen_status({before}"), format!("{after})"))
+            }
+            false => (before, after.to_owned()),
+        };
         let find = "\nlet route = route.or_else(|| LOOKUP.route(&head.method, head.uri.path()));";
         let find = if envelope::depends_on_route(service) { find } else { "" };
         lines!(

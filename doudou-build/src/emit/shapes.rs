@@ -61,8 +61,19 @@ pub(super) fn of_text(service: &Service, ty: &Type) -> String {
     format!("&{shape}")
 }
 
+/// Returns an expression for the JSON in `bytes` in its strict spelling.
+pub(super) fn normalised(service: &Service, ty: &Type, bytes: &str) -> String {
+    match service.is_lenient {
+        true => {
+            format!("::doudou_rt::codec::lenient(&{bytes}, &json_shapes::{})?", name(service, ty))
+        }
+        false => bytes.to_owned(),
+    }
+}
+
 /// Returns the call that decodes the request body `bytes`.
 pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
+    let bytes = normalised(service, ty, bytes);
     match of(service, ty) {
         Some(shape) => format!("::doudou_rt::codec::from_json_limited(&{bytes}, {shape})?"),
         None if let Some(shape) = checked(service, ty) => {
@@ -74,12 +85,16 @@ pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
 
 /// Returns the expression `form`, with the checks that the JSON part named `wire` needs.
 pub(super) fn checked_form(service: &Service, ty: &Type, form: &str, wire: &str) -> String {
+    let form = match service.is_lenient {
+        true => format!("{form}.lenient({wire:?}, &json_shapes::{})?", name(service, ty)),
+        false => form.to_owned(),
+    };
     match of(service, ty) {
         Some(shape) => format!("{form}.limit_work({wire:?}, {shape})?"),
         None if let Some(shape) = checked(service, ty) => {
             format!("{form}.check_shape({wire:?}, {shape})?")
         }
-        None => form.to_owned(),
+        None => form,
     }
 }
 
@@ -115,7 +130,9 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let mut pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
     let json = service.methods.iter().flat_map(|method| &method.params);
     let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
-    let json = json.filter(|it| checked(service, &it.ty.ty).is_some() || it.converts_form());
+    let json = json.filter(|it| {
+        service.is_lenient || checked(service, &it.ty.ty).is_some() || it.converts_form()
+    });
     pending.extend(json.map(|param| &param.ty.ty));
     if pending.is_empty() {
         return;
@@ -168,6 +185,9 @@ fn simple(service: &Service, ty: &Type) -> &'static str {
         Type::Float(_) => "Double",
         Type::Char => "Formatted",
         Type::String => "Text",
+        // A number must not be read as base64.
+        _ if service.is_lenient && ty.is_built_in("Base64") => "Scalar",
+        _ if service.is_lenient && ty.is_built_in("Number") => "Double",
         Type::Extern(ty)
             if ty.built_in
                 && let Some(shape) = match &*ty.name {
@@ -256,6 +276,9 @@ impl<'s> ShapeWriter<'s> {
             }
             Type::Map(_, inner) => format!("Shape::Map({})", self.refer(inner)),
             Type::Events(inner) => self.define(inner),
+            Type::Integer(Integer { bits: 128, .. }) if self.service.is_lenient => {
+                "Shape::WideInteger".to_owned()
+            }
             Type::Integer(bounds) => integer(*bounds),
             _ if ty.is_built_in("Duration") => DURATION.to_owned(),
             _ => format!("Shape::{}", simple(self.service, ty)),

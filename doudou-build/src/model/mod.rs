@@ -74,6 +74,8 @@ pub struct Service {
     pub(crate) envelope: Option<TypeRef>,
     /// The status for invalid requests: that of `#[invalid(…)]`, or 400.
     pub(crate) invalid_status: u16,
+    /// Whether the trait has `#[lenient]`.
+    pub(crate) is_lenient: bool,
     /// For each of `types`, whether decoding it needs the work limit.
     pub(crate) costly_types: Vec<bool>,
     /// For each type, whether a request is checked against its shape before decoding.

@@ -132,6 +132,7 @@ fn assemble(
         errors: Vec::new(),
         envelope: types.read_envelope(root, &item.attrs),
         invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),
+        is_lenient: types.read_lenient(root, &item.attrs),
         costly_types: Vec::new(),
         checked_types: crate::model::buffering::checked_types(&types.defs),
         takes_violations: types.takes_violations(),

@@ -7,6 +7,7 @@ use crate::codec::Shape;
 use crate::overload::{MIDWAY, X_OVERLOADED};
 use crate::{Problem, ProblemType};
 use doudou_context::overload::{Harmless, Resource, Ticket, Verdict, harmless};
+use http::StatusCode;
 use std::fmt;
 use std::hash::Hash;
 use std::pin::Pin;
@@ -31,6 +32,8 @@ pub struct Call<T, E> {
     state: State,
     shape: Option<&'static Shape>,
     keeps_response: bool,
+    /// An undeclared status, and the variant as which its response is read if it fits.
+    substitute: Option<(StatusCode, u16)>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "only an outbox call needs it"))]
     reads: Reads,
     read: fn(Answer) -> Result<T, ClientError<E>>,
@@ -100,6 +103,7 @@ impl<T, E> Call<T, E> {
             state: State::Waiting(Some(request), mode),
             shape: None,
             keeps_response: false,
+            substitute: None,
             reads: Reads::Other,
             read,
         }
@@ -113,6 +117,7 @@ impl<T, E> Call<T, E> {
             state: State::Mocked(exchange, None),
             shape: None,
             keeps_response: false,
+            substitute: None,
             reads: Reads::Other,
             read,
         }
@@ -162,6 +167,7 @@ impl<T, E> Call<T, E> {
             state: self.state,
             shape: None,
             keeps_response: false,
+            substitute: None,
             reads: Reads::Other,
             read: Ok,
         }
@@ -172,6 +178,31 @@ impl<T, E> Call<T, E> {
     /// position. The clients that `doudou client` writes set this for every call.
     pub fn keep_response(self) -> Self {
         Self { keeps_response: true, ..self }
+    }
+
+    /// Makes the call, and returns `None` instead of a [`Decode`](ClientError::Decode) error if the
+    /// server answers 204 No Content. Some do that after an update, although they document a result.
+    ///
+    /// # Errors
+    ///
+    /// The other errors of the call.
+    pub async fn optional(self) -> Result<Option<T>, ClientError<E>>
+    where
+        E: ProblemType,
+    {
+        match self.await {
+            Err(ClientError::Decode { status, .. }) if status == StatusCode::NO_CONTENT => Ok(None),
+            result => result.map(Some),
+        }
+    }
+
+    /// Reads an undeclared 200 or 201 as the other one, if its body fits. For imported clients.
+    #[doc(hidden)]
+    pub fn ok_or_created(mut self) -> Self {
+        if let State::Waiting(_, ReadMode::Declared(expected)) = &self.state {
+            self.substitute = expected.substitute();
+        }
+        self
     }
 
     /// Sets the key by which the service recognises a repeat. See [`Request::idempotency_key`].
@@ -256,6 +287,12 @@ impl<T, E: ProblemType> Future for Call<T, E> {
         }
         if let Ok(answer) = &mut answer {
             (answer.shape, answer.is_kept) = (self.shape, self.keeps_response);
+            if let Some(substitute) = self.substitute
+                && let Some(copy) = answer.copy_as(substitute)
+                && let Ok(result) = (self.read)(copy)
+            {
+                return Poll::Ready(Ok(result));
+            }
         }
         Poll::Ready(answer.map_err(ClientError::typed).and_then(self.read))
     }

@@ -58,6 +58,7 @@ impl Settings {
     /// and bypass the budget.
     fn builder(&self) -> ClientBuilder {
         let builder = reqwest::Client::builder()
+            .user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(self.connect_timeout)
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .http2_keep_alive_interval(self.pings.then_some(PING.0))

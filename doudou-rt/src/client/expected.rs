@@ -44,6 +44,22 @@ impl Expected {
         best.map(|(index, _)| index).or_else(download)
     }
 
+    /// Returns the undeclared one of 200 and 201, with the index of the other's variant in JSON.
+    pub(super) fn substitute(&self) -> Option<(StatusCode, u16)> {
+        let exact = |status: u16| {
+            self.variants.iter().position(|variant| variant.statuses == (status..=status))
+        };
+        let (status, index) = match (exact(200), exact(201)) {
+            (Some(index), None) => (StatusCode::CREATED, index),
+            (None, Some(index)) => (StatusCode::OK, index),
+            _ => return None,
+        };
+        self.variants[index]
+            .media_type
+            .ends_with("json")
+            .then_some((status, index.try_into().ok()?))
+    }
+
     /// Whether a variant can't notice an HTML page while it decodes the body.
     pub(super) fn accepts_any_body(&self) -> bool {
         let mut declared = self.variants.iter().map(|variant| variant.media_type);

@@ -106,6 +106,17 @@ impl Answer {
         Self { variant, ..self }
     }
 
+    /// Returns a copy as another variant, if the response has this status.
+    pub(super) fn copy_as(&self, (status, variant): (StatusCode, u16)) -> Option<Self> {
+        let Content::Whole(bytes) = &self.content else { return None };
+        (self.status == status).then(|| Self {
+            headers: self.headers.clone(),
+            content: Content::Whole(bytes.clone()),
+            variant: Some(variant),
+            ..*self
+        })
+    }
+
     /// Returns the index of the declared variant. Fails if no variant has the status.
     #[doc(hidden)]
     pub fn variant<E>(&self) -> Result<u16, ClientError<E>> {
@@ -157,16 +168,18 @@ impl Answer {
     }
 
     /// Decodes the body as JSON. A body of `null` is also an empty list or map, as Go writes them.
+    /// A 204 is `null` for a type that allows it.
     ///
     /// # Errors
     ///
     /// [`Decode`](ClientError::Decode) if the body is not a valid `T`.
     pub fn json<T: DeserializeOwned, E>(&self) -> Result<T, ClientError<E>> {
-        let mut json = self.bytes();
+        let is_absent = self.status == StatusCode::NO_CONTENT;
+        let mut json = if is_absent { b"null".as_slice() } else { self.bytes() };
         loop {
             match shape::decode(json, self.shape) {
                 Ok(value) => return Ok(value),
-                Err(error) => match empty_container(json, &error) {
+                Err(error) => match empty_container(json, &error).filter(|_| !is_absent) {
                     Some(empty) => json = empty,
                     None => return Err(self.wrong(self.explain(error))),
                 },
@@ -217,6 +230,9 @@ impl Answer {
     fn explain(&self, error: serde_json::Error) -> serde_json::Error {
         let located = || undecoded::locate(error, shape::without_bom(self.bytes()));
         match self.bytes().iter().find(|byte| byte.is_ascii_graphic()) {
+            _ if self.status == StatusCode::NO_CONTENT => Error::custom(
+                "the call succeeded without a result; add `.optional()` to it to get `None`",
+            ),
             _ if self.bytes().is_empty() => Error::custom("the body is empty, not JSON"),
             Some(b'{' | b'[' | b'"') => located(),
             _ if serde_json::from_slice::<IgnoredAny>(self.bytes()).is_ok() => located(),

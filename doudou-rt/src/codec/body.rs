@@ -131,7 +131,7 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Rejection> {
     json_reader(bytes).read()
 }
 
-pub(super) fn json_reader(bytes: &[u8]) -> strict::Reader<'_, Rejection> {
+fn json_reader(bytes: &[u8]) -> strict::Reader<'_, Rejection> {
     strict::Reader::new(bytes, |bytes, error, pointer| not_json(bytes, &error, &pointer))
 }
 
@@ -151,7 +151,28 @@ pub fn from_json_limited<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Re
 ///
 /// 400, with a JSON pointer, if the body is empty or isn't a `T`.
 pub fn from_json_checked<T: DeserializeOwned>(bytes: &[u8], shape: &Shape) -> Result<T, Rejection> {
-    from_json(&conformed(bytes, shape)?)
+    let json = conformed(bytes, shape)?;
+    strict::read(&json).map_err(|failure| located::<T>(&json, Some(shape), failure))
+}
+
+/// Returns the 400 for a body that isn't a `T`, although it has its shape.
+#[cold]
+pub(super) fn located<T: DeserializeOwned>(
+    json: &[u8],
+    shape: Option<&Shape>,
+    failure: (serde_json::Error, String),
+) -> Rejection {
+    let (error, pointer) = conform::narrow::<T>(json, shape, failure);
+    not_json(json, &error, &pointer)
+}
+
+/// Returns the JSON body for a `#[lenient]` service in its strict spelling.
+///
+/// # Errors
+///
+/// 400, with a JSON pointer, if the body is ambiguous or exceeds the work limit.
+pub fn lenient<'j>(bytes: &'j [u8], shape: &'static Shape) -> Result<Cow<'j, [u8]>, Rejection> {
+    conform::normalise(bytes, shape).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
 
 pub(super) fn conformed<'j>(bytes: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Rejection> {

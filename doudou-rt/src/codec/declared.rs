@@ -71,10 +71,16 @@ impl Problem {
 
     /// Like [`is`](Self::is), but tolerates the wrong media types that many servers send.
     pub fn may_be(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
-        let found = self.media_type().to_ascii_lowercase();
+        const PROBLEM: &str = "application/problem+json";
         // The runtime's own errors must not be mistaken for a variant with the same status.
-        let is_other = found == "application/problem+json"
-            || found.ends_with("json") && declared.starts_with("text/");
+        self.fits(statuses, declared)
+            && (declared == PROBLEM || !self.media_type().eq_ignore_ascii_case(PROBLEM))
+    }
+
+    /// Like [`may_be`](Self::may_be), where problem details can't be the runtime's own.
+    pub fn fits(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
+        let found = self.media_type().to_ascii_lowercase();
+        let is_other = found.ends_with("json") && declared.starts_with("text/");
         self.headers().is_some()
             && statuses.contains(&self.status.as_u16())
             && (!is_other || found == declared)

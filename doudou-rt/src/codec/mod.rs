@@ -58,7 +58,7 @@ pub(crate) use body::collect;
 #[doc(hidden)]
 pub use body::{
     BodyKind, form_pairs, from_json, from_json_checked, from_json_limited, from_text, is_form,
-    optional_json, read,
+    lenient, optional_json, read,
 };
 #[doc(hidden)]
 pub use declared::{raw, set_content_type, status_in};

@@ -19,6 +19,13 @@ pub(crate) fn push(pointer: &mut String, segment: &str) {
     }
 }
 
+/// Returns the pointer for a path of keys and indexes.
+pub(super) fn of(path: &[String]) -> String {
+    let mut pointer = String::new();
+    path.iter().for_each(|segment| push(&mut pointer, segment));
+    pointer
+}
+
 /// Puts a pointer before a message. serde's errors are only text, so the message of a nested value
 /// may start with a pointer already, which is then continued.
 pub(crate) fn prefix(pointer: &str, message: &str) -> String {

@@ -37,6 +37,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         assert!(matches!(error, ClientError::Service(_)), "{error:?}");
         assert!([format!("{error}"), format!("{error:?}")].iter().all(|it| it.contains("no title")));
     }
+    assert!(matches!(api.put_job("201 {}".into()).await?, PutJobReply::Ok(_)));
     let accepted = api.put_job("202 later".into()).await?;
     assert!(matches!(accepted, PutJobReply::Undocumented { status: 202, body } if body == "later"));
 

@@ -15,7 +15,7 @@ paths:
       parameters: [*echo]
       responses:
         200: {description: Changed, content: *job}
-        201: {description: Created, content: *job}
+        304: {description: Unchanged}
     post:
       operationId: sendForm
       requestBody:

@@ -42,7 +42,8 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
             .help("choose another folder with --out"));
     }
     let mut workspace = membership::find(&folder)?;
-    let source = Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?;
+    let source =
+        Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?.for_folder(&folder);
 
     let builder = doudou_build::configure().server(false).openapi(false).errors(true);
     let (api, mut code) = super::import(&document, &name, Target::Client, builder)?;
@@ -135,6 +136,8 @@ fn default_name(title: &str) -> String {
 fn library(name: &str, url: &str, client: &str) -> Result<syn::File> {
     // The crate has no trait to link to.
     let client = client.replace(&format!("[`{name}`](crate::svc::{name})"), "the API");
+    // Problem details from a foreign server may be any of its documented errors.
+    let client = client.replace(".may_be(", ".fits(");
     let client = syn::parse_file(&client).context("can't parse the generated client")?.items;
     let title = format!(" Calls the API through [`{name}Client`].");
     let base_url = url.contains("://").then(|| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quote::format_ident;
 use syn::{ImplItem, Item, Stmt, parse_quote};
 
-use super::model::Api;
+use super::model::{Api, Type};
 use super::modules::Modules;
 
 /// Returns the files of the modules by their paths.
@@ -24,6 +24,11 @@ pub(super) fn finish(
                 && let Some(Stmt::Expr(call, None)) = function.block.stmts.last_mut()
             {
                 *call = parse_quote!(#call.keep_response());
+                let result = api.methods[index].output.as_ref().and_then(Type::declared);
+                let mut variants = result.iter().flat_map(|id| &api.types[*id].variants);
+                if variants.any(|variant| variant.name == "Undocumented") {
+                    *call = parse_quote!(#call.ok_or_created());
+                }
                 module = modules.find(index);
             }
             module.map_or(&mut block.items, |it| moved.entry(it).or_default()).push(item);

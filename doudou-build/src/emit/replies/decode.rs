@@ -133,12 +133,13 @@ pub(in crate::emit) fn error_json(service: &Service, ty: &Type) -> String {
 }
 
 /// Returns the condition that `problem` has the statuses and a media type of a response.
+/// `function` is the method of `Problem` that compares them.
 pub(in crate::emit) fn error_condition(
     statuses: Statuses,
     reply: &Reply,
-    is_strict: bool,
+    function: &str,
 ) -> String {
-    let (function, range) = (if is_strict { "is" } else { "may_be" }, statuses.range());
+    let range = statuses.range();
     let tests =
         row_types(reply).into_iter().map(|it| format!("problem.{function}({range:?}, {it:?})"));
     tests.collect::<Vec<_>>().join("\n|| ")

@@ -120,6 +120,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "The status for a request that can't be decoded or breaks a rule, in place of 400.",
     ),
     spec(
+        "lenient",
+        &[Target::Trait],
+        "#[lenient]",
+        "Accepts JSON as Jackson and Go do: `\"1\"` for a number, `null` for an omitted field, \
+         and keys in another letter case.",
+    ),
+    spec(
         "summary",
         &[Target::Method],
         "#[summary(\"Finds a user\")]",

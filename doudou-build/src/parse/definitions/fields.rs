@@ -44,6 +44,7 @@ impl Types<'_> {
             syn::Fields::Named(named) => {
                 let named: Vec<_> = named.named.iter().collect();
                 self.warn_of_case(module, item, &named, container);
+                self.warn_of_defaults(module, item);
                 let mut fields = self.read_fields(module, &named, container);
                 fields.tag = self.struct_tag(module, item, container);
                 Some(TypeKind::Struct(fields))
@@ -135,6 +136,24 @@ impl Types<'_> {
         let inner = self.read_unnamed(module, field, &serde)?;
         let rules = self.read_rules(module, &field.attrs, &inner.ty);
         Some(TypeKind::Newtype(inner, rules))
+    }
+
+    /// Warns of the `#[default]` of parameters on a field, unless one of the derives may read it.
+    fn warn_of_defaults(&mut self, module: ModuleId, item: &syn::ItemStruct) {
+        let reads_it =
+            |name: String| name == "Settings" || name != "Default" && name.contains("Default");
+        for attribute in item.fields.iter().flat_map(|field| &field.attrs) {
+            if attribute.path().is_ident("default") && !inspect::derives(&item.attrs).any(reads_it)
+            {
+                let help = "write `#[serde(default)]`, or `#[serde(default = \"name\")]` with a function that returns the value";
+                self.tolerate(
+                    module,
+                    attribute.span(),
+                    "`#[default]` belongs on a parameter, not on a field",
+                    help,
+                );
+            }
+        }
     }
 
     /// Warns if a struct's fields are snake case while the service's parameters are lowerCamel.

@@ -277,6 +277,15 @@ impl Types<'_> {
 
     fn read_pattern(&mut self, module: ModuleId, written: &RuleSyntax) -> RuleKind {
         let Ok(literal) = syn::parse2::<syn::LitStr>(written.arguments.clone()) else {
+            if self.read_text(module, &written.arguments).is_some() {
+                let help = "write the pattern itself in quotes, or name a `static` of the type `LazyLock<regex::Regex>`";
+                self.tolerate(
+                    module,
+                    written.arguments.span(),
+                    "garde's `pattern` takes no string constant",
+                    help,
+                );
+            }
             return RuleKind::Pattern(None);
         };
         match pattern::to_ecma(&literal.value()) {

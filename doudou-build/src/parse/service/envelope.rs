@@ -1,4 +1,4 @@
-//! Parsers for the attributes that shape the errors of a whole service: `#[errors]` and `#[invalid]`.
+//! Parsers for the attributes of a whole service's wire format: `#[errors]`, `#[invalid]`, `#[lenient]`.
 
 use syn::Attribute;
 use syn::spanned::Spanned;
@@ -69,6 +69,16 @@ impl Types<'_> {
                 )
             }
         }
+    }
+
+    /// Whether `#[lenient]` is among the attributes of the trait.
+    pub(crate) fn read_lenient(&mut self, module: ModuleId, attrs: &[Attribute]) -> bool {
+        let Some(attribute) = self.single_attribute(module, attrs, "lenient") else { return false };
+        if attribute.meta.require_path_only().is_err() {
+            let help = Some("write `#[lenient]`, or remove it".into());
+            self.refuse::<()>(module, attribute.span(), "`#[lenient]` takes no arguments", help);
+        }
+        true
     }
 
     /// Whether the type is an enum that derives `Problem` but not `Serialize`.

@@ -278,7 +278,8 @@ impl Types<'_> {
 /// Returns the name of a variant and of its `#[from]` field, if it has one.
 fn cause(variant: &syn::Variant) -> Option<(String, String)> {
     let mut fields = variant.fields.iter().filter(|field| cfg::hold(&field.attrs)).enumerate();
-    let (index, field) = fields.find(|(_, field)| has(&field.attrs, "from"))?;
+    let (index, field) =
+        fields.find(|(_, field)| has(&field.attrs, "from") || has(&field.attrs, "from_any"))?;
     let member = field.ident.as_ref().map_or_else(|| index.to_string(), Ident::to_string);
     Some((variant.ident.to_string(), member))
 }

@@ -21,22 +21,32 @@ const BASE_RESULTS: u64 = 1024;
 const RESULTS_PER_BYTE: u64 = 2;
 
 /// Bytes of a string that cost a step. Each variant that rejects a string quotes it in an error.
-const TEXT_PER_STEP: usize = 4;
+pub(crate) const TEXT_PER_STEP: usize = 4;
 
 /// Maximum nesting of shapes, which protects the stack: eight per level of JSON.
-const MAX_DEPTH: u32 = 1024;
+pub(crate) const MAX_DEPTH: u32 = 1024;
 
 #[derive(Debug, thiserror::Error)]
 #[error(
     "untagged enums or flattened fields are nested too deeply to decode within the work limit; \
      send fewer levels"
 )]
-pub(super) struct TooCostly;
+pub(crate) struct TooCostly;
 
-/// Checks a document of `bytes` bytes against its budget.
-pub(super) fn check(shape: &Shape, node: &Node<'_>, bytes: u64) -> Result<(), TooCostly> {
+/// Returns the number of steps that a document of `bytes` bytes may take.
+pub(crate) fn steps_for(bytes: u64) -> u64 {
     let first = bytes.min(FIRST_BYTES);
-    let steps = first * STEPS_PER_FIRST_BYTE + (bytes - first) * STEPS_PER_FURTHER_BYTE;
+    first * STEPS_PER_FIRST_BYTE + (bytes - first) * STEPS_PER_FURTHER_BYTE
+}
+
+/// Checks a document of `bytes` bytes against its budget, which `times` decodings share.
+pub(super) fn check(
+    shape: &Shape,
+    node: &Node<'_>,
+    bytes: u64,
+    times: u32,
+) -> Result<(), TooCostly> {
+    let steps = steps_for(bytes) / u64::from(times);
     let copies = BASE_COPIES + bytes * COPIES_PER_BYTE;
     let results = BASE_RESULTS + bytes * RESULTS_PER_BYTE;
     Budget { steps, results }

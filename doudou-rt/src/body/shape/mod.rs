@@ -5,7 +5,7 @@
 //! that work. So the generator describes such types as [`Shape`]s, and the cost of a document is
 //! estimated before serde sees it.
 
-mod cost;
+pub(crate) mod cost;
 mod node;
 
 use crate::Problem;
@@ -68,6 +68,8 @@ pub enum Shape {
     Required(&'static Self),
     /// A field that must not be `null`.
     NotNull(&'static Self),
+    /// An integer whose range only its decoder knows.
+    WideInteger,
 }
 
 /// A field or variant: its name and aliases, and its shape. Without names, it matches any name.
@@ -87,7 +89,7 @@ pub(crate) fn without_bom(json: &[u8]) -> &[u8] {
 
 impl Shape {
     /// Removes the restrictions, which don't affect the cost of decoding.
-    fn unrestricted(&self) -> &Self {
+    pub(crate) fn unrestricted(&self) -> &Self {
         match self {
             Self::Length(_, inner)
             | Self::Closed(inner)
@@ -101,7 +103,12 @@ impl Shape {
     ///
     /// Malformed JSON fails too, because serde would decode everything before the syntax error.
     pub(crate) fn check(&self, json: &[u8]) -> Result<(), serde_json::Error> {
-        cost::check(self, &serde_json::from_slice(without_bom(json))?, json.len() as u64)
+        self.check_times(json, 1)
+    }
+
+    /// Like [`check`](Self::check), for a text that is decoded several times.
+    pub(crate) fn check_times(&self, json: &[u8], times: u32) -> Result<(), serde_json::Error> {
+        cost::check(self, &serde_json::from_slice(without_bom(json))?, json.len() as u64, times)
             .map_err(Error::custom)
     }
 }

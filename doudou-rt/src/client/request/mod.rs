@@ -22,8 +22,10 @@ use crate::context::bookmark::{self, Bookmark};
 use crate::context::{Current, TRACEPARENT, X_REQUEST_ID};
 use doudou_cluster::syntax::redact_url;
 use http::Method;
-use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, COOKIE, HeaderMap, HeaderValue};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use http::header::{
+    ACCEPT, AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, Entry, HeaderMap, HeaderValue,
+};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use reqwest::Url;
 use serde::Serialize;
 use std::fmt;
@@ -70,13 +72,17 @@ struct Inner {
     transport: Transport,
     method: Method,
     url: String,
-    /// The length of the base URL, if its trailing slash was removed.
-    slash_at: Option<usize>,
+    /// The length of the base URL.
+    path_at: usize,
+    /// Whether the trailing slash of the base URL was removed.
+    has_slash: bool,
     has_query: bool,
     sensitive_path: bool,
     headers: HeaderMap,
     cookies: String,
     body: Option<Payload>,
+    /// The members that need no part, each with the JSON that its absence stands for.
+    implied: &'static [(&'static str, &'static str)],
     identity: Arc<Identity>,
     #[cfg(feature = "jobs")]
     outbox: super::MaybeOutbox,
@@ -168,12 +174,14 @@ impl Request {
             transport: client.transport.clone(),
             method,
             url,
-            slash_at: client.has_slash.then_some(base_url.len()),
+            path_at: base_url.len(),
+            has_slash: client.has_slash,
             has_query: false,
             sensitive_path: false,
             headers: HeaderMap::new(),
             cookies: String::new(),
             body: None,
+            implied: &[],
             identity: client.identity.clone(),
             #[cfg(feature = "jobs")]
             outbox: client.outbox.clone(),
@@ -234,14 +242,21 @@ impl Request {
         self
     }
 
-    /// Adds a header. A list adds one header line per item.
+    /// Adds a header. The items of a list are separated by commas.
     pub fn header<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
-        let result = text::write(value, &mut |text, in_list| self.push_header(name, text, in_list));
+        let mut is_list = false;
+        let result = text::write(value, &mut |text, in_list| {
+            is_list |= in_list;
+            self.push_header(name, text, in_list);
+        });
         self.note(Place::Header, name, result);
+        if is_list {
+            self.join_lines(name);
+        }
         self
     }
 
-    /// Adds a cookie, percent-encoded.
+    /// Adds a cookie. Its value is percent-encoded unless a cookie can hold it as it is.
     pub fn cookie<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let result = text::write(value, &mut |text, in_list| self.push_cookie(name, text, in_list));
         self.note(Place::Cookie, name, result);
@@ -326,13 +341,13 @@ impl Request {
         if !self.inner.cookies.is_empty() {
             let cookies = std::mem::take(&mut self.inner.cookies);
             self.push_header(COOKIE.as_str(), &cookies, false);
+            self.join_lines(COOKIE.as_str());
         }
         if let Some(refused) = self.inner.refused {
             return Err(refused);
         }
-        if let Some(at) = self.inner.slash_at
-            && matches!(self.inner.url.as_bytes().get(at), None | Some(b'?'))
-        {
+        let at = self.inner.path_at;
+        if self.inner.has_slash && matches!(self.inner.url.as_bytes().get(at), None | Some(b'?')) {
             self.inner.url.insert(at, '/');
         }
         let mut body = None;
@@ -344,6 +359,14 @@ impl Request {
             let (content_type, source) = payload.finish()?;
             self.inner.headers.entry(CONTENT_TYPE).or_insert(content_type);
             body = Some(source);
+        }
+        // hyper states no length for an empty body, and some servers then answer 411.
+        let is_empty = match &body {
+            None => matches!(self.inner.method, Method::POST | Method::PUT | Method::PATCH),
+            Some(source) => matches!(source, Source::Bytes(bytes) if bytes.is_empty()),
+        };
+        if is_empty {
+            self.inner.headers.entry(CONTENT_LENGTH).or_insert(HeaderValue::from_static("0"));
         }
         Ok(Prepared {
             method: self.inner.method,
@@ -486,6 +509,18 @@ impl Request {
         }
     }
 
+    /// Joins the lines of a header, because many servers read only the first or the last.
+    fn join_lines(&mut self, name: &str) {
+        let Ok(Entry::Occupied(mut lines)) = self.inner.headers.try_entry(name) else { return };
+        let separator = if *lines.key() == COOKIE { "; " } else { "," };
+        let joined =
+            Vec::from_iter(lines.iter().map(HeaderValue::as_bytes)).join(separator.as_bytes());
+        if let Ok(mut value) = HeaderValue::from_bytes(&joined) {
+            value.set_sensitive(lines.iter().any(HeaderValue::is_sensitive));
+            lines.insert(value);
+        }
+    }
+
     fn push_cookie(&mut self, name: &str, text: &str, in_list: bool) {
         if in_list {
             return self.refuse(&format_args!("{} `{name}`: a list isn't a cookie", Place::Cookie));
@@ -495,6 +530,11 @@ impl Request {
         }
         self.inner.cookies.push_str(name);
         self.inner.cookies.push('=');
+        // Go, Java and Python don't decode cookies, so a token in base64 must stay as it is.
+        let is_allowed = |byte: u8| byte.is_ascii_graphic() && !br#"",;\"#.contains(&byte);
+        if text.bytes().all(is_allowed) && percent_decode_str(text).eq(text.bytes()) {
+            return self.inner.cookies.push_str(text);
+        }
         self.inner.cookies.extend(utf8_percent_encode(text, RESERVED));
     }
 

@@ -74,11 +74,12 @@ impl Request {
     #[expect(clippy::needless_pass_by_value, reason = "generated clients pass it by value")]
     pub fn part_upload(self, name: &str, upload: Upload) -> Self {
         let mut request = self.with_parts();
-        // Servers treat an empty file name as no file.
-        let file_name = upload.file_name().filter(|file_name| !file_name.is_empty());
-        // Without bytes and headers, the part would be a blank input.
-        let is_blank = file_name.is_none() && upload.size() == 0;
-        let content_type = upload.content_type().or(is_blank.then_some("application/octet-stream"));
+        // Servers take a part that lacks either for text. These are the defaults of `fetch`.
+        let file_name = upload.file_name().filter(|name| !name.is_empty()).or(Some("blob"));
+        let content_type = upload
+            .content_type()
+            .filter(|name| !name.is_empty())
+            .or(Some("application/octet-stream"));
         request.push_part(name, file_name, content_type, upload.stretch());
         request
     }
@@ -107,6 +108,16 @@ impl Request {
                 Map::new()
             });
         for (name, member) in &members {
+            let blank = if member.as_array().is_some_and(Vec::is_empty) {
+                Some("[]")
+            } else {
+                member.is_null().then_some("null")
+            };
+            if blank.is_some_and(|json| {
+                request.inner.implied.iter().any(|pair| pair.0 == name && pair.1 == json)
+            }) {
+                continue;
+            }
             let is_scalar = |it: &Value| it.is_string() || it.is_number() || it.is_boolean();
             let items = member.as_array().filter(|it| !it.is_empty() && it.iter().all(is_scalar));
             for item in items.map_or(std::slice::from_ref(member), Vec::as_slice) {
@@ -117,6 +128,14 @@ impl Request {
             }
         }
         request
+    }
+
+    /// Names the members that get no part if they are `null` or `[]`, which other servers would take
+    /// for text. For generated code.
+    #[doc(hidden)]
+    pub fn implying(mut self, members: &'static [(&'static str, &'static str)]) -> Self {
+        self.inner.implied = members;
+        self
     }
 
     /// Adds a value to the form as [`part_struct`](Self::part_struct) does, or makes it the JSON

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{RESERVED, Request, push_pair};
 use crate::client::payload::Payload;
-use crate::codec::{Place, text};
+use crate::codec::{Lookup, Place, text};
 use crate::path::template::{check_rest, last_separator};
 
 impl Request {
@@ -40,6 +40,18 @@ impl Request {
         });
         self.note(Place::Path, name, result);
         self.check_segment(name, start, is_list);
+        self
+    }
+
+    /// Makes the call fail if its path leads to another of the `routes` than `own`. For generated code.
+    #[doc(hidden)]
+    pub fn check_route(mut self, routes: &'static Lookup, own: &str) -> Self {
+        let found = routes.name(&self.inner.method, &self.inner.url[self.inner.path_at..]);
+        if let Some(other) = found.filter(|name| *name != own) {
+            self.refuse(&format_args!(
+                "with these path parameters, the server would run `{other}` instead of `{own}`"
+            ));
+        }
         self
     }
 

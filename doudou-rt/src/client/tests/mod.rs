@@ -1,4 +1,5 @@
 mod fleet;
+mod foreign;
 mod load;
 mod timeouts;
 mod unhealthy;

@@ -2,7 +2,7 @@
 //! untagged enum fail.
 
 use super::tokens::{MAX_DEPTH, Tokens};
-use crate::body::shape::Member;
+use crate::body::shape::{Member, cost};
 use crate::codec::pointer;
 use serde::de::Error;
 
@@ -28,6 +28,10 @@ pub(super) enum Fault {
     Missing(&'static str),
     /// The value belongs to a key that the object doesn't allow.
     UnknownField,
+    /// The value has several lenient readings, for this reason.
+    Ambiguous(&'static str),
+    /// Finding the lenient reading exceeds the work limit.
+    TooCostly,
 }
 
 impl Mismatch {
@@ -46,6 +50,8 @@ impl Mismatch {
             _ if path.len() + 1 == MAX_DEPTH && matches!(tokens.raw(self.at), b"[" | b"{") => {
                 "recursion limit exceeded".to_owned()
             }
+            Fault::Ambiguous(reason) => reason.to_owned(),
+            Fault::TooCostly => cost::TooCostly.to_string(),
             Fault::Expected(what) => expected(what),
             Fault::Range(min, max) => expected(&format!("an integer from {min} to {max}")),
             Fault::Length(length) => {
@@ -61,8 +67,6 @@ impl Mismatch {
             }
             Fault::UnknownField => format!("unknown field `{}`", path.last().map_or("", |it| it)),
         };
-        let mut at = String::new();
-        path.iter().for_each(|segment| pointer::push(&mut at, segment));
-        (Error::custom(message), at)
+        (Error::custom(message), pointer::of(&path))
     }
 }

@@ -6,14 +6,20 @@
 //! `nullable = false`. The generator adds this pass only for types that have one of these.
 
 mod fault;
+mod lenient;
+mod locate;
 mod tokens;
 mod walk;
 
-use super::Shape;
+use super::{Shape, strict};
 use crate::body::shape::without_bom;
-use serde::de::IgnoredAny;
+use fault::Mismatch;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use std::borrow::Cow;
 use tokens::Tokens;
+
+/// An error, and its location as a JSON pointer.
+type Failure = (serde_json::Error, String);
 
 /// Returns the JSON to decode, in which integers such as `1.0` are respelled as `1`, and long
 /// decimals as strings. Malformed JSON is returned unchanged, for the decoder to report.
@@ -21,16 +27,39 @@ use tokens::Tokens;
 /// # Errors
 ///
 /// Returns the first mismatch and its location as a JSON pointer.
-pub(super) fn check<'j>(
+pub(super) fn check<'j>(json: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Failure> {
+    rewrite(json, |tokens| walk::check(tokens, shape))
+}
+
+/// Returns JSON for a `#[lenient]` service in its strict spelling. Fails if that is ambiguous.
+pub(super) fn normalise<'j>(
     json: &'j [u8],
-    shape: &Shape,
-) -> Result<Cow<'j, [u8]>, (serde_json::Error, String)> {
+    shape: &'static Shape,
+) -> Result<Cow<'j, [u8]>, Failure> {
+    rewrite(json, |tokens| lenient::edits(tokens, shape, json.len()))
+}
+
+/// Moves the error for a text that passed [`check`] to the value that caused it.
+#[cold]
+pub(super) fn narrow<T: DeserializeOwned>(
+    json: &[u8],
+    shape: Option<&Shape>,
+    failure: Failure,
+) -> Failure {
+    let Some(shape) = shape else { return failure };
+    locate::narrowed(json, shape, &failure, |json| strict::read::<T>(json).err()).unwrap_or(failure)
+}
+
+fn rewrite(
+    json: &[u8],
+    find_edits: impl FnOnce(&Tokens<'_>) -> Result<Vec<(usize, String)>, Mismatch>,
+) -> Result<Cow<'_, [u8]>, Failure> {
     let content = without_bom(json);
     let Some(tokens) = Tokens::scan(content) else { return Ok(json.into()) };
-    match walk::check(&tokens, shape) {
-        Ok(numbers) if numbers.is_empty() => Ok(json.into()),
+    match find_edits(&tokens) {
+        Ok(edits) if edits.is_empty() => Ok(json.into()),
         _ if serde_json::from_slice::<IgnoredAny>(content).is_err() => Ok(json.into()),
-        Ok(numbers) => Ok(tokens.respell(numbers).into()),
+        Ok(edits) => Ok(tokens.respell(edits).into()),
         Err(mismatch) => Err(mismatch.explain(&tokens)),
     }
 }

@@ -5,6 +5,11 @@
 
 use std::borrow::Cow;
 
+use serde::de::IgnoredAny;
+
+/// The replacement that removes a value, with its key and its comma.
+pub(super) const REMOVED: &str = "";
+
 /// The nesting depth that `serde_json` refuses to decode. Deeper values aren't indexed.
 pub(super) const MAX_DEPTH: usize = 128;
 
@@ -99,19 +104,63 @@ impl<'j> Tokens<'j> {
         path
     }
 
-    /// Returns the text with some tokens replaced.
-    pub(super) fn respell(&self, mut numbers: Vec<(usize, String)>) -> Vec<u8> {
-        numbers.sort_unstable();
-        numbers.dedup_by_key(|(at, _)| *at);
+    /// Returns the value that a JSON pointer leads to.
+    pub(super) fn find(&self, pointer: &str) -> Option<usize> {
+        pointer.split('/').skip(1).try_fold(0, |at, segment| {
+            let name = segment.replace("~1", "/").replace("~0", "~");
+            match self.raw(at) {
+                b"[" => self.children(at).nth(name.parse().ok()?),
+                _ => Some(self.entries(at).find(|(key, _)| **key == *name.as_bytes())?.1),
+            }
+        })
+    }
+
+    /// Whether a token is the value `outer` or a part of it.
+    pub(super) fn holds(&self, outer: usize, at: usize) -> bool {
+        (outer..self.all[outer].next as usize).contains(&at)
+    }
+
+    /// Returns the text with some scalars or keys replaced, and some values [`REMOVED`].
+    pub(super) fn respell(&self, mut edits: Vec<(usize, String)>) -> Vec<u8> {
+        edits.sort_unstable();
         let (mut json, mut copied) = (Vec::with_capacity(self.json.len()), 0);
-        for (at, number) in numbers {
-            json.extend(&self.json[copied..self.all[at].start as usize]);
-            // The padding keeps the columns that later errors report.
-            json.extend(format!("{number:<0$}", self.raw(at).len()).bytes());
-            copied = self.all[at].end as usize;
+        for (index, (at, text)) in edits.iter().enumerate() {
+            let Token { mut start, end, .. } = self.all[*at];
+            let is_key = self.json[end as usize..].trim_ascii_start().starts_with(b":");
+            if text == REMOVED && self.json[..start as usize].trim_ascii_end().ends_with(b":") {
+                start = self.all[at - 1].start;
+            }
+            let start = start as usize;
+            // An edit within a removed member has no effect.
+            if start < copied || is_key && edits.get(index + 1) == Some(&(at + 1, REMOVED.into())) {
+                continue;
+            }
+            json.extend(&self.json[copied..start]);
+            json.extend(text.bytes());
+            copied = if text == REMOVED { self.skip(*at, &mut json) } else { end as usize };
+            // The padding keeps the positions that later errors report.
+            let gap = self.json[start..copied].iter().skip(text.len());
+            json.extend(gap.map(|&byte| if byte == b'\n' { byte } else { b' ' }));
         }
         json.extend(&self.json[copied..]);
         json
+    }
+
+    /// Returns the position after a value and its comma. A last value takes the comma from `before`.
+    fn skip(&self, at: usize, before: &mut [u8]) -> usize {
+        let rest = &self.json[self.all[at].start as usize..];
+        let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<IgnoredAny>();
+        // Malformed text is skipped to its end, so that it isn't scanned again.
+        let Some(Ok(_)) = values.next() else { return self.json.len() };
+        let rest = rest[values.byte_offset()..].trim_ascii_start();
+        let after = rest.strip_prefix(b",");
+        if after.is_none()
+            && let Some(last) = before.iter_mut().rfind(|byte| !byte.is_ascii_whitespace())
+            && *last == b','
+        {
+            *last = b' ';
+        }
+        self.json.len() - after.unwrap_or(rest).len()
     }
 }
 

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::str::FromStr;
 
 /// Maximum length of a number with bounds, in bytes. The work limit counts a number as one step.
-const LONGEST_NUMBER: usize = 256;
+pub(super) const LONGEST_NUMBER: usize = 256;
 
 /// The replacement of a decimal that can't be kept. It isn't a mismatch at once, because serde would
 /// still choose its variant.
@@ -18,7 +18,7 @@ const ROUNDED: &str = "";
 
 /// Returns the tokens of numbers that serde would misread, each with its replacement.
 pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, String)>, Mismatch> {
-    let mut walk = Walk { tokens, numbers: Vec::new() };
+    let mut walk = Walk { tokens, numbers: Vec::new(), observer: None };
     walk.visit(shape, Value::at(0))?;
     match walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
         Some(&(at, _)) => Err(Mismatch {
@@ -27,6 +27,19 @@ pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, St
         }),
         None => Ok(walk.numbers),
     }
+}
+
+/// Whether one value matches a shape.
+pub(super) fn accepts(tokens: &Tokens<'_>, shape: &Shape, at: usize) -> bool {
+    Walk { tokens, numbers: Vec::new(), observer: None }.visit(shape, Value::at(at)).is_ok()
+}
+
+/// Receives each shape and the token of its value, in the order in which serde reads them.
+type Observer<'t> = &'t mut dyn FnMut(&Shape, usize);
+
+pub(super) fn observe<'t>(tokens: &'t Tokens<'t>, shape: &Shape, observer: Observer<'t>) {
+    let _ =
+        Walk { tokens, numbers: Vec::new(), observer: Some(observer) }.visit(shape, Value::at(0));
 }
 
 /// A JSON value, without the keys that enclosing types have taken from it.
@@ -55,10 +68,14 @@ type Outcome = Result<(), Mismatch>;
 struct Walk<'t> {
     tokens: &'t Tokens<'t>,
     numbers: Vec<(usize, String)>,
+    observer: Option<Observer<'t>>,
 }
 
 impl<'t> Walk<'t> {
     fn visit(&mut self, shape: &Shape, value: Value<'_>) -> Outcome {
+        if let Some(observer) = &mut self.observer {
+            observer(shape, value.at);
+        }
         let tokens = self.tokens;
         let first = tokens.raw(value.at)[0];
         let expect = |holds, what| value.require(holds, Fault::Expected(what));
@@ -75,7 +92,9 @@ impl<'t> Walk<'t> {
             Shape::Bool => expect(matches!(first, b't' | b'f'), "`true` or `false`"),
             Shape::Text | Shape::Formatted | Shape::Time(_) => expect(first == b'"', "a string"),
             Shape::Decimal(is_big) => self.decimal(value, is_big),
-            Shape::Double => expect(matches!(first, b'-' | b'0'..=b'9'), "a number"),
+            Shape::Double | Shape::WideInteger => {
+                expect(matches!(first, b'-' | b'0'..=b'9'), "a number")
+            }
             Shape::Float => {
                 let is_finite = self.number(value.at).is_some_and(f32::is_finite);
                 expect(is_finite, "a number that fits 32 bits")

@@ -14,10 +14,10 @@ use serde_json::value::RawValue;
 use super::values::is_list;
 use super::{Fields, Slot};
 use crate::body::shape::without_bom;
-use crate::codec::body::{check_encoding, collect, conformed, json_reader};
+use crate::codec::body::{check_encoding, collect, conformed, located};
 use crate::codec::multipart::is_multipart;
 use crate::codec::parameter::invalid;
-use crate::codec::{Place, Rejection, Shape, form_pairs, from_json};
+use crate::codec::{Place, Rejection, Shape, form_pairs, from_json, strict};
 use crate::{Body, Problem};
 
 type Check<'r> = Pin<Box<dyn Future<Output = Result<(), Rejection>> + Send + 'r>>;
@@ -81,12 +81,12 @@ impl Fields {
         own: &[&str],
     ) -> Result<T, Rejection> {
         let json = shape.map_or(Ok(json.into()), |shape| conformed(json, shape))?;
-        let mut reader = json_reader(&json);
+        let mut reader = strict::Reader::new(&json, |_, error, pointer| (error, pointer));
         let value = reader.read();
         if reader.has_skipped() && value.is_ok() {
             self.check_json(request.uri.query(), &json, own)?;
         }
-        value
+        value.map_err(|failure| located::<T>(&json, shape, failure))
     }
 
     #[cold]

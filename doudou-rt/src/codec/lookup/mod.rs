@@ -83,6 +83,12 @@ impl Lookup {
         }
     }
 
+    /// Returns the name of the matching route.
+    #[cfg(feature = "client")]
+    pub(crate) fn name(&'static self, method: &Method, path: &str) -> Option<&'static str> {
+        self.route(method, path).map(|index| self.routes[index].name)
+    }
+
     #[inline(never)]
     fn route_canonical(&'static self, method: &Method, path: &str) -> Option<usize> {
         match canonical(path) {

@@ -76,7 +76,7 @@ impl<'r> Expected<'r> {
 
     fn empty(self) -> Multipart {
         let slots = self.parts.iter().map(|_| Slot::Absent).collect();
-        Multipart { parts: self.parts, slots, names: Vec::new() }
+        Multipart { parts: self.parts, slots, names: Vec::new(), shape: None }
     }
 
     /// Gives the parts that weren't sent their values in the query, as in a urlencoded form.
@@ -419,12 +419,13 @@ async fn receive(
     }
     let bytes = collect(reader, &head, name, limit).await?;
     if part.kind == PartKind::Json {
-        // A number input may send `.5` or `007`, which JSON forbids.
+        // A number input may send `.5` or `007`, which JSON forbids. Only text keeps final zeros.
         let is_text = matches!(shape, Shape::Decimal(_) | Shape::Required(Shape::Decimal(_)))
-            && matches!(
-                bytes.strip_prefix(b"-").unwrap_or(&bytes),
-                [b'.' | b'+', ..] | [b'0', b'0'..=b'9', ..]
-            );
+            && match bytes.strip_prefix(b"-").unwrap_or(&bytes) {
+                [b'.' | b'+', ..] | [b'0', b'0'..=b'9', ..] => true,
+                [b'0'..=b'9', .., b'0'] => head.content_type.is_none(),
+                _ => false,
+            };
         let bytes = if is_text { [b"\"", &*bytes, b"\""].concat() } else { bytes }.into();
         input::keep_fields(input::Fields::Json, &bytes);
         return Ok((is_required || !bytes.is_empty()).then_some(Value::Json(bytes)));

@@ -19,6 +19,8 @@ pub struct Multipart {
     pub(super) slots: Vec<Slot<Value>>,
     /// The sent names that aren't those of `parts`, for error messages.
     pub(in crate::codec) names: Vec<String>,
+    /// The shape of the JSON part that is read next, if it was checked.
+    pub(super) shape: Option<&'static Shape>,
 }
 
 impl fmt::Debug for Multipart {
@@ -62,12 +64,30 @@ impl Multipart {
         })
     }
 
+    /// Rewrites a JSON part for a `#[lenient]` service to its strict spelling.
+    ///
+    /// # Errors
+    ///
+    /// 400 if the part is ambiguous or exceeds the work limit.
+    pub fn lenient(&mut self, name: &str, shape: &'static Shape) -> Result<&mut Self, Rejection> {
+        if let Some(bytes) = self.last_json(name)
+            && let Cow::Owned(json) = conform::normalise(bytes, shape).map_err(not_json(name))?
+        {
+            *bytes = json.into();
+        }
+        Ok(self)
+    }
+
     /// Checks a JSON part against the work limit and its shape before it is read.
     ///
     /// # Errors
     ///
     /// 400 if the part is malformed or exceeds the limit.
-    pub fn limit_work(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
+    pub fn limit_work(
+        &mut self,
+        name: &str,
+        shape: &'static Shape,
+    ) -> Result<&mut Self, Rejection> {
         if let Some(bytes) = self.last_json(name) {
             shape.check(bytes).map_err(|error| invalid(Place::Part, name, &error.to_string()))?;
         }
@@ -79,7 +99,12 @@ impl Multipart {
     /// # Errors
     ///
     /// 400 if the part doesn't match.
-    pub fn check_shape(&mut self, name: &str, shape: &Shape) -> Result<&mut Self, Rejection> {
+    pub fn check_shape(
+        &mut self,
+        name: &str,
+        shape: &'static Shape,
+    ) -> Result<&mut Self, Rejection> {
+        self.shape = Some(shape);
         if let Some(bytes) = self.last_json(name)
             && let Cow::Owned(json) = conform::check(bytes, shape).map_err(not_json(name))?
         {
@@ -106,10 +131,13 @@ impl Multipart {
         &mut self,
         name: &str,
     ) -> Result<Option<T>, Rejection> {
+        let shape = self.shape.take();
         let Some(Value::Json(bytes)) = self.slot(name).and_then(Slot::last) else {
             return Ok(None);
         };
-        strict::read(&bytes).map(Some).map_err(not_json(name))
+        strict::read(&bytes)
+            .map(Some)
+            .map_err(|failure| not_json(name)(conform::narrow::<T>(&bytes, shape, failure)))
     }
 
     /// Takes a required upload.

@@ -73,8 +73,7 @@ impl Violation {
             Location::Parameter { parameter, .. } => (parameter.as_ref(), ""),
             Location::Body { pointer } => (None, &**pointer),
         };
-        let keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
-        parameter.cloned().into_iter().chain(keys).collect::<Vec<_>>().join(".")
+        crate::Problem::field_name(parameter.map(String::as_str), pointer)
     }
 
     /// Returns the name of the rule, such as `length` or `custom`.

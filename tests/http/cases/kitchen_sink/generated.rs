@@ -985,6 +985,13 @@ mod json_shapes {
     pub(super) static DOUBLE: Shape = Shape::Double;
 }
 
+/// The routes among which the value of a path parameter decides.
+static RIVAL_ROUTES: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(&[
+    ::doudou_rt::Route::new("goods_by_ids", "GET", "/goods/by-ids"),
+    ::doudou_rt::Route::new("get_good", "GET", "/goods/{id}"),
+    ::doudou_rt::Route::new("get_picture", "GET", "/goods/{id}/pictures/{name}"),
+]);
+
 /// Calls [`Shop`](crate::cases::kitchen_sink::svc::Shop) over HTTP.
 ///
 /// A clone shares the connections.
@@ -1134,6 +1141,7 @@ impl ShopClient {
             .request(::doudou_rt::http::Method::GET)
             .literal("/goods/")
             .path("id", &id)
+            .check_route(&RIVAL_ROUTES, "get_good")
             .header("accept-language", &language)
             .cookie("currency", &currency)
             .send()
@@ -1321,6 +1329,7 @@ impl ShopClient {
             .path("id", &id)
             .literal("/pictures/")
             .path("name", &name)
+            .check_route(&RIVAL_ROUTES, "get_picture")
             .send_download()
     }
 

@@ -132,3 +132,11 @@ async fn a_struct_without_nested_values_follows_the_same_rules() {
         assert_eq!(owner["ages"], json!([3, 4]), "{form}");
     }
 }
+
+#[test]
+fn the_client_omits_only_the_parts_that_the_server_implies() {
+    let code = include_str!(concat!(env!("OUT_DIR"), "/language/forms_svc.rs"));
+    let calls = code.lines().filter_map(|line| line.trim().strip_prefix(".implying"));
+    let expected = [r#"(&[("tags", "[]")])"#, r#"(&[("name", "null"), ("ages", "[]")])"#];
+    assert_eq!(Vec::from_iter(calls), expected);
+}

@@ -54,6 +54,9 @@ const FAILS: &str = "async fn m(&self) -> Result<(), E>";
 #[rustfmt::skip]
 const MISTAKES: &[(&str, &str, &str, Severity, &str)] = &[
     ("", "#[status(200)] #[status(201)] async fn m(&self) -> Result<u8>", "", Warning, "only the last"),
+    ("#[lenient(false)]", RETURNS, "pub struct S {}", Error, "takes no arguments"),
+    ("", TAKES, "pub struct S { #[default(20)] pub a: u8 }", Warning, "`#[serde(default)]`"),
+    ("", TAKES, "const P: &str = \"a\"; #[derive(Serialize, Deserialize, Validate)] pub struct S { #[garde(pattern(P))] pub a: String }", Warning, "the pattern itself"),
     ("", "#[status(200, 201)] async fn m(&self) -> Result<u8>", "", Error, "one variant per status"),
     ("", FAILS, "pub enum E { #[status(404)] #[status(410)] A }", Warning, "only the first"),
     ("", FAILS, "pub enum E { #[status(302)] A }", Error, "a variant of a result enum"),

@@ -9,6 +9,7 @@ mod document;
 mod forms;
 mod guide;
 mod habits;
+mod lenient;
 mod matrix;
 mod mistakes;
 mod names;

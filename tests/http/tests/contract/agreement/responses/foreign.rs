@@ -1,5 +1,6 @@
 //! The client reads responses as other frameworks write them.
 
+use doudou_http_tests::cases::api_omicron::api::NexusClient;
 use doudou_http_tests::cases::responses::api::ResponsesClient;
 use doudou_http_tests::cases::responses::svc::{Failure, File, Item, Outcome};
 use doudou_rt::client::ClientError;
@@ -94,5 +95,14 @@ async fn an_undeclared_redirect_is_followed_unless_it_leads_to_a_page() {
         let server = Running::start(Fixed(302, location, Vec::new())).await;
         let text = ResponsesClient::new(&server.url()).unwrap().get_text().await;
         assert_eq!(text.ok().map(|it| it.text).as_deref(), expected);
+    }
+}
+
+#[tokio::test]
+async fn an_envelope_may_have_the_media_type_of_problem_details() {
+    for (body, is_declared) in [(r#"{"message": "a", "request_id": "b"}"#, true), ("{}", false)] {
+        let server = Fixed(400, "content-type: application/problem+json", body.into());
+        let result = NexusClient::from(testing::client(server)).project_delete("a".into()).await;
+        assert_eq!(matches!(result, Err(ClientError::Service(_))), is_declared, "{body}");
     }
 }

@@ -17,9 +17,17 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     let (matrix, calls) = matrix::generate();
     let mut services = examples(&read("../../docs/reference/service-language.md")?);
     services.push(("matrix".to_owned(), fixture("types")? + &matrix));
-    for name in
-        ["bodies", "contract", "forms", "names", "queries", "results", "senders", "wire_types"]
-    {
+    for name in [
+        "bodies",
+        "contract",
+        "forms",
+        "lenient",
+        "names",
+        "queries",
+        "results",
+        "senders",
+        "wire_types",
+    ] {
         services.push((name.to_owned(), fixture(name)?));
     }
     let mut modules = String::new();

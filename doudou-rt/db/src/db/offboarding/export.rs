@@ -1,5 +1,7 @@
 //! Writes the rows of a tenant as JSON lines.
 
+use std::collections::VecDeque;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value as Json;
@@ -11,12 +13,12 @@ use crate::db::session::Session;
 use crate::driver::ONLY_READS;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
-use crate::sql::clock_text;
-use crate::sql::tree::Select;
+use crate::sql::tree::{Projection, Select, Term};
+use crate::sql::{Formula, Input, Source, clock_text};
 use crate::table::{Shape, Tables};
 use crate::value::{Bound, FieldKind};
 
-/// The size in bytes that a batch of large rows aims at.
+/// The most bytes in a batch, unless it is a single row.
 const BATCH_BYTES: u64 = 4 << 20;
 
 /// The most rows of a tenant in a table without a primary key. Each batch sorts all of them.
@@ -78,18 +80,28 @@ impl Session<'_> {
         let columns = Vec::from_iter(0..shape.columns().len());
         let mut batches = Batches::new(all_rows(shape), &columns, shape.key(), false);
         // Without a key, each batch sorts all rows.
-        let most = if shape.key().is_empty() { u64::MAX } else { BATCH };
-        let mut size = 1;
+        let most = if shape.key().is_empty() { MOST_WITHOUT_KEY / 10 } else { BATCH };
+        let mut sizes = VecDeque::new();
         let mut written = 0;
         while batches.has_more() && written <= expected {
-            batches.select.limit = Some(size);
+            if sizes.is_empty() {
+                sizes = self.next_sizes(&batches, most * 5).await?;
+            }
+            let Some(mut bytes) = sizes.pop_front() else { break };
+            let mut rows = 1;
+            while let Some(size) =
+                sizes.pop_front_if(|size| rows < most && bytes + *size <= BATCH_BYTES)
+            {
+                bytes += size;
+                rows += 1;
+            }
+            batches.select.limit = Some(rows);
             let mut text = String::new();
             for row in batches.next(self).await? {
                 text += &line(shape, row)?;
                 written += 1;
             }
             output.write_all(text.as_bytes()).await.map_err(|error| Error::Other(error.into()))?;
-            size = (size * BATCH_BYTES / (text.len() as u64 + 1)).clamp(1, most.min(size * 4));
         }
         if written != expected {
             return Err(Error::Unsupported(format!(
@@ -98,6 +110,31 @@ impl Session<'_> {
             )));
         }
         Ok(written)
+    }
+
+    /// Returns the sizes in bytes of the next `most` rows, as the database measures them.
+    async fn next_sizes(&mut self, batches: &Batches, most: u64) -> Result<VecDeque<u64>> {
+        let mut select = batches.select.clone();
+        let shape = select.rows.shape;
+        let width = shape.columns().len();
+        let lengths = (0..width).map(|at| match shape.field(at).kind {
+            FieldKind::Bytes => "coalesce(octet_length(?), 0)",
+            _ => "coalesce(octet_length(concat(?)), 0)",
+        });
+        let sum = Vec::from_iter(lengths).join(" + ").into();
+        let size = Formula::new::<i64>(Source::Sql(sum, (0..width).map(Input::Column).collect()));
+        select.projection = Projection::Terms(vec![select.adopt(Term::column(width), size)]);
+        let mut sizes = VecDeque::new();
+        // One query for all ranges couldn't use the index on every database.
+        for range in &batches.ranges {
+            select.limit = Some(most - sizes.len() as u64);
+            let query = match select.sorts.is_empty() {
+                true => self.builder.select_slice(&select)?,
+                false => self.builder.select_ranges(&select, vec![range.clone()])?,
+            };
+            sizes.extend(self.run(query, true).await?.rows.all::<u64>()?);
+        }
+        Ok(sizes)
     }
 }
 

@@ -135,7 +135,7 @@ pub(crate) fn tenant_columns<'a>(
     known
 }
 
-/// Reports a struct with a tenant column that states neither `tenant` nor `shared`, or both.
+/// Reports a view, or a struct with a tenant column, that states neither `tenant` nor `shared`, or both.
 fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mut Vec<Problem>) {
     let Draft { table, spans, ident, is_shared, .. } = draft;
     if *is_shared && table.tenant().is_some() {
@@ -160,6 +160,11 @@ fn check_sharing(draft: &Draft, known: &BTreeMap<String, &Column>, problems: &mu
         );
         let help = "mark the field with `#[dd(tenant)]`, or the struct with `#[dd(shared)]`";
         problems.push(Problem::warning(spans.whole, message).help(help));
+    } else if table.is_view && !known.is_empty() && !*is_shared && table.tenant().is_none() {
+        let message =
+            format!("every tenant sees all rows of `{ident}`, whose view may read tenant tables");
+        let help = "add a field with `#[dd(tenant)]`, or mark the struct with `#[dd(shared)]`";
+        problems.push(Problem::warning(spans.table.of("view"), message).help(help));
     }
 }
 

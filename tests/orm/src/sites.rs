@@ -28,3 +28,11 @@ pub struct Article {
     #[dd(fulltext)]
     pub text: String,
 }
+
+#[derive(Debug, Table)]
+pub struct Rating {
+    #[dd(pk, references(Article.id))]
+    pub article_id: i64,
+    #[dd(tenant, collation = "utf8mb4_bin")]
+    pub site_id: String,
+}

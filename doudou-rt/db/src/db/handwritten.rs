@@ -1,5 +1,6 @@
 //! Raw SQL.
 
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::handle::Db;
@@ -55,7 +56,8 @@ impl Db {
     ///
     /// PostgreSQL's operator `?` is written `??`. SQL that names a table with `#[dd(tenant)]` needs
     /// `{tenant}`, which stands for the id of the handle's tenant, or [`all_tenants`](Self::all_tenants).
-    /// With a tenant's handle, each such table in the statement is limited to that tenant.
+    /// With a tenant's handle, each such table in the statement is limited to that tenant, unless
+    /// its condition names further ones, as `org_id IN ({tenant}, 0)` does.
     ///
     /// The SQL text can be built at run time, but untrusted values belong in `arguments`, to
     /// prevent SQL injection. The call fails with `Error::Unsupported` if the SQL would end the
@@ -104,6 +106,29 @@ impl Session<'_> {
         self.lease.connection()?.run_script(script).await?.rows.first()
     }
 
+    /// Warns of the views through which raw SQL reaches the rows of all tenants.
+    pub(super) async fn report_views(&mut self) -> Result<()> {
+        let known = &self.shared.tenant_tables;
+        known.reports.has_new_name.store(false, Ordering::Relaxed);
+        let text = self.builder.views().to_owned();
+        let script = Script {
+            text,
+            arguments: Vec::new(),
+            fetch: true,
+            is_pinned: false,
+            settings: Vec::new(),
+        };
+        let outcome = self.lease.connection()?.run_script(script).await;
+        match outcome.and_then(|outcome| outcome.rows.all::<(String, String)>()) {
+            Ok(views) => known.reports.warn_of_views(&self.builder, &views, &known.all()),
+            Err(error @ Error::Connection(_)) => return Err(error),
+            Err(error) => {
+                doudou_text::log!(WARN, "cannot look for views of tenant tables: {error}");
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn run_script(
         &mut self,
         sql: &str,
@@ -111,10 +136,16 @@ impl Session<'_> {
         fetch: bool,
     ) -> Result<Outcome> {
         let is_pinned = matches!(self.lease, Lease::Nested(_));
-        let text = self
-            .builder
-            .bind_tenant(sql, &mut arguments, &self.shared.tenant_tables.all())?
-            .into_owned();
+        let known = &self.shared.tenant_tables;
+        known.warn_if_unknown(&self.builder, sql);
+        let text = self.builder.bind_tenant(sql, &mut arguments, &known.all(), None)?.into_owned();
+        // In a transaction, the query could fix the snapshot too early.
+        if known.reports.has_new_name.load(Ordering::Relaxed)
+            && !is_pinned
+            && self.lease.connection()?.depth == 0
+        {
+            Box::pin(self.report_views()).await?;
+        }
         let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
         let start = Instant::now();
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);

@@ -137,7 +137,7 @@ impl Db {
                 Box::pin(self.limit_role(&mut connection, &sync)).await?;
                 connection.close().await.map_err(failed)?;
             }
-            return Ok(sync);
+            return Box::pin(self.report_views()).await.map(|()| sync);
         }
         let db = self.clone();
         // A task of its own cannot be cancelled halfway, with a connection's settings changed.
@@ -151,7 +151,15 @@ impl Db {
         if let Some(replicas) = self.0.shared.replicas.get() {
             replicas.note_migration();
         }
-        result.map_err(failed)?
+        let sync = result.map_err(failed)??;
+        Box::pin(self.report_views()).await.map(|()| sync)
+    }
+
+    async fn report_views(&self) -> Result<()> {
+        if !self.has_tenants() {
+            return Ok(());
+        }
+        self.internal().session("sync").await?.report_views().await
     }
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.

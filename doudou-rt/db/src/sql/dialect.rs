@@ -336,6 +336,10 @@ pub(crate) trait Dialect: Send + Sync {
         None
     }
 
+    /// Returns a query for the names of views, each with SQL that names the tables which it reads.
+    /// That SQL is empty if the account may not see it.
+    fn views(&self) -> &'static str;
+
     /// Returns a subquery with one row and no columns, if the database has one.
     fn empty_row(&self) -> Option<&'static str> {
         None

@@ -4,6 +4,7 @@
 //! [`Builder::give_tenant`] or [`Builder::keep_tenant`]. All three fail without a [`Reach`].
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
@@ -11,7 +12,9 @@ use doudou_schema::declared::Type;
 use sea_query::{BinOper, Expr, ExprTrait as _};
 
 use super::builder::Builder;
-use super::confine::confine;
+use super::confine::landmarks::Landmarks;
+use super::confine::reports::Reports;
+use super::confine::{Context, confine};
 use super::scope::Scope;
 use super::tokens::{self, Kind, Token, is_at};
 use super::tree::{Change, Changes, Node, Right, Term};
@@ -59,12 +62,31 @@ pub(crate) enum Reach {
 pub(crate) struct TenantTables {
     /// Spares a program without tenants the lock.
     has_any: AtomicBool,
+    /// Whether any domain is known, even one without tenants.
+    has_learned: AtomicBool,
     /// The address of a domain that is learned, or 0. It spares its statements the lock.
     first_domain: AtomicUsize,
     shapes: RwLock<Vec<&'static Shape>>,
+    pub(crate) reports: Reports,
 }
 
 impl TenantTables {
+    /// Warns of a tenant's raw SQL that can't be limited, because no table is known yet.
+    pub(crate) fn warn_if_unknown(&self, builder: &Builder, sql: &str) {
+        let has_table =
+            || !Landmarks(&tokens::split(sql, builder.dialect.syntax())).tables().is_empty();
+        if matches!(builder.reach(), Reach::One(..))
+            && !self.has_learned.load(Ordering::Relaxed)
+            && has_table()
+        {
+            self.reports.warn(
+                sql,
+                "isn't limited to its tenant, because the tables are unknown; call \
+                 `db.sync(dao::TABLES)` at startup, which changes nothing with DB_SYNC=off",
+            );
+        }
+    }
+
     #[inline]
     pub(crate) fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Relaxed)
@@ -95,6 +117,7 @@ impl TenantTables {
     }
 
     pub(crate) fn learn(&self, tables: Tables) {
+        self.has_learned.store(true, Ordering::Relaxed);
         for shape in tables.0.iter().filter(|shape| shape.tenant().is_some() && !self.has(shape)) {
             self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
             self.has_any.store(true, Ordering::Relaxed);
@@ -192,12 +215,14 @@ impl Builder {
     }
 
     /// Limits each of `tables` in raw SQL to the tenant, and makes each `{tenant}` an argument.
-    /// Fails if the SQL names one that has tenants, and neither one tenant nor all are meant.
+    /// Fails if the SQL names one that has tenants, and neither one tenant nor all are meant. `outer`
+    /// is the table of the typed query that the SQL is a part of.
     pub(crate) fn bind_tenant<'s>(
         &self,
         sql: &'s str,
         arguments: &mut Vec<Bound>,
-        tables: &[&Shape],
+        tables: &[&'static Shape],
+        outer: Option<&'static Shape>,
     ) -> Result<Cow<'s, str>> {
         let tables = tables.iter().filter(|shape| shape.tenant().is_some());
         if (tables.clone().next().is_none() || matches!(self.reach(), Reach::All))
@@ -211,6 +236,9 @@ impl Builder {
             tokens.iter().any(|token| sql[token.start..].starts_with(PLACEHOLDER));
         let names = possible_tables(&tokens);
         let tables = Vec::from_iter(tables.copied());
+        if let Some(known) = self.tenant_tables.as_ref().filter(|_| !tables.is_empty()) {
+            known.reports.note_names(self, &tokens, &tables);
+        }
         for shape in
             tables.iter().filter(|shape| names.contains(&self.table(shape).to_ascii_lowercase()))
         {
@@ -229,15 +257,22 @@ impl Builder {
         let Reach::One(id, _) = self.reach() else {
             return refuse("has `{tenant}`, and so needs `db.tenant(id)`");
         };
-        let sql = &match confine(self, sql, &tokens, &tables) {
+        let context = Context { builder: self, id, arguments, tables: &tables, outer };
+        let sql = &match confine(context, sql, &tokens) {
             Ok(confined) => confined,
             Err(problem) => {
                 return refuse(&format!(
-                    "can't be limited to its tenant: {problem}, or use `db.all_tenants()`"
+                    "can't be limited to its tenant: {problem}, or use `db.all_tenants()` with `?` for the id"
                 ));
             }
         };
+        let sql = &*self.widen_keys(sql, &tables);
         let tokens = tokens::split(sql, self.dialect.syntax());
+        if self.dialect.syntax().has_dollar_quotes
+            && let Some(text) = numbered(sql, &tokens, arguments, id)
+        {
+            return Ok(text.into());
+        }
         let is_placeholder = |token: &Token<'_>| sql[token.start..].starts_with(PLACEHOLDER);
         let mut text = String::with_capacity(sql.len());
         let mut copied = 0;
@@ -255,6 +290,50 @@ impl Builder {
         }
         Ok((text + &sql[copied..]).into())
     }
+}
+
+/// Numbers the placeholders, so that all copies of `t.org = {tenant}` share one argument. The server
+/// would otherwise take two copies of a subquery for different expressions. Any other `{tenant}` has
+/// its own argument, whose type may differ. Returns `None` unless each argument has a `?`.
+fn numbered(
+    sql: &str,
+    tokens: &[Token<'_>],
+    arguments: &mut Vec<Bound>,
+    id: &Bound,
+) -> Option<String> {
+    let is_numbered = |token: &Token<'_>| token.kind == Kind::Word && token.text.starts_with('$');
+    if tokens.iter().filter(|token| token.kind == Kind::Mark).count() != arguments.len()
+        || tokens.iter().any(is_numbered)
+    {
+        return None;
+    }
+    let mut text = String::with_capacity(sql.len());
+    let mut copied = 0;
+    let mut numbers = 1..;
+    let mut shared = HashMap::new();
+    for (at, token) in tokens.iter().enumerate() {
+        let mut add_id = || {
+            arguments.push(id.clone());
+            arguments.len()
+        };
+        let (length, replacement) = match token.kind {
+            Kind::Escaped => (2, "?".to_owned()),
+            Kind::Mark => (1, format!(" ${} ", numbers.next()?)),
+            _ if sql[token.start..].starts_with(PLACEHOLDER) => {
+                let number = match &tokens[..at] {
+                    [.., table, dot, column, sign] if dot.is(".") && sign.is("=") => {
+                        *shared.entry([table.text, column.text]).or_insert_with(add_id)
+                    }
+                    _ => add_id(),
+                };
+                (PLACEHOLDER.len(), format!(" ${number} "))
+            }
+            _ => continue,
+        };
+        text.extend([&sql[copied..token.start], &replacement]);
+        copied = token.start + length;
+    }
+    Some(text + &sql[copied..])
 }
 
 /// Returns whether an id has its column's type, and can equal no other id.
@@ -312,7 +391,7 @@ impl Scope<'_> {
             tables.clear();
         }
         let mut values = values.to_vec();
-        let sql = self.builder.bind_tenant(sql, &mut values, &tables)?;
+        let sql = self.builder.bind_tenant(sql, &mut values, &tables, Some(self.shape))?;
         self.dialect.condition(&sql, &values, &self.builder.table(self.shape))
     }
 }

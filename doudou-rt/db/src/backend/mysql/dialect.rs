@@ -335,6 +335,11 @@ impl Dialect for MySqlDialect {
         Some(format!(" ON DUPLICATE KEY UPDATE {0} = LAST_INSERT_ID({0})", self.quote(id?)))
     }
 
+    fn views(&self) -> &'static str {
+        "SELECT table_name, coalesce(view_definition, '') FROM information_schema.views \
+         WHERE table_schema = DATABASE()"
+    }
+
     fn row_order(&self, table: &declared::Table) -> String {
         // A sort of the values would ignore their letter case and their ends.
         let digests =

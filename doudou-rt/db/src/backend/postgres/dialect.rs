@@ -345,6 +345,14 @@ impl Dialect for PostgresDialect {
         doudou_schema::postgres::translate(table, sql).unwrap_or_else(|_| sql.to_owned())
     }
 
+    fn views(&self) -> &'static str {
+        "SELECT DISTINCT v.relname::text, 'FROM ' || quote_ident(t.relname) FROM pg_catalog.pg_class v \
+         JOIN pg_catalog.pg_rewrite r ON ev_class = v.oid \
+         JOIN pg_catalog.pg_depend ON (classid, objid) = (r.tableoid, r.oid) \
+         JOIN pg_catalog.pg_class t ON (refclassid, refobjid) = (t.tableoid, t.oid) \
+         WHERE v.relkind IN ('v', 'm') AND v.oid >= 16384 AND has_any_column_privilege(v.oid, 'SELECT')"
+    }
+
     fn row_order(&self, _: &declared::Table) -> String {
         "tableoid, ctid".to_owned()
     }

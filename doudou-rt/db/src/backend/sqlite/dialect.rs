@@ -348,6 +348,10 @@ impl Dialect for SqliteDialect {
         )
     }
 
+    fn views(&self) -> &'static str {
+        "SELECT name, sql FROM sqlite_schema WHERE type = 'view'"
+    }
+
     fn row_order(&self, _: &declared::Table) -> String {
         "_rowid_".to_owned()
     }

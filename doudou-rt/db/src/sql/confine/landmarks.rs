@@ -26,6 +26,8 @@ pub(crate) enum Role {
     Inserted,
     /// The target of `MERGE`.
     Merged,
+    /// The table of the typed query around the raw SQL, which is limited already.
+    Outer,
     /// No condition can limit it, as after `TRUNCATE`.
     Other,
 }
@@ -62,16 +64,16 @@ impl Landmarks<'_> {
         is_at(self.0, at, list)
     }
 
-    fn follows(self, at: usize, list: &str) -> bool {
+    pub(super) fn follows(self, at: usize, list: &str) -> bool {
         self.is(at.wrapping_sub(1), list)
     }
 
-    fn is_number(self, at: usize) -> bool {
+    pub(super) fn is_number(self, at: usize) -> bool {
         self.0.get(at).is_some_and(|token| token.text.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
     /// Whether a token is one of some words, and neither a name nor a part of `FOR …`.
-    fn is_keyword(self, at: usize, list: &str) -> bool {
+    pub(super) fn is_keyword(self, at: usize, list: &str) -> bool {
         let is_operand = || {
             self.follows(at, "AS FOR @ ON WHERE AND OR NOT = <> != < > <= >= + - ,")
                 && !self.follows(at - 1, ". AS")
@@ -81,7 +83,7 @@ impl Landmarks<'_> {
     }
 
     /// Whether a token ends the tables and conditions of a query.
-    fn is_end(self, at: usize) -> bool {
+    pub(super) fn is_end(self, at: usize) -> bool {
         let is_pair = |first, second| self.is_keyword(at, first) && self.is(at + 1, second);
         at >= self.0.len()
             || self.is(at, ") ] ;")
@@ -103,7 +105,7 @@ impl Landmarks<'_> {
     }
 
     /// Returns the positions after `at` within its parentheses or its statement, and then their end.
-    fn siblings(self, at: usize) -> impl Iterator<Item = usize> + Clone {
+    pub(super) fn siblings(self, at: usize) -> impl Iterator<Item = usize> + Clone {
         let depths = (at + 1..=self.0.len()).scan(0, move |depth, at| {
             let own = *depth;
             *depth += i32::from(self.is(at, "( [")) - i32::from(self.is(at, ") ] ;"));
@@ -113,12 +115,17 @@ impl Landmarks<'_> {
     }
 
     /// Returns the first sibling after `at` that passes a test or ends the query's conditions.
-    fn find(self, at: usize, test: impl Fn(usize) -> bool) -> usize {
+    pub(super) fn find(self, at: usize, test: impl Fn(usize) -> bool) -> usize {
         self.siblings(at).find(|at| self.is_end(*at) || test(*at)).unwrap_or(self.0.len())
     }
 
     /// Returns the first token of each name that stands where a table does.
     pub(crate) fn tables(self) -> Vec<(usize, Role)> {
+        self.sources().into_iter().filter(|(at, _)| !self.is(*at, "( [")).collect()
+    }
+
+    /// Like [`tables`](Self::tables), with the parenthesis of each subquery in such a place.
+    pub(super) fn sources(self) -> Vec<(usize, Role)> {
         let mut found = Vec::new();
         let mut outer = Vec::new();
         let mut level = Level::default();
@@ -131,6 +138,9 @@ impl Landmarks<'_> {
             if self.is(at, "( [") {
                 let is_list =
                     expected.is_some_and(|role| !matches!(role, Role::Other | Role::Inserted));
+                if is_list && self.is(at + 1, "SELECT WITH VALUES") {
+                    found.push((at, Role::Enclosed));
+                }
                 outer.push(level);
                 level = Level {
                     expected: is_list.then_some(Role::Enclosed),
@@ -311,7 +321,11 @@ impl Landmarks<'_> {
 
     /// Returns the first of the three tokens of each `{tenant}`.
     pub(super) fn placeholders(self) -> impl Iterator<Item = usize> {
-        (0..self.0.len()).filter(move |at| self.is(*at, "{") && self.is(at + 1, "tenant"))
+        (0..self.0.len()).filter(move |at| self.is_placeholder(*at))
+    }
+
+    pub(super) fn is_placeholder(self, at: usize) -> bool {
+        self.is(at, "{") && self.is(at + 1, "tenant")
     }
 
     /// Whether a token is this name.
@@ -319,16 +333,11 @@ impl Landmarks<'_> {
         self.0.get(at).and_then(Token::name).is_some_and(|own| own.eq_ignore_ascii_case(name))
     }
 
-    /// Returns each `{tenant}` that the words of `operator` compare with a column.
-    pub(super) fn comparisons(self, column: &str, operator: &[&str]) -> Vec<usize> {
-        let is_operator = |start: usize| {
-            operator.iter().enumerate().all(|(step, word)| self.is(start + step, word))
-        };
+    /// Returns each `{tenant}` that `=` compares with a column.
+    pub(super) fn comparisons(self, column: &str) -> Vec<usize> {
         let compares = |at: &usize| {
-            at.checked_sub(operator.len() + 1)
-                .is_some_and(|name| self.is_name(name, column) && is_operator(name + 1))
-                || is_operator(at + 3)
-                    && self.is_name(self.end_of_name(at + 3 + operator.len()), column)
+            self.follows(*at, "=") && self.is_name(at.wrapping_sub(2), column)
+                || self.is(at + 3, "=") && self.is_name(self.end_of_name(at + 4), column)
         };
         self.placeholders().filter(compares).collect()
     }
@@ -336,7 +345,7 @@ impl Landmarks<'_> {
     /// Whether `column = {tenant}` follows a table within its parentheses.
     pub(super) fn states_tenant(self, table: usize, column: &str) -> bool {
         let rest = table..self.siblings(table).last().unwrap_or(table);
-        self.comparisons(column, &["="]).iter().any(|at| rest.contains(at))
+        self.comparisons(column).iter().any(|at| rest.contains(at))
     }
 
     /// Whether a column is compared with another one, or with a subquery.
@@ -369,10 +378,14 @@ impl Landmarks<'_> {
 
     /// Returns the `ON` of the table that ends at `table`, and the end of its condition.
     pub(super) fn on_clause(self, table: usize) -> Option<[usize; 2]> {
-        let ends =
-            |at| self.is(at, ",") || self.is_keyword(at, "ON USING WHERE SET") || self.is_join(at);
+        let ends = |at| self.ends_join(at);
         let start = self.find(table, ends);
         (self.is(start, "ON") && !self.is_end(start)).then(|| [start, self.find(start, ends)])
+    }
+
+    /// Whether a token ends a joined table or its condition.
+    pub(super) fn ends_join(self, at: usize) -> bool {
+        self.is(at, ",") || self.is_keyword(at, "ON USING WHERE SET") || self.is_join(at)
     }
 
     /// Whether a later join keeps rows that have no partner in this table.
@@ -398,11 +411,14 @@ impl Landmarks<'_> {
         self.siblings(table).filter(move |at| self.is(*at, "UPDATE") && self.follows(*at, "DO"))
     }
 
-    /// Whether a write replaces or updates a duplicate in a way that takes no condition.
-    pub(super) fn overwrites(self, table: usize, role: Role) -> bool {
+    /// Whether a write deletes the duplicates of its rows.
+    pub(super) fn replaces(self, table: usize) -> bool {
         (0..table).rfind(|at| !self.is(*at, MODIFIERS)).is_some_and(|at| self.is(at, "REPLACE"))
-            || role == Role::Inserted
-                && self.siblings(table).any(|at| self.is(at, "DUPLICATE") && self.is(at + 1, "KEY"))
+    }
+
+    /// Whether a token is the last of `ON DUPLICATE KEY UPDATE`.
+    pub(super) fn is_duplicate_update(self, at: usize) -> bool {
+        self.is(at, "UPDATE") && self.follows(at, "KEY") && self.follows(at - 1, "DUPLICATE")
     }
 
     /// Returns the names in the parentheses that open at `at`, or in the `SET` of an insert.

@@ -1,30 +1,57 @@
 //! Adds the tenant's condition to each tenant table in raw SQL.
 //!
-//! The statement's own conditions are never interpreted. They are put in parentheses, and the
-//! tenant's follows with `AND`, so a missing condition or a misplaced `OR` can't widen it.
+//! The statement's own conditions are put in parentheses, and the tenant's follows with `AND`, so a
+//! missing condition can't reach other tenants. `intent` first finds out what they ask of each table:
+//!
+//! | its conditions | example | result |
+//! |---|---|---|
+//! | limit it to the tenant | `org = {tenant}` | the added condition changes nothing |
+//! | name its tenants | `org IN ({tenant}, 0)` | it is left as written |
+//! | test its tenant in another way | `org <> {tenant}` | the statement is refused |
+//! | don't limit its tenant | | it gets the condition, with a warning |
 //!
 //! Replacing every table with a subquery would be shorter. But a subquery has no primary key for
 //! `GROUP BY`, no full-text index and no `rowid`, and on some databases `FOR UPDATE` skips it.
 
+mod conditions;
+mod intent;
 pub(super) mod landmarks;
+mod lists;
+mod names;
+pub(super) mod reports;
 
 use std::collections::BTreeMap;
 
 use doudou_schema::declared::IndexKind;
 
+use self::intent::{Intent, Tenants};
 use self::landmarks::{Landmarks, Role};
+use self::names::{Names, Source};
 use super::builder::Builder;
 use super::tenant::PLACEHOLDER;
-use super::tokens::{Kind, Token};
+use super::tokens::{self, Kind, Token};
 use crate::table::Shape;
+use crate::value::Bound;
 
-/// Returns the statement with a condition for each use of `tables`, or a problem and its cure.
+/// The surroundings of a statement.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) builder: &'a Builder,
+    pub(super) id: &'a Bound,
+    pub(super) arguments: &'a [Bound],
+    /// The tables with tenants.
+    pub(super) tables: &'a [&'static Shape],
+    /// The table of the typed query that the SQL is a part of.
+    pub(super) outer: Option<&'static Shape>,
+}
+
+/// Returns the statement with a condition for each tenant table, or a problem and its cure.
 pub(super) fn confine(
-    builder: &Builder,
+    context: Context<'_>,
     sql: &str,
     tokens: &[Token<'_>],
-    tables: &[&Shape],
 ) -> Result<String, String> {
+    let builder = context.builder;
     if tokens.iter().any(|token| token.kind == Kind::Gate) {
         return Err("remove the `/*!` comment".to_owned());
     }
@@ -32,20 +59,88 @@ pub(super) fn confine(
     if let Some(text) = marks.disguised() {
         return Err(format!("write `{text}` without escapes, and with spaces around keywords"));
     }
-    let ctes = marks.ctes();
-    let mut used = Vec::new();
+    let names = context.names(marks);
+    if let Some(sql) = context.unshadowed(sql, &names) {
+        return confine(context, &sql, &tokens::split(&sql, builder.dialect.syntax()));
+    }
+    let intent = Intent::new(&names, context.id, context.arguments);
+    let used = Vec::from_iter(names.sources.iter().enumerate().filter_map(|(at, source)| {
+        let tenant = names.tenant(at).filter(|_| source.role != Role::Outer)?;
+        Some((source, source.shape?, intent.tenants(&tenant), tenant))
+    }));
+    let mut warnings = Vec::new();
     let mut edits = Edits { builder, sql, marks, insertions: Vec::new(), clauses: BTreeMap::new() };
-    for (first, role) in marks.tables() {
-        let last = marks.end_of_name(first);
-        // In the body of an inner `WITH`, some databases don't see the outer one, and read the table.
-        let is_cte = ctes.iter().any(|cte| {
-            tokens[cte.name].text == tokens[first].text
-                && cte.scope.contains(&first)
-                && !ctes.iter().any(|inner| inner.with > cte.with && inner.body.contains(&first))
-        });
-        if is_cte && first == last && !marks.is_target(first) {
-            continue;
+    for &(source, shape, tenants, ref tenant) in &used {
+        let table = shape.name();
+        let column = &tenant.name;
+        if tenants > Tenants::Named && intent.would_override(tenant) {
+            return Err(format!(
+                "its condition on `{column}` of `{table}` may ask for the rows of any tenant; name \
+                 the tenants, as in `{column} = {PLACEHOLDER}` or `{column} IN ({PLACEHOLDER}, 0)`"
+            ));
         }
+        if tenants > Tenants::Named && source.role != Role::Inserted {
+            if used.iter().any(|(_, _, tenants, _)| *tenants == Tenants::Named) {
+                return Err(format!(
+                    "it names other tenants, but not those of `{table}`; give that table a condition on `{column}`"
+                ));
+            }
+            warnings.push(format!(
+                "doesn't limit `{table}` to its tenant, so `{column} = {PLACEHOLDER}` was added; \
+                 write that condition, or use `db.all_tenants()` for the rows of all tenants"
+            ));
+        }
+        let gives_away = intent.gives_away(tenant);
+        if gives_away {
+            warnings.push(format!(
+                "may give a row of `{table}` to another tenant; set `{column}` to `{PLACEHOLDER}`, \
+                 or use `db.all_tenants()`"
+            ));
+        }
+        edits.limit(shape, source, tenants, gives_away)?;
+    }
+    let used = used.iter().map(|(source, shape, tenants, _)| (source.first, *shape, *tenants));
+    refuse_crossing(marks, &Vec::from_iter(used))?;
+    if let Some(known) = &builder.tenant_tables {
+        warnings.iter().for_each(|problem| known.reports.warn(sql, problem));
+    }
+    Ok(edits.apply())
+}
+
+impl Context<'_> {
+    fn names(self, marks: Landmarks<'_>) -> Names<'_> {
+        let is_lax = self.builder.dialect.syntax().has_hash_comments;
+        let mut names = Names::new(marks, is_lax, &|first| self.shape(marks, first));
+        names.sources.extend(self.outer.map(|shape| Source {
+            first: 0,
+            role: Role::Outer,
+            shape: shape.tenant().map(|_| shape),
+            query: 0..usize::MAX,
+            alias: Some(self.builder.table(shape).to_ascii_lowercase()),
+            body: None,
+            columns: None,
+        }));
+        names
+    }
+
+    /// Gives the table an alias that an upsert both reads and writes. Its name would be ambiguous
+    /// after `ON DUPLICATE KEY UPDATE`.
+    fn unshadowed(self, sql: &str, names: &Names<'_>) -> Option<String> {
+        let marks = names.marks;
+        let shape = names.sources.iter().find(|source| source.role == Role::Inserted)?.shape?;
+        let update = (0..marks.0.len()).find(|at| marks.is_duplicate_update(*at))?;
+        let (head, rest) = sql.split_at(marks.0[update].start);
+        let selects = marks.0.iter().filter(|token| token.is("SELECT")).map(|token| token.start);
+        let renamed =
+            self.builder.scope(shape, None).unshadowed(head, &Vec::from_iter(selects)).ok()?;
+        (renamed != head).then(|| renamed + rest)
+    }
+
+    /// Returns the tenant table whose name starts at a token.
+    fn shape(self, marks: Landmarks<'_>, first: usize) -> Option<&'static Shape> {
+        let Self { builder, tables, .. } = self;
+        let tokens = marks.0;
+        let last = marks.end_of_name(first);
         let name = tokens[last].name();
         let stated = (last > first).then(|| tokens[last - 2].name()).flatten();
         let namespace =
@@ -59,30 +154,22 @@ pub(super) fn confine(
                 && !shape.domain.0.iter().any(|other| is_exact(other))
         };
         let exact = tables.iter().find(|shape| is_exact(shape));
-        if let Some(shape) = exact.or_else(|| tables.iter().find(|shape| may_be(shape))) {
-            edits.limit(shape, [first, last], role)?;
-            used.push((first, *shape));
-        }
+        exact.or_else(|| tables.iter().find(|shape| may_be(shape))).copied()
     }
-    refuse_crossing(marks, &used).map(|()| edits.apply())
 }
 
 /// Refuses a statement that seems to read other tenants on purpose. It would silently find no rows.
-fn refuse_crossing(marks: Landmarks<'_>, used: &[(usize, &Shape)]) -> Result<(), String> {
-    const UNEQUAL: [&[&str]; 4] =
-        [&["<> !="], &["IS", "NOT"], &["IS", "DISTINCT", "FROM"], &["NOT", "IN", "("]];
+fn refuse_crossing(marks: Landmarks<'_>, used: &[(usize, &Shape, Tenants)]) -> Result<(), String> {
     let changes_shared = marks.writes().any(|keyword| {
         let target = marks.tables().into_iter().map(|(at, _)| at).find(|at| *at > keyword);
-        used.iter().all(|(at, _)| Some(*at) != target)
+        used.iter().all(|(at, ..)| Some(*at) != target)
     });
-    for &(at, child) in used {
+    for &(at, child, tenants) in used {
+        let is_open = tenants > Tenants::Named;
         let tenant = child.table().tenant().map_or("", |column| &column.name);
         let cure =
             || format!("give each tenant table a condition such as `{tenant} = {PLACEHOLDER}`");
-        if UNEQUAL.iter().any(|operator| !marks.comparisons(tenant, operator).is_empty()) {
-            return Err(format!("it asks for the rows of other tenants; {}", cure()));
-        }
-        if changes_shared && !marks.states_tenant(at, tenant) {
+        if changes_shared && is_open && !marks.states_tenant(at, tenant) {
             return Err(format!(
                 "it changes a shared table, and may depend on all rows of `{}`; {}",
                 child.name(),
@@ -99,11 +186,13 @@ fn refuse_crossing(marks: Landmarks<'_>, used: &[(usize, &Shape)]) -> Result<(),
             if key.is_virtual || child.stays_within_tenant(key, parent) {
                 continue;
             }
-            let is_partner = !marks.comparisons(column, &["="]).is_empty()
+            let is_partner = is_open
+                && !marks.comparisons(column).is_empty()
                 && (!marks.states_tenant(at, tenant)
                     || marks.0.iter().any(|token| token.is("OR UNION")));
-            let follows_key =
-                used.iter().any(|(_, shape)| shape.is_parent_of(key)) && marks.joins_on(column);
+            let follows_key = used.iter().any(|(_, shape, tenants)| {
+                shape.is_parent_of(key) && (is_open || *tenants > Tenants::Named)
+            }) && marks.joins_on(column);
             if is_partner || follows_key && marks.placeholders().count() < used.len() {
                 return Err(format!("`{column}` leads to other tenants; {}", cure()));
             }
@@ -124,14 +213,17 @@ struct Edits<'a> {
 }
 
 impl Edits<'_> {
-    /// Limits the table whose name has the tokens from `first` to `last`.
+    /// Limits one use of a table. The statement's own conditions limit it to `tenants`.
     fn limit(
         &mut self,
         shape: &Shape,
-        [first, last]: [usize; 2],
-        role: Role,
+        source: &Source,
+        tenants: Tenants,
+        gives_away: bool,
     ) -> Result<(), String> {
         let Self { builder, sql, marks, .. } = *self;
+        let Source { first, role, .. } = *source;
+        let last = marks.end_of_name(first);
         let tokens = marks.0;
         let table = shape.name();
         builder.tenant(shape).map_err(|error| error.to_string())?;
@@ -140,19 +232,36 @@ impl Edits<'_> {
         let name = &sql[tokens[first].start..tokens[last].range().end];
         let alias = marks.alias(last);
         let end = alias.unwrap_or(last);
-        let condition =
-            format!("{}.{column} = {PLACEHOLDER}", alias.map_or(name, |at| tokens[at].text));
-        if marks.overwrites(first, role)
-            && may_meet_others(shape, marks.column_list(end + 1, role).as_deref())
-        {
+        let stored = format!("{}.{column}", alias.map_or(name, |at| tokens[at].text));
+        let condition = format!("{stored} = {PLACEHOLDER}");
+        let may_meet = |is_checked| {
+            may_meet_others(shape, marks.column_list(end + 1, role).as_deref(), is_checked)
+        };
+        if marks.replaces(first) && may_meet(!gives_away) {
             return Err(format!(
-                "a duplicate key in `{table}` could overwrite another tenant's row; call `upsert`"
+                "`REPLACE` could delete another tenant's row of `{table}`; update the duplicate with \
+                 `ON DUPLICATE KEY UPDATE` or `ON CONFLICT`"
             ));
         }
         let renames_columns = alias.is_some() && marks.is(end + 1, "(");
         let clause = match role {
             Role::Other => return Err(format!("name `{table}` after `FROM` or `JOIN`")),
+            _ if tenants == Tenants::Named => return Ok(()),
             Role::Inserted => {
+                let update = marks.siblings(end).find(|at| marks.is_duplicate_update(*at));
+                if let Some(update) = update.filter(|_| may_meet(false)) {
+                    // The sum overflows for another tenant's row, which is an error even with `IGNORE`.
+                    // An `IF` around each value would change its type, and lose the write silently.
+                    let sum =
+                        format!("~0 + length(IF({condition}, '', 'duplicate of another tenant'))");
+                    let guard = format!(" {stored} = IF({sum}, {stored}, NULL), ");
+                    self.insertions.push((tokens[update].range().end, guard));
+                }
+                // In this clause of an `INSERT … SELECT`, shards accept no argument.
+                let condition = match builder.is_spread(shape) && !gives_away {
+                    true => format!("{stored} = excluded.{column}"),
+                    false => condition,
+                };
                 let clauses = marks.conflict_updates(end).map(|at| marks.where_clause(at));
                 clauses.for_each(|clause| {
                     self.clauses.entry(clause).or_default().push(condition.clone());
@@ -173,6 +282,9 @@ impl Edits<'_> {
         };
         if let Some(clause) = clause {
             self.clauses.entry(clause).or_default().push(condition);
+            return Ok(());
+        }
+        if tenants == Tenants::Stated && !builder.is_spread(shape) {
             return Ok(());
         }
         let start = tokens[first - usize::from(marks.is(first - 1, "ONLY"))].start;
@@ -221,18 +333,33 @@ impl Edits<'_> {
 }
 
 /// Whether a write of these columns, or else of any, can meet another tenant's row in a unique key.
-fn may_meet_others(shape: &Shape, written: Option<&[String]>) -> bool {
+/// If the new row `is_checked` by its foreign keys even then, it can't have such a row's parent.
+fn may_meet_others(shape: &Shape, written: Option<&[String]>, is_checked: bool) -> bool {
     let is_hidden_key = |name: &String| {
         ["rowid", "oid", "_rowid_", "_rowid"].contains(&&**name) && shape.position(name).is_none()
     };
     if written.unwrap_or_default().iter().any(is_hidden_key) {
         return true;
     }
+    let has_own_parent =
+        |name: &str| {
+            let mut keys = shape
+                .table()
+                .foreign_keys
+                .iter()
+                .filter(|key| !key.is_virtual && key.columns == [name]);
+            keys.any(|key| {
+                shape.domain.0.iter().any(|parent| {
+                    parent.is_parent_of(key) && shape.stays_within_tenant(key, parent)
+                })
+            })
+        };
     let keeps_apart = |name: &str| {
         shape.table().column(name).is_some_and(|column| {
             let is_omitted =
                 written.is_some_and(|names| !names.contains(&name.to_ascii_lowercase()));
             column.is_tenant
+                || is_checked && has_own_parent(name)
                 || is_omitted && column.generated.is_none() && column.literal_default().is_none()
         })
     };

@@ -1,6 +1,8 @@
 //! An application adopts tenants beside its running version, and then exports and deletes one.
 
 use std::collections::BTreeSet;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use doudou_orm_tests::dao::{TABLES, account, comment, label, org, ticket, visit};
@@ -12,9 +14,11 @@ use doudou_rt::jobs::Job;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
-use tokio::io::AsyncReadExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWrite};
 
 use super::{ada, all_urls, client, connect, sessions};
+use crate::search::{on_all, titled};
+use crate::warnings::logged;
 
 const MARKER: &str = "zebra";
 
@@ -263,6 +267,14 @@ async fn a_deletion_spares_similar_ids_and_the_users_of_shared_rows() {
             db.insert(article::New { template_id: 1, text: text.into() }).await.unwrap();
             Job::new("mail", &text).later(&db).await.unwrap();
         }
+        if !url.starts_with("postgres") {
+            let sql = "REPLACE INTO rating (article_id, site_id) VALUES (2, {tenant})";
+            pool.tenant(kept).execute(sql, ()).await.unwrap();
+            let taken = pool.tenant(gone).execute(sql, ()).await;
+            assert!(matches!(taken, Err(Error::ForeignKey { .. })), "{taken:?}");
+            let owners = pool.all_tenants().query::<String>("SELECT site_id FROM rating", ()).await;
+            assert_eq!(owners.unwrap(), [kept]);
+        }
         let unused =
             "DELETE FROM template WHERE author = {tenant} AND NOT EXISTS (SELECT 1 FROM article";
         let error = pool.tenant(gone).execute(&format!("{unused})"), ()).await.unwrap_err();
@@ -310,6 +322,7 @@ async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
         assert_eq!(line, json!({"table": "hit", "row": {"org": gone.to_string(), "page": 1}}));
         let sql = "SELECT count(*) FROM app_hit a, app_hit b WHERE a.org = {tenant}";
         assert_eq!(pool.tenant(gone).query::<i64>(sql, ()).await.unwrap(), [1]);
+        Box::pin(unlimited_sql_is_reported(&pool, gone)).await;
         pool.delete_tenant(TABLES, gone).await.unwrap();
         let db = pool.all_tenants();
         assert_eq!(db.list(hit::all().select(hit::ORG)).await.unwrap(), [kept]);
@@ -323,4 +336,63 @@ async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
             assert!(error.to_string().contains("give it a primary key"));
         }
     }
+}
+
+async fn unlimited_sql_is_reported(pool: &Db, id: uuid::Uuid) {
+    let create =
+        async |view: &str| pool.all_tenants().execute(&format!("CREATE {view}"), ()).await.unwrap();
+    create("VIEW pages AS SELECT page FROM app_hit").await;
+    create("VIEW nested AS SELECT (SELECT max(page) FROM pages) AS most").await;
+    create("VIEW harmless AS SELECT 1 AS app_hit").await;
+    let mut options = pool.options().clone();
+    options.sync = doudou_rt::db::SyncMode::Off;
+    let db = Db::connect_with(options).await.unwrap().tenant(id);
+    assert!(
+        logged(db.execute("SELECT page FROM app_hit", ())).await.contains("tables are unknown")
+    );
+    let log = logged(db.sync(doudou_orm_tests::uuids_dao::TABLES)).await;
+    let named = ["pages", "nested", "harmless"].map(|view| log.contains(&format!("view `{view}`")));
+    assert_eq!(named, [true, true, false], "{db:?}: {log}");
+    let kind = if db.backend() == doudou_rt::db::Backend::Postgres { "MATERIALIZED" } else { "" };
+    create(&format!("{kind} VIEW late AS SELECT org FROM app_hit")).await;
+    let log = logged(db.execute("SELECT * FROM late", ())).await;
+    assert!(log.contains("view `late`") && !log.contains("view `pages`"), "{db:?}: {log}");
+}
+
+/// Keeps the size of each write. An export writes each batch at once.
+struct Sizes(Vec<usize>);
+
+impl AsyncWrite for Sizes {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        _: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<std::io::Result<usize>> {
+        self.0.push(bytes.len());
+        Poll::Ready(Ok(bytes.len()))
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+}
+
+#[tokio::test]
+async fn large_rows_after_small_ones_make_no_large_batch() {
+    use doudou_test_tables::library_dao::{TABLES, book};
+    on_all(async |pool| {
+        let db = pool.tenant(1);
+        db.insert_many((0..1030).map(|id| titled(id, ""))).await.unwrap();
+        db.update_where(book::ID.gt(1023), [book::BODY.set(Some(" ".repeat(900_000)))])
+            .await
+            .unwrap();
+        let mut sizes = Sizes(Vec::new());
+        assert_eq!(pool.export_tenant(TABLES, 1, &mut sizes).await.unwrap(), 1030);
+        assert!(sizes.0.len() < 10 && sizes.0.iter().all(|size| *size < 4 << 20), "{:?}", sizes.0);
+    })
+    .await;
 }

@@ -1,6 +1,7 @@
 //! Tenants from adoption to deletion, on SQLite, MariaDB, MySQL and PostgreSQL.
 
 mod access;
+mod as_written;
 mod lifecycle;
 mod raw_sql;
 

@@ -1,24 +1,28 @@
-//! Raw SQL of a tenant must act as the unchanged statement does in a database without other tenants.
+//! Careless raw SQL must act as the unchanged statement does in a database without other tenants.
 //!
 //! `DOUDOU_SOAK` multiplies the number of random statements, and `DOUDOU_SEED` is the first seed.
 
 use doudou_orm_tests::after::Ticket;
-use doudou_orm_tests::dao::{comment, ticket};
+use doudou_orm_tests::dao::{comment, org, ticket};
 use doudou_rt::db::{Backend, Condition, Db, Error};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::{all_urls, with_tenants};
+use super::{all_urls, as_written, with_tenants};
 
 /// Writes statements in which each table has its condition, between `«` and `»`.
-struct Writer {
-    random: StdRng,
-    aliases: u32,
+pub(super) struct Writer {
+    pub(super) random: StdRng,
+    pub(super) aliases: u32,
     backend: Backend,
 }
 
 impl Writer {
-    fn pick<'a>(&mut self, texts: &[&'a str]) -> &'a str {
+    pub(super) fn new(seed: u64, backend: Backend) -> Self {
+        Self { random: StdRng::seed_from_u64(seed), aliases: 0, backend }
+    }
+
+    pub(super) fn pick<'a>(&mut self, texts: &[&'a str]) -> &'a str {
         texts[self.random.random_range(0..texts.len())]
     }
 
@@ -88,7 +92,7 @@ impl Writer {
             }
             last = alias;
         }
-        let joint = self.pick(&["AND", "OR"]);
+        let joint = self.pick(&["AND", "AND 1 = 1 OR"]);
         let more = self.condition(&first, depth);
         let end = self.pick(&["", "", " GROUP BY 1, 2", " -- end\n"]);
         format!("SELECT {last}.id, {first}.text FROM {from} WHERE {conditions} {joint} {more}{end}")
@@ -116,19 +120,36 @@ impl Writer {
     }
 }
 
-/// Statements that work on SQLite (`s`), PostgreSQL (`p`), or MySQL and MariaDB (`m`).
+pub(super) fn seeds(count: u64) -> std::ops::Range<u64> {
+    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
+    let first: u64 = number("DOUDOU_SEED", 0);
+    first..first + count * number("DOUDOU_SOAK", 1)
+}
+
+/// Returns the statements of a list for SQLite (`s`), PostgreSQL (`p`), or MySQL and MariaDB (`m`).
+pub(super) fn forms(list: &str, backend: Backend) -> std::vec::IntoIter<&str> {
+    let letter = match backend {
+        Backend::Sqlite => 's',
+        Backend::Postgres => 'p',
+        _ => 'm',
+    };
+    let lines = list.lines().filter_map(|line| line.split_once(' '));
+    Vec::from_iter(lines.filter(|(letters, _)| letters.contains(letter)).map(|(_, sql)| sql))
+        .into_iter()
+}
+
 const FORMS: &str = "\
 spm SELECT c.id, t.text FROM ticket t JOIN comment c ON c.ticket_id = t.id WHERE t.org_id = {tenant}
 spm SELECT c.id, t.text FROM ticket t JOIN comment c ON c.org_id = t.org_id WHERE t.org_id = {tenant}
 spm SELECT count(c.id), t.text FROM ticket t LEFT JOIN comment c USING (text) WHERE t.org_id = {tenant} GROUP BY t.id
 spm SELECT count(c.id), c.text FROM ticket RIGHT JOIN comment c ON ticket.org_id = {tenant} GROUP BY c.id
 spm SELECT id, text FROM ticket WHERE org_id = {tenant} UNION SELECT id, text FROM comment ORDER BY 1 DESC LIMIT 2;
-spm SELECT (SELECT max(id) FROM comment), label FROM ticket WHERE org_id = {tenant} ORDER BY id, label
-spm SELECT id, text FROM ticket NATURAL LEFT JOIN comment WHERE org_id >= {tenant}
-pm SELECT id, trim(BOTH 'x' FROM label) FROM ticket WHERE org_id >= {tenant} FOR UPDATE
-sp SELECT id, text FROM ticket WHERE org_id = {tenant} OR text IS DISTINCT FROM label
+spm SELECT (SELECT max(id) FROM comment), label FROM ticket WHERE org_id = {tenant} AND id > 0 ORDER BY id, label
+spm SELECT id, text FROM ticket NATURAL LEFT JOIN comment WHERE id >= {tenant}
+pm SELECT id, trim(BOTH 'x' FROM label) FROM ticket WHERE id >= {tenant} FOR UPDATE
+sp SELECT id, text FROM ticket WHERE org_id = {tenant} AND id > 0 OR text IS DISTINCT FROM label
 p SELECT c.id, t.text FROM ONLY ticket t, LATERAL (SELECT * FROM comment) c WHERE t.org_id = {tenant} OFFSET 0
-p SELECT a, c FROM ticket t (a, b, c) WHERE org_id >= {tenant}
+p SELECT a, c FROM ticket t (a, b, c) WHERE a >= {tenant}
 s SELECT t.rowid, c.text FROM ticket t NOT INDEXED, 'comment' c WHERE t.org_id = {tenant}
 m SELECT STRAIGHT_JOIN c.id, t.text FROM ticket t USE INDEX FOR ORDER BY (PRIMARY), comment c WHERE t.org_id = {tenant}
 p SELECT c.id, c.text FROM ticket t RIGHT JOIN org o CROSS JOIN comment c ON c.ticket_id = t.id AND t.org_id = {tenant}
@@ -136,7 +157,7 @@ pm SELECT c.id, c.text FROM org o RIGHT JOIN ticket t NATURAL JOIN comment c ON 
 pm SELECT a.id, c.text FROM ticket a LEFT JOIN ticket b JOIN comment c USING (text) ON a.id = b.id WHERE a.org_id = {tenant}
 m SELECT c.id, t.text FROM comment c FORCE INDEX (PRIMARY) RIGHT JOIN ticket t ON t.org_id = {tenant}
 spm SELECT value.id, value.text FROM ticket t, comment value WHERE t.org_id = {tenant}
-pm WITH ticket AS (SELECT id, text FROM ticket WHERE org_id >= {tenant}) SELECT * FROM ticket
+pm WITH ticket AS (SELECT id, text FROM ticket WHERE id >= {tenant}) SELECT * FROM ticket
 spm WITH org (x) AS (SELECT {tenant} + 0), label AS (SELECT id, text FROM ticket, org) SELECT * FROM label
 spm SELECT c.id, c.text FROM (WITH comment AS (SELECT {tenant} + 0 AS x) SELECT x FROM comment) q, comment c
 pm WITH comment AS (SELECT * FROM comment WHERE org_id = {tenant}) SELECT * FROM (WITH b AS (SELECT id, text FROM comment) SELECT * FROM b) q
@@ -148,7 +169,7 @@ sp WITH comment AS (SELECT {tenant} + 0) DELETE FROM comment WHERE id > 11
 m DELETE c FROM ticket t RIGHT JOIN comment c ON t.org_id = {tenant} WHERE c.id > 11
 m INSERT INTO account SET org_id = {tenant}, name = 'a', hash = '' ON DUPLICATE KEY UPDATE hash = 'b'
 spm UPDATE ticket SET text = 'b' WHERE org_id = {tenant} AND id = 0 OR text = 'a'
-spm UPDATE comment SET text = (SELECT max(text) FROM ticket WHERE org_id >= {tenant})
+spm UPDATE comment SET text = (SELECT max(text) FROM ticket WHERE id >= {tenant})
 sp UPDATE comment AS c SET text = 'e' FROM ticket t WHERE t.org_id = {tenant} RETURNING 1, 'e'
 m UPDATE ticket t JOIN comment c ON t.org_id = {tenant} SET c.text = 'e'
 spm INSERT INTO ticket (id, org_id, text) SELECT id + 100, {tenant}, text FROM comment
@@ -157,11 +178,14 @@ m INSERT INTO label (org_id, text) VALUES ({tenant}, 'a') ON DUPLICATE KEY UPDAT
 p MERGE INTO comment c USING ticket t ON t.id = 1 AND t.org_id = {tenant} WHEN MATCHED THEN UPDATE SET text = 'm'
 p WITH gone AS (DELETE FROM comment c USING ticket t WHERE t.org_id = {tenant} AND c.id > 2 RETURNING c.*) SELECT id, text FROM gone
 m DELETE c FROM comment c, ticket t WHERE t.org_id = {tenant} AND c.id > 2
-spm DELETE FROM comment WHERE org_id = {tenant} OR id > 0";
+spm DELETE FROM comment WHERE org_id = {tenant} AND id > 0 OR id > 0";
 
 async fn fill(url: &str, tenants: &[i64]) -> Db {
     let pool = with_tenants(url).await;
     for org in tenants {
+        if *org == 3 {
+            pool.all_tenants().insert(org::New { name: "built-in".into() }).await.unwrap();
+        }
         let db = pool.tenant(*org);
         let texts = if *org == 1 { ["a", "b", "c"] } else { ["a", "c", "secret"] };
         for (id, text) in (org * 10 - 9..).zip(texts) {
@@ -175,22 +199,21 @@ async fn fill(url: &str, tenants: &[i64]) -> Db {
     pool
 }
 
-async fn run(db: &Db, sql: &str) -> Vec<(Option<i64>, Option<String>)> {
+pub(super) async fn run(db: &Db, sql: &str) -> Vec<(Option<i64>, Option<String>)> {
     let mut rows = db.query(sql, ()).await.unwrap_or_else(|error| panic!("{db:?}: {sql}: {error}"));
     rows.sort();
     rows
 }
 
-async fn rows_of(db: &Db, org: i64) -> String {
+pub(super) async fn rows_of(db: &Db, org: i64) -> String {
     let db = db.tenant(org);
     format!("{:?}", (db.list(ticket::all()).await.unwrap(), db.list(comment::all()).await.unwrap()))
 }
 
-async fn compare(alone: String, shared: String) {
-    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
+async fn compare(alone: String, shared: Db) {
     let alone = fill(&alone, &[1]).await.all_tenants();
     alone.execute("DELETE FROM org WHERE id = 2", ()).await.unwrap();
-    let db = fill(&shared, &[1, 2]).await.tenant(1);
+    let db = shared.tenant(1);
     let backend = db.backend();
     let neighbour = rows_of(&db, 2).await;
     // With `DOUDOU_PRODUCTION`, the tables are in another schema.
@@ -198,10 +221,9 @@ async fn compare(alone: String, shared: String) {
     if backend == Backend::Postgres {
         schema = alone.query("SELECT quote_ident(current_schema())", ()).await.unwrap().remove(0);
     }
-    let first: u64 = number("DOUDOU_SEED", 0);
     let mut would_leak = 0;
-    for seed in first..first + 150 * number("DOUDOU_SOAK", 1) {
-        let sql = Writer { random: StdRng::seed_from_u64(seed), aliases: 0, backend }.faulty();
+    for seed in seeds(150) {
+        let sql = Writer::new(seed, backend).faulty();
         let sql = sql.replace("public", &schema);
         if !sql.contains("{tenant}") {
             assert!(matches!(db.execute(&sql, ()).await, Err(Error::Unsupported(_))), "{sql}");
@@ -215,19 +237,12 @@ async fn compare(alone: String, shared: String) {
         }
     }
     assert_eq!(would_leak, 30);
-    let raw = "text IN (SELECT text FROM comment WHERE org_id = {tenant} OR id > ?)";
+    let raw = "text IN (SELECT text FROM comment WHERE org_id = {tenant} AND id > 0 OR id > ?)";
     assert_eq!(db.count(Condition::<Ticket>::raw(raw, (0,))).await.unwrap(), 2);
+    let raw = "EXISTS (SELECT 1 FROM comment c WHERE c.org_id IN (ticket.org_id, 3) AND c.id > 20 * {tenant})";
+    assert_eq!(db.count(Condition::<Ticket>::raw(raw, ())).await.unwrap(), 3);
 
-    let letter = match backend {
-        Backend::Sqlite => 's',
-        Backend::Postgres => 'p',
-        _ => 'm',
-    };
-    for line in FORMS.lines() {
-        let Some((_, sql)) = line.split_once(' ').filter(|(letters, _)| letters.contains(letter))
-        else {
-            continue;
-        };
+    for sql in forms(FORMS, backend) {
         assert_eq!(
             run(&db, sql).await,
             run(&alone, &sql.replace("{tenant}", "1")).await,
@@ -236,7 +251,7 @@ async fn compare(alone: String, shared: String) {
         assert_eq!(rows_of(&db, 1).await, rows_of(&alone, 1).await, "{db:?}: {sql}");
     }
     let taken = "INTO ticket (id, org_id, text) VALUES (11, {tenant}, 'x')";
-    if letter != 'm' {
+    if matches!(backend, Backend::Sqlite | Backend::Postgres) {
         let sql =
             format!("INSERT {taken} ON CONFLICT (id) DO UPDATE SET text = 'x' RETURNING id, text");
         assert_eq!(run(&db, &sql).await, []);
@@ -244,7 +259,6 @@ async fn compare(alone: String, shared: String) {
     for sql in [
         &*format!("REPLACE {taken}"),
         &format!("INSERT OR REPLACE {taken}"),
-        &format!("INSERT {taken} ON DUPLICATE KEY UPDATE text = 'x'"),
         "SELECT * FROM ticket WHERE org_id = {tenant} UNION TABLE ticket",
         "SELECT {tenant}; TRUNCATE TABLE comment",
         "SELECT {tenant}, text, 1e0from ticket",
@@ -260,10 +274,18 @@ async fn compare(alone: String, shared: String) {
 }
 
 #[tokio::test]
-async fn a_missing_condition_reaches_no_other_tenant() {
+async fn a_stated_condition_holds_and_a_missing_one_reaches_no_other_tenant() {
     let (alone, _guard) = all_urls().await;
     let (shared, _guard) = all_urls().await;
+    let pools =
+        futures_util::future::join_all(shared.iter().map(|url| fill(url, &[1, 2, 3]))).await;
+    // These read the thread's log, so they take turns.
+    for pool in &pools {
+        let neighbour = rows_of(pool, 2).await;
+        Box::pin(as_written::check(&pool.tenant(1))).await;
+        assert_eq!(rows_of(pool, 2).await, neighbour);
+    }
     let runs =
-        alone.into_iter().zip(shared).map(|(alone, shared)| tokio::spawn(compare(alone, shared)));
+        alone.into_iter().zip(pools).map(|(alone, shared)| tokio::spawn(compare(alone, shared)));
     assert!(futures_util::future::join_all(runs).await.iter().all(Result::is_ok));
 }

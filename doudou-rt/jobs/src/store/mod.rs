@@ -80,7 +80,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Transaction, Value};
-use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, SCHEDULES, TURNS};
+use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, TURNS};
 use doudou_schema::jobs::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -284,6 +284,7 @@ impl Store {
         // for rows that open transactions have locked.
         let always = match table {
             KEYS => "fingerprint <> '-'",
+            LOGINS => "kind <> '-'",
             EVENTS => "mark >= 0",
             _ => "format >= 0",
         };

@@ -8,6 +8,31 @@ use doudou_text::dotenv::Files;
 
 use super::{Origin, Setting, VARIABLES, all_settings};
 
+/// Prefixes of the variables of go-doudou 2, and their replacements. The first match applies.
+const REPLACED: [(&str, &str); 14] = [
+    ("GDD_REGISTER_HOST", "GDD_MEM_HOST"),
+    ("GDD_SERVICE_DISCOVERY_MODE", "GDD_MODE=micro for gossip, or GDD_ETCD_ENDPOINTS"),
+    ("GDD_GRPC_PORT", "GDD_PORT, which also serves gRPC"),
+    ("GDD_LOG_REQ_ENABLE", "GDD_ACCESS_LOG and GDD_LOG_BODIES"),
+    ("GDD_RETRY_COUNT", "`retries` on the client's builder"),
+    ("GDD_SQL_LOG_ENABLE", STATEMENT_LOG),
+    ("GDD_DB_DSN", "DATABASE_URL, which is a URL"),
+    ("GDD_DB_DRIVER", "the scheme of DATABASE_URL"),
+    ("GDD_DB_TABLE_PREFIX", "DB_PREFIX"),
+    ("GDD_DB_POOL_", "DB_POOL_SIZE, the maximum number of connections"),
+    ("GDD_DB_LOG_SLOWTHRESHOLD", "DB_SLOW_MS"),
+    ("GDD_DB_LOG_", STATEMENT_LOG),
+    ("GDD_DB_PROMETHEUS_", "GDD_MANAGE_ENABLE"),
+    ("GDD_DB_", "DATABASE_URL and the DB_* variables"),
+];
+
+const STATEMENT_LOG: &str = "RUST_LOG=info,doudou_db::statements=debug";
+
+fn replacement(name: &str) -> Option<&'static str> {
+    let name = name.to_ascii_uppercase();
+    REPLACED.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, own)| *own)
+}
+
 /// A `GDD_*` variable that the runtime does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownVariable {
@@ -22,7 +47,7 @@ impl fmt::Display for UnknownVariable {
         write!(f, "{} is not a known variable", self.name)?;
         match self.meant {
             Some(meant) => write!(f, "; did you mean {meant}?"),
-            None => Ok(()),
+            None => replacement(&self.name).map_or(Ok(()), |own| write!(f, "; use {own}")),
         }
     }
 }
@@ -68,8 +93,11 @@ fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
 }
 
 /// Returns the most similar known name: one that extends or shortens `name`, or one that
-/// differs in at most a third of its characters.
+/// differs in at most a third of its characters. A name of go-doudou is no misspelling.
 fn nearest(name: &str) -> Option<&'static str> {
+    if replacement(name).is_some() {
+        return None;
+    }
     let name = name.to_ascii_uppercase().replace("PWD", "PASS");
     let distance = |known: &&str| strsim::damerau_levenshtein(&name, known);
     let known = || VARIABLES.iter().map(|variable| variable.name);
@@ -81,6 +109,21 @@ fn nearest(name: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn variables_of_go_doudou_name_their_replacement() {
+        for (name, advice) in [
+            ("GDD_REGISTER_HOST", "; use GDD_MEM_HOST"),
+            ("GDD_DB_DSN", "; use DATABASE_URL"),
+            ("GDD_DB_POOL_MAXOPENCONNS", "; use DB_POOL_SIZE"),
+            ("GDD_DB_LOG_SLOWTHRESHOLD", "; use DB_SLOW_MS"),
+            ("GDD_DB_LOG_LEVEL", "; use RUST_LOG"),
+            ("GDD_DB_PREPARESTMT", "the DB_* variables"),
+        ] {
+            let shown = unknown(std::iter::once(name.to_owned()))[0].to_string();
+            assert!(shown.contains(advice), "{shown}");
+        }
+    }
 
     #[test]
     fn misspelled_variables_get_a_suggestion() {

@@ -155,8 +155,12 @@ pub(crate) fn absolute(path: &Path) -> Result<PathBuf> {
 }
 
 /// Returns the relative path from the folder `base` to `path`, with `/` as the separator.
+/// A path on another drive of Windows stays absolute.
 pub(crate) fn relative(path: &Path, base: &Path) -> String {
     let shared = path.iter().zip(base).take_while(|(one, other)| one == other).count();
+    if shared == 0 && matches!(path.components().next(), Some(Component::Prefix(_))) {
+        return path.display().to_string();
+    }
     let up = base.iter().skip(shared).map(|_| "..".into());
     let parts: Vec<_> = up.chain(path.iter().skip(shared).map(|it| it.to_string_lossy())).collect();
     if parts.is_empty() { ".".to_owned() } else { parts.join("/") }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fmt, fs};
 
+use doudou_text::windows::portable_path;
 use serde_json::Value;
 use url::Url;
 
@@ -142,12 +143,16 @@ impl Origin {
     }
 
     /// Returns the keys that locate one of the crates in a Cargo.toml, each as `key = "value"`.
-    pub(crate) fn keys(&self, name: &str) -> Vec<String> {
+    /// `project` is a path in the project.
+    pub(crate) fn keys(&self, name: &str, project: &Path) -> Vec<String> {
         let pair = |key: &str, value: &str| format!("{key} = {}", quoted(value));
         match self {
             Self::Path(root) => {
                 let folder = CRATES.iter().find(|it| it.0 == name).map_or(name, |it| it.1);
-                vec![pair("path", &root.join(folder).to_string_lossy())]
+                // The build of an image reads the same manifest on Linux.
+                let path =
+                    portable_path(&root.join(folder).to_string_lossy(), &project.to_string_lossy());
+                vec![pair("path", &path)]
             }
             Self::Git { url, reference } => {
                 let reference = reference.iter().map(|(key, value)| pair(key, value));

@@ -59,7 +59,8 @@ fn rewrite(file: &mut TextFile, origin: &Origin) -> Result<()> {
         for (key, entry) in table.iter().filter(|(_, entry)| !manifest::is_inherited(entry)) {
             let name = entry.get("package").and_then(Item::as_str).unwrap_or(key);
             if CRATES.iter().any(|it| it.0 == name) {
-                replace_source(file, entry, &origin.keys(name));
+                let keys = origin.keys(name, &file.path);
+                replace_source(file, entry, &keys);
             }
         }
     }

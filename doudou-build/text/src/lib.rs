@@ -16,6 +16,7 @@ pub mod log;
 pub mod secret;
 mod similar;
 mod units;
+pub mod windows;
 pub mod yaml;
 
 pub use similar::{closest, is_alike};

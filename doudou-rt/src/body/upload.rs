@@ -79,7 +79,8 @@ impl Upload {
     ///
     /// A received name is sanitized. Directories, control characters, text direction marks and
     /// leading dots are removed. A name above 255 bytes is cut before its extension. The result is
-    /// `None` if nothing remains. Names aren't unique.
+    /// `None` if nothing remains. Names aren't unique. On Windows, forbidden characters become `_`,
+    /// and the name of a device gets one in front.
     pub fn file_name(&self) -> Option<&str> {
         self.file_name.as_deref()
     }

@@ -70,9 +70,7 @@ impl Metrics {
         registry.register(Box::new(overloaded.clone()))?;
         registry.register(Box::new(connections.clone()))?;
         registry.register(Box::new(app_info(services)?))?;
-        if let Some(process) = Process::new()? {
-            registry.register(Box::new(process))?;
-        }
+        registry.register(Process::collector()?)?;
 
         // `with_label_values` would panic on invalid buckets.
         let series = |labels: [&str; 2]| -> prometheus::Result<_> {

@@ -3,6 +3,7 @@
 //! The `prometheus` crate's own collector is not used: it truncates CPU time to whole seconds.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
@@ -18,19 +19,26 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Creates the collector, or returns `None` if `/proc` is unavailable.
-    pub(super) fn new() -> prometheus::Result<Option<Self>> {
-        let Some(usage) = Usage::read() else { return Ok(None) };
+    /// Creates the collector. Without `/proc`, it has only the start time, which reveals restarts.
+    pub(super) fn collector() -> prometheus::Result<Box<dyn Collector>> {
+        Self::collector_of(Usage::read())
+    }
+
+    fn collector_of(usage: Option<Usage>) -> prometheus::Result<Box<dyn Collector>> {
         let start = Gauge::new(
             "process_start_time_seconds",
             "Start of the process, in seconds since the epoch.",
         )?;
+        let Some(usage) = usage else {
+            start.set(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64());
+            return Ok(Box::new(start));
+        };
         start.set(boot_time().unwrap_or_default() + usage.start);
         let mut process = Self { start, descriptions: Vec::new() };
         for metric in process.metrics(&usage)? {
             process.descriptions.extend(metric.desc().into_iter().cloned());
         }
-        Ok(Some(process))
+        Ok(Box::new(process))
     }
 
     fn metrics(&self, usage: &Usage) -> prometheus::Result<Vec<Box<dyn Collector>>> {
@@ -132,6 +140,14 @@ mod tests {
     const LIMITS: &str = "Limit                     Soft Limit           Hard Limit           Units\n\
                           Max processes             unlimited            unlimited            processes\n\
                           Max open files            1024                 4096                 files\n";
+
+    #[test]
+    fn the_start_time_needs_no_proc() {
+        let families = Process::collector_of(None).unwrap().collect();
+        let text = prometheus::TextEncoder::new().encode_to_string(&families).unwrap();
+        let (_, seconds) = text.split_once("\nprocess_start_time_seconds ").unwrap();
+        assert!(seconds.trim().parse::<f64>().unwrap() > 1e9, "{text}");
+    }
 
     #[test]
     fn the_files_of_the_process_are_read_whatever_it_is_called() {

@@ -95,7 +95,9 @@ pub(crate) fn link(
     let declared = root.get("workspace").and_then(|it| it.get("dependencies")?.get(GENERATOR));
     let generator = match (declared, package.doudou_crates().find_map(Dependency::origin)) {
         (Some(_), _) => "workspace = true".to_owned(),
-        (None, origin) => origin.map_or_else(Origin::for_projects, Ok)?.keys(GENERATOR).join(", "),
+        (None, origin) => {
+            origin.map_or_else(Origin::for_projects, Ok)?.keys(GENERATOR, folder).join(", ")
+        }
     };
     let mut extra = "publish = false".to_owned();
     extra.extend(strict_mocks.then(|| format!("\nmetadata.doudou.{STRICT_MOCKS} = true")));

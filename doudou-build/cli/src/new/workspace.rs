@@ -32,7 +32,7 @@ pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
         return Err(failure!("{shown} is inside the workspace {}", outer.root.display())
             .help("workspaces can't be nested: add a service with `doudou new NAME`"));
     }
-    let source = Source::choose(arguments.doudou.as_deref(), None)?;
+    let source = Source::choose(arguments.doudou.as_deref(), None)?.for_folder(folder);
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let mut files = contents::workspace(&name, &source);
     if is_repository_root(folder) {

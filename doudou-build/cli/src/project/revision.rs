@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_build::tooling::OtherPackage;
+use doudou_text::windows::without_verbatim_prefix;
 use tempfile::TempDir;
 
 use super::{Package, Workspace};
@@ -28,6 +29,8 @@ impl Revision {
     pub(crate) fn check_out(name: &str, inside: &Path, workspace: &Workspace) -> Result<Self> {
         let scratch = files::temporary()?;
         let folder = scratch.path().canonicalize().context("can't read the temporary folder")?;
+        let folder =
+            folder.to_str().and_then(without_verbatim_prefix).map_or(folder, PathBuf::from);
         let (index, tree) = (folder.join("index"), folder.join("tree"));
         let git = |arguments: &[&str], folder: &Path| {
             let mut command = Command::new("git");

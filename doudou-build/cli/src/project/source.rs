@@ -1,5 +1,7 @@
 //! Chooses where a new package gets the doudou crates.
 
+use std::path::{Path, PathBuf};
+
 use toml_edit::Item;
 
 use super::membership::Membership;
@@ -17,6 +19,8 @@ pub(crate) struct Source {
     is_inherited: bool,
     /// Whether the origin is new to the project.
     is_new: bool,
+    /// The folder of the new package or workspace.
+    folder: PathBuf,
 }
 
 impl Source {
@@ -26,7 +30,7 @@ impl Source {
         let named = flag.map(Origin::parse).transpose()?;
         let Some(workspace) = workspace else {
             let origin = named.map_or_else(Origin::for_projects, Ok)?;
-            return Ok(Self { origin, is_inherited: false, is_new: true });
+            return Ok(Self { origin, is_inherited: false, is_new: true, folder: PathBuf::new() });
         };
         let document = workspace.manifest.parse_toml()?;
         let declared = |name| document.get("workspace")?.get("dependencies")?.get(name);
@@ -40,20 +44,29 @@ impl Source {
         let is_inherited = !is_new || existing.is_none() && present.is_none();
         let missing: Vec<_> = SHARED.into_iter().filter(|it| declared(it).is_none()).collect();
         if is_inherited && !missing.is_empty() {
-            let lines = declarations(&origin, &missing);
+            let lines = declarations(&origin, &missing, &workspace.root);
             manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &lines)?;
         }
-        Ok(Self { origin, is_inherited, is_new })
+        Ok(Self { origin, is_inherited, is_new, folder: PathBuf::new() })
+    }
+
+    /// Sets the folder for which paths are spelled.
+    pub(crate) fn for_folder(self, folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), ..self }
     }
 
     /// Returns the keys of a dependency on one of the crates.
     pub(crate) fn dependency(&self, name: &str) -> String {
-        if self.is_inherited { "workspace = true".to_owned() } else { keys(&self.origin, name) }
+        if self.is_inherited {
+            "workspace = true".to_owned()
+        } else {
+            keys(&self.origin, name, &self.folder)
+        }
     }
 
     /// Returns the lines of `[workspace.dependencies]`.
     pub(crate) fn declarations(&self) -> String {
-        declarations(&self.origin, &SHARED)
+        declarations(&self.origin, &SHARED, &self.folder)
     }
 
     /// Warns if the project now depends on a folder of this machine, or if its crates may be too
@@ -90,15 +103,15 @@ impl Source {
     }
 }
 
-fn keys(origin: &Origin, name: &str) -> String {
-    let mut keys = origin.keys(name);
+fn keys(origin: &Origin, name: &str, folder: &Path) -> String {
+    let mut keys = origin.keys(name, folder);
     // The default feature of doudou-ddl is its program.
     keys.extend((name == "doudou-ddl").then(|| "default-features = false".to_owned()));
     keys.join(", ")
 }
 
-fn declarations(origin: &Origin, names: &[&str]) -> String {
-    let lines = names.iter().map(|name| format!("{name} = {{ {} }}", keys(origin, name)));
+fn declarations(origin: &Origin, names: &[&str], folder: &Path) -> String {
+    let lines = names.iter().map(|name| format!("{name} = {{ {} }}", keys(origin, name, folder)));
     lines.collect::<Vec<_>>().join("\n")
 }
 

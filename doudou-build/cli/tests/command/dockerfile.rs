@@ -89,7 +89,11 @@ fn the_builder_gets_the_packages_that_the_configuration_needs() {
     folder.write(".cargo/config.toml", config);
     folder.expect(0, "doudou push", &["'PACKAGES=clang mold'", "the token in .cargo/config.toml"]);
     folder.write("../.cargo/config.toml", "[env]\nA = 'b'");
-    folder.expect(0, "doudou push", &["the image is built without /"]);
+    let windows = r"[workspace.dependencies.unused]
+        path = 'D:\unused'";
+    folder.write("Cargo.toml", &format!("{}\n{windows}", folder.read("Cargo.toml")));
+    let warnings = ["the image is built without /", r"the path `D:\unused` in Cargo.toml"];
+    folder.expect(0, "doudou push", &warnings);
     folder.write(".dockerignore", "*\n!**/*.rs");
     folder.expect(2, "doudou push", &[".dockerignore hides", "`!.doudou-inputs`"]);
 }

@@ -12,7 +12,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) async fn lock(database: &str, wait: Duration) -> Result<File, Error> {
     let (path, start) = (format!("{database}-lock"), Instant::now());
     let failed = |error| Error::LockUnavailable(format!("{path}: {error}"));
-    let file = File::options().create(true).append(true).open(&path).map_err(failed)?;
+    // Windows can't lock a file that is open only for appending.
+    let file = File::options().create(true).read(true).append(true).open(&path).map_err(failed)?;
     loop {
         match file.try_lock() {
             Ok(()) => return Ok(file),

@@ -13,6 +13,7 @@ const MAX_WEIGHT: u32 = 100;
 #[derive(Debug, Default)]
 pub(super) struct Load {
     last: Option<Ticks>,
+    has_warned: bool,
 }
 
 /// CPU time since boot, in kernel ticks.
@@ -24,10 +25,19 @@ struct Ticks {
 
 impl Load {
     /// Returns the idle share (0 to 1) since the previous call, or since boot on the first call.
-    /// Returns 1 if `/proc/stat` is unavailable.
+    /// Returns 1 if `/proc/stat` is unavailable, and warns once.
     pub(super) fn idle(&mut self) -> f64 {
         let now = fs::read_to_string("/proc/stat").ok().and_then(|text| Ticks::read(&text));
-        let Some(now) = now else { return 1.0 };
+        let Some(now) = now else {
+            if !std::mem::replace(&mut self.has_warned, true) {
+                tracing::warn!(
+                    target: super::TARGET,
+                    "this system has no /proc/stat, so the node's weight ignores the CPU load; \
+                     set GDD_WEIGHT for a fixed weight"
+                );
+            }
+            return 1.0;
+        };
         let last = self.last.replace(now).unwrap_or(Ticks { idle: 0, all: 0 });
         let (idle, all) = (now.idle.saturating_sub(last.idle), now.all.saturating_sub(last.all));
         if all == 0 { 1.0 } else { (idle as f64 / all as f64).clamp(0.0, 1.0) }

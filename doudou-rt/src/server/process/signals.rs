@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 #[cfg(unix)]
 use tokio::signal::unix::{Signal, SignalKind, signal};
+#[cfg(windows)]
+use tokio::signal::windows;
 
 #[cfg(unix)]
 use crate::server::ServeError;
@@ -81,19 +83,34 @@ impl Hangups {
     }
 }
 
-/// Receives Ctrl-C once [`install`](Self::install) has been called.
+/// Receives the console's control events once [`install`](Self::install) has been called. A logoff
+/// is left out, because services get that of every user.
 #[cfg(windows)]
-pub(crate) struct Signals(tokio::signal::windows::CtrlC);
+pub(crate) struct Signals {
+    interrupt: windows::CtrlC,
+    ctrl_break: windows::CtrlBreak,
+    close: windows::CtrlClose,
+    shutdown: windows::CtrlShutdown,
+}
 
 #[cfg(windows)]
 impl Signals {
     pub(crate) fn install() -> io::Result<Self> {
-        tokio::signal::windows::ctrl_c().map(Self)
+        Ok(Self {
+            interrupt: windows::ctrl_c()?,
+            ctrl_break: windows::ctrl_break()?,
+            close: windows::ctrl_close()?,
+            shutdown: windows::ctrl_shutdown()?,
+        })
     }
 
     /// Waits for a signal and gives its name.
     pub(crate) async fn next(&mut self) -> &'static str {
-        self.0.recv().await;
-        "ctrl-c"
+        tokio::select! {
+            _ = self.interrupt.recv() => "ctrl-c",
+            _ = self.ctrl_break.recv() => "ctrl-break",
+            _ = self.close.recv() => "ctrl-close",
+            _ = self.shutdown.recv() => "ctrl-shutdown",
+        }
     }
 }

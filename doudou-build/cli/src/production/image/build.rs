@@ -1,7 +1,11 @@
 //! Builds the images of services. The context is the root of the workspace, which has the lock file.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
+
+use doudou_text::windows::is_portable;
+use toml_edit::Item;
 
 use super::cargo_files::{self, CargoFiles, entries};
 use super::dockerfile::Dockerfile;
@@ -25,6 +29,7 @@ pub(in crate::production) fn build(
     let dockerfiles = dockerfiles.collect::<Result<Vec<_>>>()?;
     update_lock_file(workspace)?;
     warn_of_configuration(workspace)?;
+    warn_of_windows_paths(workspace)?;
     let takes_inputs = dockerfiles.iter().any(Dockerfile::takes_inputs);
     let inputs = takes_inputs.then(|| Inputs::gather(workspace)).transpose()?;
     let folder = inputs.as_ref().and_then(|inputs| inputs.workspace.clone());
@@ -104,6 +109,26 @@ fn warn_of_configuration(workspace: &Workspace) -> Result<()> {
              keeps a token outside the project",
             files::shown(&path)
         ));
+    }
+    Ok(())
+}
+
+/// Warns of the paths in manifests that the builder, which runs Linux, can't follow.
+fn warn_of_windows_paths(workspace: &Workspace) -> Result<()> {
+    fn find(item: &Item) -> Option<&str> {
+        let own = item.get("path").and_then(Item::as_str).filter(|path| !is_portable(path));
+        let mut children = entries(Some(item)).filter(|(key, _)| *key != "metadata");
+        own.or_else(|| children.find_map(|(_, child)| find(child)))
+    }
+    let folders = workspace.packages.iter().map(Package::folder).chain([&*workspace.root]);
+    for manifest in folders.map(|folder| folder.join("Cargo.toml")).collect::<BTreeSet<_>>() {
+        if let Some(path) = find(cargo_files::read(&manifest)?.as_item()) {
+            output::warning(format_args!(
+                "the image is built on Linux, which can't follow the path `{path}` in {}; keep that \
+                 folder on the project's drive, and write its path with `/` and without the drive",
+                files::shown(&manifest)
+            ));
+        }
     }
     Ok(())
 }

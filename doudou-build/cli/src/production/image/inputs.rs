@@ -7,6 +7,8 @@
 use std::fs::{self, File};
 use std::path::PathBuf;
 
+use doudou_text::windows::portable_path;
+
 use super::cargo_files::CargoFiles;
 use super::{outside, vendor};
 use crate::files;
@@ -29,9 +31,10 @@ impl Inputs {
         let cargo = CargoFiles::read(workspace)?;
         let outside = outside::find(workspace, &cargo)?;
         let root = workspace.root.to_string_lossy();
+        let root = portable_path(&root, &root);
         let manifests = workspace.packages.iter().map(|it| fs::read_to_string(&it.manifest_path));
         let shared = [&cargo.manifest, &cargo.config].map(|file| file.raw().to_owned());
-        let has_own_path = manifests.flatten().chain(shared).any(|text| text.contains(&*root));
+        let has_own_path = manifests.flatten().chain(shared).any(|text| text.contains(&root));
         let in_image = outside::in_image(&workspace.root).to_string_lossy().replace('\\', "/");
 
         // Windows and some network file systems can't lock a folder.

@@ -46,10 +46,9 @@ impl Tls {
         variables: Environment<'_>,
         warnings: &mut Vec<String>,
     ) -> Result<Self, Error> {
-        let default_file = |name: &str| {
-            let file = Path::new(&variables("HOME")?).join(".postgresql").join(name);
-            file.is_file().then_some(file)
-        };
+        let folders = default_folders(variables, std::env::consts::OS);
+        let default_file =
+            |name: &str| folders.iter().map(|folder| folder.join(name)).find(|file| file.is_file());
         let root = keywords.take("sslrootcert");
         let is_system = root.as_deref() == Some("system");
         let mut mode = read_mode(keywords, is_system, warnings)?;
@@ -79,6 +78,13 @@ impl Tls {
         let key = key.or_else(|| certificate.as_ref().and(default_file("postgresql.key")));
         Ok(Self { mode, ca, certificate, key })
     }
+}
+
+/// Returns the folders of the default certificates on an operating system, with libpq's first.
+fn default_folders(variables: Environment<'_>, system: &str) -> Vec<PathBuf> {
+    let below = |variable: &str, name: &str| Some(Path::new(&variables(variable)?).join(name));
+    let windows = if system == "windows" { below("APPDATA", "postgresql") } else { None };
+    windows.into_iter().chain(below("HOME", ".postgresql")).collect()
 }
 
 /// Returns the strongest TLS mode that any of the TLS keywords asks for.
@@ -120,4 +126,17 @@ fn read_mode(
             .to_owned(),
     );
     Ok(Mode::VerifyFull)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn windows_keeps_its_certificates_with_the_application_data() {
+        let variables = |name: &str| Some(name.to_owned());
+        let expected = ["APPDATA/postgresql", "HOME/.postgresql"].map(PathBuf::from);
+        assert_eq!(default_folders(&variables, "windows"), expected);
+        assert_eq!(default_folders(&variables, "macos"), expected[1..]);
+    }
 }

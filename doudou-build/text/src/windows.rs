@@ -1,0 +1,71 @@
+//! Paths and file names of Windows. They are handled as text, so that every system tests them.
+
+/// Splits `C:\src` or `C:/src` into the drive and the rest.
+fn split_drive(path: &str) -> Option<(&str, &str)> {
+    matches!(path.as_bytes(), [b'A'..=b'Z' | b'a'..=b'z', b':', b'\\' | b'/', ..])
+        .then(|| path.split_at(2))
+}
+
+/// Removes the prefix `\\?\` of a canonical path, which git and other programs reject.
+pub fn without_verbatim_prefix(path: &str) -> Option<String> {
+    let rest = path.strip_prefix(r"\\?\")?;
+    let share = rest.strip_prefix(r"UNC\").map(|share| format!(r"\\{share}"));
+    share.or_else(|| split_drive(rest).map(|_| rest.to_owned()))
+}
+
+/// Spells a path for a manifest in `folder` so that Linux reads it too. On the folder's drive,
+/// `C:\src` becomes `/src`. Other paths stay unchanged.
+pub fn portable_path(path: &str, folder: &str) -> String {
+    match split_drive(path).zip(split_drive(folder)) {
+        Some(((drive, rest), (own, _))) if drive.eq_ignore_ascii_case(own) => {
+            rest.replace('\\', "/")
+        }
+        _ => path.to_owned(),
+    }
+}
+
+/// Whether a path has the same components on Windows and Linux.
+pub fn is_portable(path: &str) -> bool {
+    split_drive(path).is_none() && !path.contains('\\')
+}
+
+/// Replaces the characters that Windows forbids in a file name with `_`, and puts one before the
+/// name of a device. Removes final dots and spaces, which Windows ignores.
+pub fn file_name(name: &str) -> String {
+    let name = name.trim_end_matches(['.', ' ']).replace(['?', '*', '"', '<', '>', '|'], "_");
+    let stem = name.split('.').next().unwrap_or_default().trim_end().to_ascii_uppercase();
+    let port = stem.strip_prefix("COM").or_else(|| stem.strip_prefix("LPT"));
+    let is_device = ["CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$"].contains(&&*stem)
+        || port.is_some_and(|number| matches!(number.parse(), Ok('0'..='9' | '¹' | '²' | '³')));
+    if is_device { format!("_{name}") } else { name }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_canonical_path_loses_its_prefix_if_it_has_another_spelling() {
+        for (path, expected) in [
+            (r"\\?\C:\Temp\a", Some(r"C:\Temp\a")),
+            (r"\\?\UNC\server\share\a", Some(r"\\server\share\a")),
+            (r"\\?\Volume{1}\a", None),
+            ("/tmp/a", None),
+        ] {
+            assert_eq!(without_verbatim_prefix(path).as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn only_a_path_on_the_same_drive_becomes_portable() {
+        for (path, folder, expected) in [
+            (r"C:\src\doudou\doudou-rt/db", r"c:\shop", "/src/doudou/doudou-rt/db"),
+            ("D:/doudou", r"C:\shop", "D:/doudou"),
+            (r"\\server\doudou", r"C:\shop", r"\\server\doudou"),
+            ("/src/doudou", "/shop", "/src/doudou"),
+        ] {
+            assert_eq!(portable_path(path, folder), expected);
+            assert_eq!(is_portable(expected), expected.starts_with('/'));
+        }
+    }
+}

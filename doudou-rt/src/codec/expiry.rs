@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 
 use super::authenticate::try_schemes;
 use crate::service::BoxFuture;
-use crate::service::admission::Validity;
+use crate::service::admission::{RECHECK, Validity};
 use crate::{Authenticate, Problem, Route};
 
 /// Interval at which revocable credentials are verified again.
@@ -70,7 +70,7 @@ async fn revocation<A: Authenticate>(
                 .map(|(_, validity)| validity)
                 .map_err(|refusals| refusals.problem)
         };
-        match tokio::spawn(check).await {
+        match tokio::spawn(RECHECK.scope((), check)).await {
             Ok(Ok(latest)) if latest.tenant != first.tenant => return interruption(),
             Ok(Err(Some(problem))) if is_final(&problem) => return *problem,
             Ok(_) => {}

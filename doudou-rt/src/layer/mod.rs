@@ -131,7 +131,7 @@ mod cors;
 mod decompression;
 #[cfg(feature = "otel")]
 mod otel;
-mod rate;
+pub(crate) mod rate;
 mod timeout;
 
 pub use answer::Answer;

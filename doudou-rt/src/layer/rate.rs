@@ -10,13 +10,14 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use http::header::{HeaderValue, RETRY_AFTER};
+use http::header::{HeaderMap, HeaderValue, RETRY_AFTER};
 use http::{Request, Response};
 use tower_layer::Layer;
 use tower_service::Service;
 
 use super::{Answer, any_body};
 use crate::body::Incoming;
+use crate::error::Message;
 use crate::{Body, BoxError, Problem};
 
 /// Number of separately locked maps, to reduce contention.
@@ -29,8 +30,8 @@ const MIN_SWEEP_SIZE: usize = 1024;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
     /// Time between requests at the sustained rate, in nanoseconds.
-    interval: u64,
-    burst: u32,
+    pub(crate) interval: u64,
+    pub(crate) burst: u32,
 }
 
 impl Rate {
@@ -61,7 +62,7 @@ impl Rate {
     /// theoretical arrival time, or the time to wait if the request is rejected.
     ///
     /// This is the generic cell rate algorithm (ITU-T I.371), in nanoseconds since a start.
-    fn admit(self, busy: u64, now: u64) -> Result<u64, Duration> {
+    pub(crate) fn admit(self, busy: u64, now: u64) -> Result<u64, Duration> {
         let tolerance = self.interval.saturating_mul(u64::from(self.burst) - 1);
         let early = busy.saturating_sub(now);
         if early > tolerance {
@@ -280,7 +281,7 @@ where
     fn call(&mut self, request: Request<Q>) -> Self::Future {
         match self.limiter.admit(request) {
             Ok(request) => Answer::passed(self.inner.call(request)),
-            Err(Denied::RetryAfter(wait)) => Answer::refused(refusal(wait)),
+            Err(Denied::RetryAfter(wait)) => Answer::refused(refusal(wait).into_response()),
             Err(Denied::NoPeer) => {
                 let error = std::io::Error::other(
                     "`rate_limit_per_client` needs the client address: insert a `doudou_rt::Peer` \
@@ -292,13 +293,14 @@ where
     }
 }
 
-fn refusal(wait: Duration) -> Response<Body> {
+/// Returns the 429 of a rate limit.
+pub(crate) fn refusal(wait: Duration) -> Problem {
     // Round up, so that the retry isn't rejected again.
     let seconds = wait.as_secs() + u64::from(wait.subsec_nanos() > 0);
     let detail = format_args!("too many requests; try again after {seconds} s");
-    let mut response = Problem::new(429).with_detail(detail).into_response();
-    response.headers_mut().insert(RETRY_AFTER, HeaderValue::from(seconds));
-    response
+    let headers = HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from(seconds))]);
+    let message = Message { headers, body: None, is_declared: true };
+    Problem::new(429).with_detail(detail).with_message(message)
 }
 
 #[cfg(test)]

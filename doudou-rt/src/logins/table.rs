@@ -20,6 +20,10 @@ pub(super) fn millis(time: Duration) -> i64 {
     time.as_millis().try_into().unwrap_or(FOREVER).min(FOREVER)
 }
 
+fn duration(millis: i64) -> Duration {
+    Duration::from_millis(millis.try_into().unwrap_or(0))
+}
+
 fn hex(bytes: &[u8]) -> String {
     let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
     digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
@@ -113,14 +117,13 @@ impl Table {
              WHERE {condition} AND own.expires_at > {now} AND (own.parent = '' OR up.id IS NOT NULL)"
         );
         let values: Vec<db::Bound> = values.iter().copied().map(Into::into).collect();
-        let time = |millis: i64| Duration::from_millis(millis.try_into().unwrap_or(0));
         let row = |(id, parent, account, detail, age, remaining)| Row {
             id,
             parent,
             account,
             detail,
-            age: time(age),
-            remaining: time(remaining),
+            age: duration(age),
+            remaining: duration(remaining),
         };
         Ok(self.0.internal().query(&sql, values).await?.into_iter().map(row).collect())
     }
@@ -140,12 +143,31 @@ impl Table {
         Ok(self.0.internal().execute(&sql, (new, millis(lifetime), id, old)).await? > 0)
     }
 
+    /// Returns the remaining lifetime of a row, which is zero after its expiry.
+    pub(super) async fn remaining(&self, id: &str) -> db::Result<Option<Duration>> {
+        let (table, now) = self.sql();
+        let sql = format!("SELECT expires_at - {now} FROM {table} WHERE id = ?");
+        Ok(self.0.internal().query(&sql, (id,)).await?.pop().map(duration))
+    }
+
+    /// Adds to the remaining lifetime of a row, if that is at most `most`.
+    pub(super) async fn extend_if(
+        &self,
+        id: &str,
+        time: Duration,
+        most: Duration,
+    ) -> db::Result<bool> {
+        let (table, now) = self.sql();
+        let start = Store::of(&self.0).not_before_now("expires_at");
+        let sql = format!(
+            "UPDATE {table} SET expires_at = {start} + ? WHERE id = ? AND expires_at - {now} <= ?"
+        );
+        Ok(self.0.internal().execute(&sql, (millis(time), id, millis(most))).await? > 0)
+    }
+
     /// Adds to the remaining lifetime of a row, and creates a missing one.
     pub(super) async fn extend(&self, id: &str, kind: &str, time: Duration) -> db::Result<()> {
-        let (table, _) = self.sql();
-        let start = Store::of(&self.0).not_before_now("expires_at");
-        let sql = format!("UPDATE {table} SET expires_at = {start} + ? WHERE id = ?");
-        while self.0.internal().execute(&sql, (millis(time), id)).await? == 0 {
+        while !self.extend_if(id, time, Duration::MAX).await? {
             match self.insert(New { id, kind, lifetime: time, ..New::default() }).await {
                 // Another request is inserting the same row.
                 Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}

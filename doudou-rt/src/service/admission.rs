@@ -10,6 +10,8 @@ use crate::Route;
 
 tokio::task_local! {
     pub(crate) static ADMISSION: RefCell<Admission>;
+    /// Set while the credentials of an open stream are verified again, which is not a request.
+    pub(crate) static RECHECK: ();
 }
 
 /// The findings of one call of `Authenticate::authenticate`.

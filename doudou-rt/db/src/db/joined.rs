@@ -18,6 +18,12 @@ impl Db {
         OUTSIDE.scope(outside, JOINED.scope(self.clone(), body)).await
     }
 
+    /// Whether a transaction of this pool encloses the caller.
+    #[doc(hidden)]
+    pub fn encloses_caller(&self) -> bool {
+        self.is_outside() || self.joined().is_some()
+    }
+
     /// Returns the transaction that has adopted this handle, if any.
     pub(super) fn joined(&self) -> Option<Self> {
         let is_own =

@@ -14,6 +14,7 @@ pub mod domain;
 pub mod greeter;
 pub mod orders;
 pub mod quotes;
+pub mod reports;
 pub mod sales;
 pub mod shelves;
 pub mod stock;

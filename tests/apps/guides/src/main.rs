@@ -23,6 +23,7 @@ async fn serve() -> doudou_rt::Result<()> {
         api::BookshopServer::new(App { db: db.clone() }),
         (
             accounts::server(logins.clone()),
+            bookshop::reports::server(&db, logins.sessions.clone()),
             bookshop::apps::server(logins),
             orders::server(Jwt::from_env()?),
         ),

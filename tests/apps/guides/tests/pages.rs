@@ -8,7 +8,7 @@ use std::process::Command;
 
 use doudou_test_support::program;
 
-const PAGES: [&str; 16] = [
+const PAGES: [&str; 17] = [
     "docs/guides/accounts.md",
     "docs/guides/apps.md",
     "docs/guides/calling-by-url.md",
@@ -21,6 +21,7 @@ const PAGES: [&str; 16] = [
     "docs/guides/metrics.md",
     "docs/guides/paging.md",
     "docs/guides/provider.md",
+    "docs/guides/rate-limits.md",
     "docs/guides/slow-requests.md",
     "docs/guides/state.md",
     "docs/guides/testing.md",

@@ -13,7 +13,7 @@ use futures_util::{StreamExt, stream};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 
-use crate::tokens::assert_has;
+use crate::tokens::{assert_has, daily};
 
 static ROUTES: [Route; 3] = [
     Route::new("any", "GET", "/").secured(&[Scheme::Bearer], &[]),
@@ -116,4 +116,16 @@ async fn a_stream_survives_an_outage_but_not_a_refusal() {
     let body = minutes(Jwt::test().and_then(hook)).await;
     assert_has(&body, &["data: 2\n", "blocked"]);
     assert!(!body.contains("data: 3"), "{body}");
+}
+
+#[tokio::test]
+async fn a_stream_counts_as_one_request() {
+    let db = doudou_rt::db::Db::test(bookshop::dao::TABLES).await;
+    let quota = daily(&db, 2).with_timeout(Duration::ZERO);
+    let limited = Jwt::test().and_then(async move |_: Value| quota.check("ada").await);
+    tokio::time::pause();
+    assert_has(&minutes(limited.clone()).await, &["data: 55\n"]);
+    for expected in [200, 429] {
+        assert_eq!(statuses(&limited, &token(&json!({}))).await, [expected, 403, 403]);
+    }
 }

@@ -19,7 +19,7 @@ mod tools;
 use std::time::{Duration, Instant};
 
 use bookshop::orders::{self, Customer, api::OrdersClient};
-use doudou_rt::{Config, Jwt, Server, Service, testing};
+use doudou_rt::{Config, Jwt, Server, Service, db::Db, layer::Rate, logins::Quota, testing};
 
 /// Calls a method that needs the scope `orders:read`. Returns the orders, or the error's text.
 async fn call(tokens: &Jwt<Customer>, token: &str) -> String {
@@ -40,6 +40,12 @@ async fn serve(service: impl Service) -> String {
     let url = format!("http://{}", bound.local_addr());
     tokio::spawn(bound.serve(std::future::pending()));
     url
+}
+
+/// Returns a quota of `burst` requests and then one per day, which waits for a slow database.
+fn daily(db: &Db, burst: u32) -> Quota {
+    let day = Duration::from_hours(24);
+    Quota::new(db, "daily", Rate::new(1, day).burst(burst)).with_timeout(day)
 }
 
 async fn until(mut condition: impl AsyncFnMut() -> bool) {

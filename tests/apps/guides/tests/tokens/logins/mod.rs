@@ -3,6 +3,7 @@
 mod idempotent;
 mod passwords;
 mod proof;
+mod quotas;
 mod sessions;
 
 use bookshop::dao::{self, account};

@@ -8,7 +8,7 @@ use doudou_rt::{
 
 use super::vault_api::VaultServer;
 use super::{Site, config, message, probe, refusal, result, send, vault};
-use crate::tokens::assert_has;
+use crate::tokens::{assert_has, daily};
 
 /// Accepts a token that begins with `ada`, with the roles and scopes that it contains.
 struct Tokens;
@@ -144,4 +144,29 @@ async fn the_start_refuses_a_taken_name_or_path_and_a_url_without_tokens() {
         let error = server.config(config(&[])).bind().await.unwrap_err();
         assert_has(&format!("{error:?}"), &["GDD_MCP_URL", expected]);
     }
+}
+
+#[tokio::test]
+async fn a_quota_counts_the_accepted_requests_and_calls_of_each_key() {
+    let app = vault::app().await;
+    let users = daily(&app.0, 3);
+    let auth = daily(&app.0, 1)
+        .per_api_key(Tokens)
+        .and_then(async move |customer| users.check(&customer.sub).await.map(|()| customer));
+    let site = Site::start(Server::new(VaultServer::new(app, auth)), &[]).await;
+    for (line, status) in [
+        ("GET /tickets?key=eve", 401),
+        ("GET /tickets?key=eve", 401),
+        ("GET /name?key=ada", 403),
+        ("GET /tickets?key=ada", 200),
+        ("GET /tickets?key=ada", 429),
+        ("GET /tickets?key=adam", 200),
+    ] {
+        assert_eq!(send(site.http(line)).await.0, status, "{line}");
+    }
+    let call = || result(site.call("get_tickets", "{}").bearer_auth("ada"));
+    for _ in 0..2 {
+        assert_eq!(call().await["isError"], false);
+    }
+    assert_has(&call().await.to_string(), &["HTTP 429 Too Many Requests, Retry-After: 8"]);
 }

@@ -1,0 +1,224 @@
+//! Rate limits that all replicas share. `share` has the algorithm, and `buckets` the statements.
+
+mod buckets;
+mod share;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{fmt, mem};
+
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
+
+use self::buckets::{Buckets, PATIENCE};
+use self::share::{Order, Share};
+use super::table::digest;
+use crate::db::Db;
+use crate::layer::rate::{Rate, refusal};
+use crate::service::admission::RECHECK;
+use crate::service::auth::authorize;
+use crate::{Authenticate, Caller, Credentials, KeyPlace, Result, Scheme};
+
+/// Number of keys in one generation of [`Entries`].
+const GENERATION: usize = 25_000;
+
+/// A rate limit per user, API key or tenant, which all replicas share through the database.
+///
+/// While the database is slow or unavailable, each process applies the rate by itself. Create a
+/// quota once: it opens up to three connections of its own. Clones are cheap, and share them.
+///
+/// ```
+/// use doudou_rt::{Authenticate, db::Db, layer::Rate, logins::Quota};
+///
+/// fn limited(db: &Db, users: impl Authenticate<Principal = u64>) -> impl Authenticate {
+///     let quota = Quota::new(db, "user", Rate::per_minute(600).burst(100));
+///     users.and_then(async move |user| quota.check(user).await.map(|()| user))
+/// }
+/// ```
+#[derive(Clone)]
+#[non_exhaustive]
+#[doc(alias("rate limit", "throttle"))]
+pub struct Quota {
+    rate: Rate,
+    timeout: Duration,
+    start: Instant,
+    buckets: Arc<Buckets>,
+    entries: Arc<Mutex<Entries>>,
+}
+
+/// The recently used keys, by the ids of their rows. A forgotten key keeps its row.
+#[derive(Default)]
+struct Entries {
+    young: HashMap<String, Arc<Entry>>,
+    old: HashMap<String, Arc<Entry>>,
+}
+
+#[derive(Default)]
+struct Entry {
+    share: Mutex<Share>,
+    refilled: Notify,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Entries {
+    fn get(&mut self, id: &str) -> Arc<Entry> {
+        if let Some(entry) = self.young.get(id) {
+            return entry.clone();
+        }
+        let entry = self.old.remove(id).unwrap_or_default();
+        if self.young.len() >= GENERATION {
+            self.old = mem::take(&mut self.young);
+        }
+        self.young.insert(id.to_owned(), entry.clone());
+        entry
+    }
+}
+
+impl Quota {
+    /// Allows each key this rate. Quotas with the same database, name and rate count together.
+    pub fn new(db: &Db, name: &str, rate: Rate) -> Self {
+        Self {
+            rate,
+            timeout: Duration::from_millis(500),
+            start: Instant::now(),
+            buckets: Arc::new(Buckets::new(db, name)),
+            entries: Arc::default(),
+        }
+    }
+
+    /// Sets the longest time that a request waits for the database. The default is 500 ms.
+    #[must_use]
+    pub fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
+    }
+
+    /// Counts a request for `key`. Call it in a hook of [`Authenticate::and_then`], or in a method.
+    /// A rollback doesn't undo it.
+    ///
+    /// # Errors
+    ///
+    /// 429 with `Retry-After` if the key has exceeded the rate. A database failure is only logged.
+    pub async fn check(&self, key: impl fmt::Display) -> Result<()> {
+        self.admit(key.to_string()).await
+    }
+
+    /// Counts each API key that `auth` accepts from a header or the query. Other credentials
+    /// aren't limited.
+    pub fn per_api_key<A: Authenticate>(self, auth: A) -> PerApiKey<A> {
+        PerApiKey { quota: self, auth }
+    }
+
+    fn now(&self) -> u64 {
+        self.start.elapsed().as_nanos().try_into().unwrap_or(u64::MAX)
+    }
+
+    async fn admit(&self, key: String) -> Result<()> {
+        if RECHECK.try_get().is_ok() {
+            return Ok(());
+        }
+        // A level is a time, which would mean another number of requests at another rate.
+        let rate = format!("{} {}", self.rate.interval, self.rate.burst);
+        let id = digest(&["quota", &self.buckets.name, &rate, &key]);
+        let entry = lock(&self.entries).get(&id);
+        let arrival = self.now();
+        loop {
+            let refilled = entry.refilled.notified();
+            let Some(wait) = self.try_admit(&id, &entry, arrival)? else { return Ok(()) };
+            let _ = timeout(wait, refilled).await;
+        }
+    }
+
+    /// Admits or rejects a request, or returns the longest time that it should wait for a refill.
+    fn try_admit(&self, id: &str, entry: &Arc<Entry>, arrival: u64) -> Result<Option<Duration>> {
+        let mut share = lock(&entry.share);
+        let now = self.now();
+        if !share.covers(self.rate, now).map_err(refusal)? {
+            if share.refill_start.is_none() && self.buckets.accepts_orders() {
+                // The map holds one reference, and each waiting request another.
+                let order = share.order(self.rate, Arc::strong_count(entry) - 1, now);
+                // A task of its own outlives the request, and is outside of its transaction.
+                tokio::spawn(self.clone().refill(id.to_owned(), entry.clone(), order));
+            }
+            if let Some(start) = share.refill_start {
+                let left = |since: u64, timeouts: u32| {
+                    let elapsed = Duration::from_nanos(now.saturating_sub(since));
+                    self.timeout.saturating_mul(timeouts).saturating_sub(elapsed)
+                };
+                let wait = left(arrival, 1).min(left(start, PATIENCE));
+                if !wait.is_zero() && self.buckets.is_responsive() {
+                    return Ok(Some(wait));
+                }
+            }
+        }
+        share.spend(self.rate, now);
+        Ok(None)
+    }
+
+    async fn refill(self, id: String, entry: Arc<Entry>, order: Order) {
+        let grant = self.buckets.refill(&id, order, self.timeout).await;
+        lock(&entry.share).receive(grant.as_ref(), self.now());
+        entry.refilled.notify_waiters();
+    }
+}
+
+impl fmt::Debug for Quota {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = &self.buckets.name;
+        f.debug_struct("Quota")
+            .field("name", name)
+            .field("rate", &self.rate)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The result of [`Quota::per_api_key`].
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct PerApiKey<A> {
+    quota: Quota,
+    auth: A,
+}
+
+impl<A: Authenticate> Authenticate for PerApiKey<A> {
+    type Principal = A::Principal;
+
+    const CHECKS_GRANTS: bool = true;
+
+    async fn authenticate(
+        &self,
+        credentials: Credentials<'_>,
+        caller: &Caller<'_>,
+    ) -> Result<A::Principal> {
+        let is_cookie = matches!(caller.scheme, Scheme::ApiKey { place: KeyPlace::Cookie, .. });
+        let key = match &credentials {
+            Credentials::ApiKey(key) if !is_cookie => Some(key.clone().into_owned()),
+            _ => None,
+        };
+        let principal = self.auth.authenticate(credentials, caller).await?;
+        authorize(&self.auth, &principal, caller.route())?;
+        if let Some(key) = key {
+            self.quota.admit(key).await?;
+        }
+        Ok(principal)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_keys_take_bounded_memory_and_displace_no_active_key() {
+        let mut entries = Entries::default();
+        let active = entries.get("active");
+        for key in 0..3 * GENERATION {
+            entries.get(&key.to_string());
+            assert!(key % 1000 > 0 || Arc::ptr_eq(&entries.get("active"), &active));
+        }
+        assert!(entries.young.len() + entries.old.len() <= 2 * GENERATION);
+    }
+}

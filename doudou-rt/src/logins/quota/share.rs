@@ -1,0 +1,213 @@
+//! The part of one key's quota that this process holds. It does no I/O.
+//!
+//! The shared bucket is a row whose remaining lifetime is its *level*, as in `throttle`. A request
+//! costs one interval of the rate. A process raises the level for several requests at once, and
+//! keeps that time as *credit*. Requests that can't wait for the database make the credit negative,
+//! and the next refill pays this debt. Times are nanoseconds.
+
+use std::time::Duration;
+
+use crate::layer::Rate;
+
+const MILLISECOND: i128 = 1_000_000;
+
+/// Minimum capacity of a shared bucket. A smaller one would need a write for each request.
+const MIN_CAPACITY: i128 = 250 * MILLISECOND;
+
+/// Minimum time until a full bucket is read again.
+const MIN_PAUSE: i128 = 100 * MILLISECOND;
+
+#[derive(Default)]
+pub(super) struct Share {
+    /// The theoretical arrival time of the local limit, which always applies too.
+    busy: u64,
+    credit: i128,
+    /// The time before which the shared bucket has no room.
+    full_until: u64,
+    /// The number of admitted requests.
+    admitted: u32,
+    /// The start of the running refill.
+    pub(super) refill_start: Option<u64>,
+}
+
+/// A request for credit.
+#[derive(Clone, Copy)]
+pub(super) struct Order {
+    rate: Rate,
+    credit: i128,
+    requests: i128,
+}
+
+/// The result of an [`Order`] at one level of the shared bucket.
+pub(super) struct Grant {
+    /// The time to add to the level, in whole milliseconds.
+    pub(super) amount: Duration,
+    /// The highest level to which it may be added.
+    pub(super) max_level: Duration,
+    /// The time until the bucket has room for a further request.
+    pause: u64,
+}
+
+fn clamped(time: i128) -> u64 {
+    time.max(0).try_into().unwrap_or(u64::MAX)
+}
+
+/// Rounds a time up to the precision of the database's clock.
+fn rounded(time: i128) -> i128 {
+    (time.max(0) + MILLISECOND - 1) / MILLISECOND * MILLISECOND
+}
+
+fn capacity(rate: Rate) -> i128 {
+    rounded(rate.interval.saturating_mul(rate.burst.into()).into()).max(MIN_CAPACITY)
+}
+
+impl Share {
+    /// Returns whether the credit covers a request, or the time to wait if a limit rejects it.
+    pub(super) fn covers(&self, rate: Rate, now: u64) -> Result<bool, Duration> {
+        let is_covered = self.credit >= i128::from(rate.interval);
+        let shared = if is_covered { 0 } else { self.full_until.saturating_sub(now) };
+        let local = rate.admit(self.busy, now).err().unwrap_or_default();
+        let wait = local.max(Duration::from_nanos(shared));
+        if wait.is_zero() { Ok(is_covered) } else { Err(wait) }
+    }
+
+    /// Counts a request that [`covers`](Self::covers) has not rejected.
+    pub(super) fn spend(&mut self, rate: Rate, now: u64) {
+        self.busy = rate.admit(self.busy, now).unwrap_or(self.busy);
+        self.credit -= i128::from(rate.interval);
+        self.admitted = self.admitted.saturating_add(1);
+    }
+
+    /// Starts a refill for at least the `waiting` requests.
+    pub(super) fn order(&mut self, rate: Rate, waiting: usize, now: u64) -> Order {
+        // Forgive the debt that would have leaked out by now, so that an outage locks no caller out.
+        self.credit = self.credit.max(-i128::from(self.busy.saturating_sub(now)));
+        self.refill_start = Some(now);
+        // Other replicas can't use this credit. So it is small, compared both with the bucket and
+        // with the traffic that this process has seen.
+        let capacity = capacity(rate);
+        let most = (capacity / 32).max((capacity / 10).min(50 * MILLISECOND));
+        let ahead = (most / i128::from(rate.interval)).min((self.admitted / 10 + 1).into());
+        let requests = ahead.max((waiting as i128).clamp(1, rate.burst.into()));
+        Order { rate, credit: self.credit, requests }
+    }
+
+    /// Ends a refill. A failed one has no grant.
+    pub(super) fn receive(&mut self, grant: Option<&Grant>, now: u64) {
+        self.refill_start = None;
+        if let Some(grant) = grant {
+            self.credit += grant.amount.as_nanos().cast_signed();
+            self.full_until = now.saturating_add(grant.pause);
+        }
+    }
+}
+
+impl Order {
+    /// Grants as many whole requests as fit above `level`. A debt is added even if it doesn't fit.
+    pub(super) fn grant(self, level: Duration) -> Grant {
+        let interval = i128::from(self.rate.interval);
+        let capacity = capacity(self.rate);
+        let room = capacity - level.as_nanos().cast_signed() + self.credit;
+        let requests = (room / interval).clamp(0, self.requests);
+        let amount = rounded(requests * interval - self.credit);
+        let missing = (requests + 1) * interval - room;
+        let duration = |time: i128| Duration::from_millis(clamped(time / MILLISECOND));
+        Grant {
+            amount: duration(amount),
+            max_level: if requests == 0 { Duration::MAX } else { duration(capacity - amount) },
+            pause: if missing > 0 { clamped(missing.max(MIN_PAUSE)) } else { 0 },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use doudou_test_support::numbers::Numbers;
+
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    /// Three replicas and their row, in virtual time.
+    #[derive(Default)]
+    struct Fleet {
+        shares: [Share; 3],
+        expires_at: Duration,
+        is_down: bool,
+        reads: u64,
+    }
+
+    impl Fleet {
+        fn admits(&mut self, replica: usize, rate: Rate, now: u64) -> bool {
+            let share = &mut self.shares[replica];
+            if share.covers(rate, now) == Ok(false) && !self.is_down {
+                let clock = Duration::from_millis(now / 1_000_000);
+                let level = self.expires_at.saturating_sub(clock);
+                let grant = share.order(rate, 1, now).grant(level);
+                assert!(level <= grant.max_level);
+                self.expires_at = clock + level + grant.amount;
+                self.reads += 1;
+                share.receive(Some(&grant), now);
+                assert_ne!(share.covers(rate, now), Ok(false));
+            }
+            share.covers(rate, now).map(|_| share.spend(rate, now)).is_ok()
+        }
+    }
+
+    #[test]
+    fn three_replicas_admit_within_a_tenth_of_one_exact_limiter() {
+        let mut numbers = Numbers(1);
+        for _ in 0..300 {
+            let requests = [1, 7, 100, 3000][numbers.next(4)];
+            let time = Duration::from_secs([1, 60, 86_400][numbers.next(3)]);
+            let rate = Rate::new(requests, time).burst(requests);
+            let percent = [50, 90, 150, 1000][numbers.next(4)];
+            let skew = [3, 30][numbers.next(2)];
+            let mut fleet = Fleet::default();
+            let [mut now, mut busy, mut exact, mut admitted] = [0_u64; 4];
+            for _ in 0..u64::from(requests).max(50) * percent / 50 {
+                now += rate.interval * numbers.next(200) as u64 / percent;
+                exact += u64::from(rate.admit(busy, now).map(|next| busy = next).is_ok());
+                admitted += u64::from(fleet.admits(numbers.next(skew).min(2), rate, now));
+            }
+            assert!(admitted.abs_diff(exact) * 10 <= exact, "{rate:?}: {admitted} of {exact}");
+        }
+    }
+
+    #[test]
+    fn a_flood_rarely_reads_the_row() {
+        for (requests, burst) in [(5, 1), (100, 1), (100, 100), (2000, 1), (1_000_000, 1_000_000)] {
+            let rate = Rate::per_second(requests).burst(burst);
+            let mut fleet = Fleet::default();
+            let admits = |step: &u64| fleet.admits(*step as usize % 3, rate, step * SECOND / 5000);
+            let admitted = (0..50_000).filter(admits).count() as u32;
+            let quota = (10 * requests + burst).min(50_000);
+            assert!(admitted.abs_diff(quota) * 10 <= quota, "{rate:?}: {admitted}");
+            assert!(fleet.reads < 1000, "{rate:?}: {}", fleet.reads);
+        }
+    }
+
+    #[test]
+    fn an_outage_leaves_a_debt_only_for_recent_requests() {
+        let rate = Rate::per_second(1).burst(10);
+        let mut fleet = Fleet::default();
+        for second in 0..1000 {
+            fleet.is_down = second < 900;
+            assert!(fleet.admits(second as usize % 3, rate, second * SECOND));
+        }
+        let mut fleet = Fleet { is_down: true, ..Fleet::default() };
+        assert!((0..9).all(|_| fleet.admits(0, rate, 0)));
+        fleet.is_down = false;
+        assert!(fleet.admits(0, rate, 0));
+        assert!(!fleet.admits(1, rate, 0));
+    }
+
+    #[test]
+    fn extreme_rates_do_not_overflow() {
+        for time in [Duration::ZERO, Duration::from_nanos(1), Duration::MAX] {
+            for burst in [1, u32::MAX] {
+                assert!(Fleet::default().admits(0, Rate::new(1, time).burst(burst), SECOND));
+            }
+        }
+    }
+}

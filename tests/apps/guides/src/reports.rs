@@ -1,0 +1,38 @@
+use std::time::Duration;
+
+use doudou_rt::logins::{Quota, Sessions};
+use doudou_rt::{Authenticate, Context, Result, Service, db::Db, layer::Rate};
+
+use crate::domain::Account;
+
+doudou_rt::include_service!(pub mod api, "reports");
+
+#[doudou_rt::service]
+#[security(bearer | api_key(header = "X-Api-Key"))]
+pub trait Reports {
+    /// Creates a report. A user gets two per hour.
+    async fn post_reports(&self, call: Context<Account>) -> Result<String>;
+}
+
+pub struct App {
+    reports: Quota,
+}
+
+impl Reports for App {
+    async fn post_reports(&self, call: Context<Account>) -> Result<String> {
+        self.reports.check(call.principal().id).await?;
+        Ok(format!("a report for {}", call.principal().name))
+    }
+}
+
+pub fn server(db: &Db, sessions: Sessions<Account>) -> impl Service + use<> {
+    let reports = Quota::new(db, "reports", Rate::new(2, Duration::from_hours(1)).burst(2));
+    // These two apply to all methods.
+    let keys = Quota::new(db, "keys", Rate::per_minute(60).burst(60));
+    let users = Quota::new(db, "users", Rate::per_minute(600).burst(600));
+    let limited = keys.per_api_key(sessions).and_then(async move |account| {
+        users.check(account.id).await?;
+        Ok(account)
+    });
+    api::ReportsServer::new(App { reports }, limited)
+}

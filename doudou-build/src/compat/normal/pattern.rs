@@ -81,6 +81,16 @@ fn atom(rest: &mut &str) -> Class {
     match (skip(rest, "\\"), take(rest)) {
         (true, Some('d')) => class(&mut "0-9"),
         (true, Some('w')) => class(&mut "0-9A-Za-z_"),
+        (true, Some(kind @ ('p' | 'P'))) => {
+            let name = match rest.strip_prefix('{').and_then(|braced| braced.split_once('}')) {
+                Some((name, tail)) => {
+                    *rest = tail;
+                    name.to_owned()
+                }
+                None => String::from_iter(take(rest)),
+            };
+            [format!("\\{kind}{name}")].into()
+        }
         (true, Some(c)) if c.is_alphanumeric() => [format!("\\{c}")].into(),
         (_, c) => c.into_iter().map(String::from).collect(),
     }

@@ -94,6 +94,9 @@ cases:
   patterns:
     same: [{type: string, pattern: '^(\d\-.)+[\w-]$'}, {type: string, pattern: '^(?:[0-9]-[^\n]){1,}[\-_a-zA-Z0-9]$'}]
     other: [{type: string, pattern: '^(\d\-\.)+[\w-]$'}, {type: string, pattern: '^(\D\-.)+[\w-]$'}]
+  Unicode classes:
+    same: [{type: string, pattern: '^[\p{L}]+[\p{Lu}\P{N}]$'}, {type: string, pattern: '^\p{L}+[\PN\p{Lu}]$'}]
+    other: [{type: string, pattern: '^[\p{L}]+[\P{Lu}\p{N}]$'}, {type: string, pattern: '^[\p{L}]+[\p{L}u\P{N}]$'}]
   rules that older documents state in words:
     same:
       - {type: string, pattern: '^[\p{L}\p{N}]*$'}

@@ -60,6 +60,8 @@ pub use codec::unique::unique;
 pub use codec::valid::{Violation, Violations};
 pub use config::own::Settings;
 pub use config::{Config, ConfigError};
+pub use context::input::request_path;
+pub use context::status::set_status;
 pub use context::task::spawn;
 pub use context::{Context, Forwarded, TraceContext};
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]

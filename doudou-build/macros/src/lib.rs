@@ -1,6 +1,6 @@
 //! The macros of `svc.rs`. The build script generates the service's code. `#[service]` only makes
-//! the methods' futures `Send` and reports errors, and the derives other than `Settings` only declare
-//! attributes.
+//! the methods' futures `Send` and reports errors, and the derives other than `Settings` mostly
+//! declare attributes.
 //!
 //! Use them through `doudou_rt`, which re-exports them.
 //!
@@ -30,6 +30,7 @@
 mod jobs;
 mod mentions;
 mod package;
+mod problem;
 mod settings;
 
 use std::path::Path;
@@ -365,13 +366,14 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
     syn::Error::new_spanned(tokens, message).to_compile_error()
 }
 
-/// Allows `#[status]`, `#[header]`, `#[body]` and `#[from_problem]` in an error enum. Generates no
-/// code.
+/// Allows `#[status]`, `#[header]`, `#[body]` and `#[from_problem]` in an error enum.
+///
+/// `#[from_any]` on a variant's `doudou_rt::Error` lets `?` convert every error to that variant.
 ///
 /// The build script implements `ProblemType` for the enum.
-#[proc_macro_derive(Problem, attributes(status, header, body, from_problem))]
-pub fn problem(_: TokenStream) -> TokenStream {
-    TokenStream::new()
+#[proc_macro_derive(Problem, attributes(status, header, body, from_problem, from_any))]
+pub fn problem(item: TokenStream) -> TokenStream {
+    syn::parse(item).map(|item| problem::derive(&item).into()).unwrap_or_default()
 }
 
 /// Allows `#[schema]`, `#[example]`, `#[header]`, `#[body]` and `#[status]` in a request or response

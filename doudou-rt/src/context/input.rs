@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use doudou_text::escape::OneLine;
 
+use super::blame::Blame;
 use super::redact::Redactor;
 use super::secrets::SecretNames;
 use crate::Route;
@@ -68,6 +69,7 @@ struct Buffers {
     fields: Vec<Fields>,
     /// Log messages and texts of panics and of errors of layers, until the server logs them.
     failures: Vec<(&'static str, String)>,
+    blame: Option<Box<Blame>>,
     is_private: bool,
 }
 
@@ -81,6 +83,7 @@ impl Input {
             buffers.names = names.clone();
         }
         buffers.route = None;
+        buffers.blame = None;
         buffers.is_private = false;
         buffers.target.push_str(target);
         Self(Some(buffers))
@@ -147,6 +150,11 @@ impl Input {
     /// Takes the messages and errors that [`keep_failure`] has stored.
     pub(crate) fn take_failures(&mut self) -> Vec<(&'static str, String)> {
         self.0.as_mut().map(|buffers| std::mem::take(&mut buffers.failures)).unwrap_or_default()
+    }
+
+    /// Returns the known reasons for a failure of this request.
+    pub(crate) fn blame(&mut self) -> Option<&mut Blame> {
+        Some(&mut **self.0.as_mut()?.blame.get_or_insert_default())
     }
 
     /// Formats an error for the log: on one line, and without the secrets of this input.
@@ -245,7 +253,7 @@ impl Buffers {
     }
 }
 
-fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
+pub(super) fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
     let mut input = Input::default();
     input.swap();
     let result = work(&mut input);
@@ -255,6 +263,14 @@ fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
 
 fn keep(add: impl FnOnce(&mut Buffers)) {
     with_active(|input| input.0.as_deref_mut().map(add));
+}
+
+/// Returns the path of the current request as received, without the query, for an error body.
+///
+/// It is known on a [`Server`](crate::Server), in a method and in the conversion to the type of
+/// `#[errors(…)]`.
+pub fn request_path() -> Option<String> {
+    with_active(|input| input.0.is_some().then(|| input.path().to_owned()))
 }
 
 /// Records that the current request has a cookie or a key that shared caches ignore.

@@ -1,6 +1,7 @@
 //! Request metadata: new ids, the client address, and the secrets to keep out of logs. The id, trace
 //! and deadline of the current request are in `doudou-context`.
 
+pub(crate) mod blame;
 pub(crate) mod bookmark;
 pub(crate) mod forwarded;
 #[cfg_attr(not(all(feature = "client", feature = "jobs")), allow(dead_code))]
@@ -9,6 +10,7 @@ pub(crate) mod input;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
+pub(crate) mod status;
 pub(crate) mod task;
 
 pub(crate) use doudou_context::{Current, X_REQUEST_ID, deadline};

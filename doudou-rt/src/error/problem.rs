@@ -88,10 +88,12 @@ impl Problem {
             return Self::logged();
         }
         let request = Current::get();
+        let text = input::loggable(Chain(error));
+        crate::context::blame::error(&text);
         tracing::error!(
             request_id = request.request_id(),
             trace_id = request.trace_id(),
-            error = %input::loggable(Chain(error)),
+            error = %text,
             "a request failed"
         );
         Self::logged()
@@ -139,6 +141,28 @@ impl Problem {
         self.extensions.as_ref()?.get("code")?.as_str()
     }
 
+    /// Returns the field and the message of each item in the member `errors` of an invalid request.
+    ///
+    /// A field is a parameter's name, or a path with dots such as `items.0.price`. A violation
+    /// without a field has its location instead, such as `body` or `query`.
+    pub fn violations(&self) -> Vec<(String, String)> {
+        let read = |item: &Value| {
+            let pointer = item["pointer"].as_str().unwrap_or_default();
+            let mut field = Self::field_name(item["parameter"].as_str(), pointer);
+            if field.is_empty() {
+                field.push_str(item["in"].as_str().unwrap_or("body"));
+            }
+            Some((field, item["detail"].as_str()?.to_owned()))
+        };
+        self.get::<Vec<Value>>("errors").iter().flatten().filter_map(read).collect()
+    }
+
+    /// Joins the name of a parameter and the keys of a JSON pointer with dots.
+    pub(crate) fn field_name(parameter: Option<&str>, pointer: &str) -> String {
+        let keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
+        parameter.map(str::to_owned).into_iter().chain(keys).collect::<Vec<_>>().join(".")
+    }
+
     /// Iterates over the extension members.
     pub fn extensions(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.extensions
@@ -150,6 +174,9 @@ impl Problem {
     /// Builds the `application/problem+json` response. The problem of an error variant has the
     /// variant's headers, and its body if it declares one.
     pub fn into_response(self) -> Response {
+        if let Some(detail) = self.detail.as_ref().filter(|_| self.status.is_server_error()) {
+            crate::context::blame::error(detail);
+        }
         let mut response = HttpResponse::new(Body::empty());
         *response.status_mut() = self.status;
         if let Some(message) = self.message.declared() {

@@ -16,7 +16,7 @@ use super::record::{self, Found, Key};
 use super::{CallerTenant, HasDatabase, Policy, REPLAYED, is_transient};
 use crate::codec::Rejection;
 use crate::codec::warnings::KeyedDecoding;
-use crate::context::bookmark;
+use crate::context::{bookmark, status};
 use crate::db::{self, Db};
 use crate::{Problem, Response};
 
@@ -167,7 +167,7 @@ impl Keyed {
                     None => *response,
                 }
             }
-            other => other?,
+            other => status::apply(other?),
         };
         lasting.write(&db).await?;
         let Some(key) = &self.key else { return Ok(response) };

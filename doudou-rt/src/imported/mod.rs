@@ -14,7 +14,15 @@ pub use unions::{absent, choose, is_counting_typed, write_unknown};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error};
 use serde_path_to_error::Segment;
 
-use crate::codec::pointer;
+use crate::Response;
+use crate::codec::{Rejection, pointer};
+
+/// Runs a method of a `#[lenient]` service, which may call [`set_status`](crate::set_status).
+pub fn with_chosen_status(
+    answer: impl Future<Output = Result<Response, Rejection>>,
+) -> impl Future<Output = Result<Response, Rejection>> {
+    crate::context::status::scope(answer)
+}
 
 /// Reads a boolean that must be `VALUE`, so that it selects the variant of a union.
 ///

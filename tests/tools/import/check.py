@@ -14,12 +14,14 @@ import json
 import os
 import re
 import socket
+import sqlite3
 import subprocess
 import sys
 import tempfile
 import threading
 import tomllib
 from contextlib import contextmanager
+from datetime import datetime
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -78,13 +80,16 @@ class Build:
         run(self.doudou, "client", document, "--name", name)
         return self.library(f"{name}-client", emit)
 
-    def service(self, name, document, emit):
-        """Imports a service, runs its build script and compiles its library."""
-        run(self.doudou, "new", name, "--from", document)
+    def service(self, name, document, emit, *options, bodies=None):
+        """Imports a service, writes the bodies of methods, runs its build script and compiles its library."""
+        run(self.doudou, "new", name, "--from", document, *options)
+        app = Path(name, "src", f"{name}.rs")
+        app.write_text(re.sub(r'todo!\("(\w+)"\)', lambda it: (bodies or {}).get(it[1], it[0]), app.read_text()))
         os.mkdir(f"{name}/out")
         package = Path(name).resolve()
         env = os.environ | {"CARGO_MANIFEST_DIR": str(package), "OUT_DIR": f"{package}/out", "CARGO_PKG_NAME": name}
-        self.compile(f"{name}/build.rs", "script", ["doudou-build"])
+        manifest = tomllib.loads((package / "Cargo.toml").read_text())
+        self.compile(f"{name}/build.rs", "script", manifest["build-dependencies"])
         printed = run("../script", cwd=package, env=env)
         assert "cargo::error" not in printed and "cargo::warning" not in printed, printed
         self.library(name, emit, env | dict(re.findall("rustc-env=(.*?)=(.*)", printed)))
@@ -119,7 +124,7 @@ class Echo(BaseHTTPRequestHandler):
         received = self.rfile.read(int(self.headers.get("content-length", 0))).decode()
         status, body = parse_qs(urlsplit(self.path).query).get("echo", [f"200 {received}"])[0].split(" ", 1)
         self.send_response_only(int(status))
-        self.send_header("content-type", "text/plain" if received else "application/json")
+        self.send_header("content-type", "text/plain" if received else "application/problem+json" if int(status) >= 400 else "application/json")
         self.end_headers()
         self.wfile.write(body.encode())
 
@@ -150,7 +155,8 @@ def examples_survive(build, number, document):
 @contextmanager
 def serving(build, name):
     """Runs an imported service, and yields its port."""
-    build.compile(f"{name}/src/main.rs", "serve", [name, "doudou-rt", "tokio"], "-Dwarnings")
+    package = os.environ | {"CARGO_PKG_NAME": name, "CARGO_PKG_VERSION": "0.1.0"}
+    build.compile(f"{name}/src/main.rs", "serve", [name, "doudou-rt", "tokio"], "-Dwarnings", env=package)
     env = os.environ | {"GDD_HOST": "127.0.0.1", "GDD_PORT": "0"}
     process = subprocess.Popen("../serve", cwd=name, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     try:
@@ -161,8 +167,34 @@ def serving(build, name):
         process.wait()
 
 
+def call(port, method, path, body=None):
+    """Returns the status and the decoded body of a response of the library."""
+    connection = HTTPConnection("127.0.0.1", port, timeout=120)
+    headers = {"content-type": "application/json", "authorization": "Bearer any"}
+    connection.request(method, f"/v1{path}", body and json.dumps(body), headers)
+    response = connection.getresponse()
+    return response.status, json.loads(response.read() or "null")
+
+
+LIST_BOOKS = """
+    match limit {
+        1 => drop(self.db.get::<crate::domain::Book>(ids[0]).await?),
+        2 => drop(std::fs::read("private")?),
+        3 => Err(doudou_rt::Error::forbidden("closed"))?,
+        _ => _ = "x".parse::<chrono::NaiveDate>()?,
+    }
+    doudou_rt::set_status(204);
+    Ok(ListBooksReply { x_total: 0, body: Vec::new() })
+"""
+
+
 def an_imported_service_runs(build):
-    document = build.service("library", DATA / "library.yaml", "link")
+    sqlite3.connect("books.db").executescript(
+        "CREATE TABLE book (id INTEGER PRIMARY KEY, title TEXT, printed DATE); INSERT INTO book (id) VALUES (7);"
+        "CREATE TABLE keyless (book INTEGER)"
+    )
+    document = build.service("library", DATA / "library.yaml", "link", "--database", "books.db", bodies={"list_books": LIST_BOOKS})
+    assert Path("library/src/domain/keyless.rs").exists()
     differences = Comparison(DATA / "library.yaml", document).differences
     assert not differences, differences
     for old, new in [('"maxLength": 20', '"maxLength": 19'), ('"maxLength": 20', '"maxLength": 21'), ('"topic"', '"t"')]:
@@ -173,21 +205,29 @@ def an_imported_service_runs(build):
         # A request that reaches a stub gets a 500.
         for method, path, body, status in [
             ("GET", "/books?limit=100&ids=1,2", None, 500),
+            ("GET", "/books?limit=1&ids=8", None, 404),
+            ("GET", "/books?limit=2", None, 500),
+            ("GET", "/books?limit=3", None, 403),
+            ("GET", "/nothing", None, 404),
             ("GET", "/books?limit=101", None, 400),
             ("POST", "/books", {"title": "Emma", "isbn": "123", "tags": ["a", "b"], "topic": None}, 500),
             ("POST", "/books", {"title": "Emma", "isbn": "\u0661\u0662\u0663"}, 400),
             ("POST", "/books", {"title": "Emma", "tags": [""]}, 400),
             ("POST", "/books", {"title": "Emma", "tags": ["a", "a"]}, 400),
-            ("POST", "/books", {"title": "Emma", "tags": None}, 400),
+            ("POST", "/books", {"title": "Emma", "tags": None}, 500),
+            ("POST", "/books", {"Title": "Emma", "price": "1.5"}, 500),
+            ("POST", "/books", {"title": "Emma", "price": "low"}, 400),
             ("POST", "/books", {"title": "Emma", "price": 0}, 400),
             ("DELETE", "/books/7", None, 401),
         ]:
-            connection = HTTPConnection("127.0.0.1", port, timeout=120)
-            headers = {"content-type": "application/json", "authorization": "Bearer any"}
-            connection.request(method, f"/v1{path}", body and json.dumps(body), headers)
-            response = connection.getresponse()
-            error = json.load(response)
-            assert response.status == error["code"] == status and error["message"], (path, body, error)
+            found, error = call(port, method, path, body)
+            assert found == error["code"] == status and error["message"], (path, body, error)
+            assert (error["type"], error["path"]) == ("about:blank", "/v1" + path.split("?")[0]), error
+            assert datetime.fromisoformat(error["timestamp"]).year > 1970, error
+        assert call(port, "GET", "/books?limit=1&ids=7") == (204, None)
+        _, error = call(port, "POST", "/books", {"title": "Emma", "tags": [""], "isbn": "x"})
+        violations = {it["field"]: [it["message"]] for it in error["fieldErrors"]}
+        assert violations.keys() == {"isbn", "tags.0"} and violations == error["errors"], error
 
 
 def a_service_takes_the_declared_formats(build):

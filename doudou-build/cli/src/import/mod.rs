@@ -1,7 +1,8 @@
 //! Imports an OpenAPI document, for `doudou new --from` and `doudou client`.
 //!
 //! `document` loads it, `read` translates it to the `model`, `overlap` completes unions, `names`
-//! assigns identifiers, `write` produces the source, and `verify` simplifies what the generator refuses.
+//! assigns identifiers, `errors` merges equal error enums, `write` produces the source, and `verify`
+//! simplifies what the generator refuses.
 //!
 //! # Translation
 //!
@@ -15,7 +16,8 @@
 //!   reads JSON under each of these types.
 //! - A response that is JSON or an event stream: an enum `…Reply` with a variant for each.
 //! - Several success statuses, or headers: an enum or struct `…Reply`.
-//! - Error statuses: an enum `…Error`, shared by operations with equal errors.
+//! - Error statuses: an enum `…Error`, shared by operations with equal errors. In a service, its
+//!   variant `Internal` takes any other error.
 //! - The body of a rejection: `#[errors]` for the most common one, and `#[from_problem]` on the
 //!   variants with another.
 //! - 422 responses, and no 400: `#[invalid(422)]`.
@@ -62,6 +64,7 @@ mod client;
 mod client_forms;
 mod client_methods;
 mod document;
+mod errors;
 mod model;
 mod modules;
 mod names;
@@ -82,7 +85,7 @@ use serde_json::Value;
 use crate::outcome::{Result, failure};
 pub(crate) use client::client;
 use model::{Api, Target};
-pub(crate) use project::{Project, project};
+pub(crate) use project::{Database, Project, project};
 use usage::Usage;
 use verify::Verified;
 use write::mentions;
@@ -94,13 +97,14 @@ const DEPENDENCIES: &[(&str, &str)] = &[
         "chrono::",
         r#"chrono = { version = "0.4", default-features = false, features = ["now", "serde"] }"#,
     ),
-    ("serde::", r#"serde = { version = "1", features = ["derive"] }"#),
+    ("serde::", SERDE),
     ("serde_json::", r#"serde_json = "1""#),
     ("serde_repr::", r#"serde_repr = "0.1""#),
     ("thiserror::", r#"thiserror = "2""#),
     ("uuid::", r#"uuid = { version = "1", features = ["serde"] }"#),
 ];
 
+const SERDE: &str = r#"serde = { version = "1", features = ["derive"] }"#;
 const REGEX: &str = r#"regex = "1""#;
 
 /// Loads a document, with only the operations that `only` names, if it names any.
@@ -122,6 +126,7 @@ fn import(
     overlap::keep_values(&mut api);
     let used = Usage::of(&api).used;
     names::assign(&mut api, &used);
+    errors::merge(&mut api);
     usage::add_boxes(&mut api.types);
     let product = if target == Target::Service { "svc.openapi.json" } else { "svc.rs" };
     let verified = verify::verify(&mut api, builder, product)?;
@@ -153,6 +158,10 @@ fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
         lines.extend(features.contains(&"regex").then(|| REGEX.to_owned()));
         lines.push(format!("garde = {{ version = \"0.23\", features = {features:?} }}"));
     }
-    lines.sort();
+    // Of two lines for one crate, the later one stays: its features include those of the given one.
+    let name = |line: &str| line.split(' ').next().map(str::to_owned);
+    lines.reverse();
+    lines.sort_by_key(|line| name(line));
+    lines.dedup_by_key(|line| name(line));
     lines.join("\n")
 }

@@ -202,6 +202,8 @@ pub(super) struct Definition {
     pub(super) name: String,
     /// The name to use if another type has the first one.
     pub(super) second_name: Option<String>,
+    /// Further names that a client declares for the type.
+    pub(super) aliases: BTreeSet<String>,
     /// Of two types with one name, the one with the higher priority keeps it.
     pub(super) priority: u8,
     /// The schema or route as notes show it.
@@ -212,7 +214,7 @@ pub(super) struct Definition {
     pub(super) variants: Vec<Variant>,
 }
 
-#[derive(Clone, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) enum Kind {
     /// An alias of any JSON value.
     #[default]

@@ -9,6 +9,7 @@ use super::document::{self, text};
 use super::model::Target;
 use super::modules::Modules;
 use super::report::{REPORT, report};
+use super::verify::Verified;
 use super::write::Writer;
 use crate::outcome::Result;
 use crate::project::Source;
@@ -20,6 +21,30 @@ const TEMPLATES: &[(&str, &str)] = &[
     ("src/lib.rs", template!("document/lib.rs.in")),
     ("src/main.rs", template!("document/main.rs.in")),
 ];
+
+/// The values of the templates that only a project with a database has.
+const WITH_DATABASE: [(&str, &str); 4] = [
+    (
+        "queries",
+        "\n    // Generates the queries from src/domain/.\n    doudou_ddl::compile(\"domain\");",
+    ),
+    ("domain", "pub mod domain;\n"),
+    ("dao", "doudou_rt::include_tables!(pub mod dao, \"domain\");\n"),
+    (
+        "tables",
+        "- `src/domain/` declares the tables. Query them with `App::db` and `crate::dao`.\n",
+    ),
+];
+
+/// The code and the dependencies that a project needs for its tables.
+pub(crate) struct Database<'a> {
+    /// The features of doudou-rt.
+    pub(crate) features: &'a [&'static str],
+    /// Additional lines for `[dependencies]`.
+    pub(crate) dependencies: &'a str,
+    /// The lines of `main` that sync the tables.
+    pub(crate) sync: &'a str,
+}
 
 /// The part of a project that depends on the document.
 pub(crate) struct Project {
@@ -37,6 +62,7 @@ pub(crate) fn project(
     only: &[String],
     module: &str,
     source: &Source,
+    database: Option<&Database<'_>>,
 ) -> Result<Project> {
     let document = super::load(path, only)?;
     let is_3_0 = text(&document["openapi"]).starts_with("3.0");
@@ -56,11 +82,13 @@ pub(crate) fn project(
 
     let is_secured = api.methods.iter().any(|it| !it.security.is_empty());
     let only_if = |condition: bool, text| if condition { text } else { "" };
+    let version = format!("{version:?}");
     let authenticator = format!(", {module}::auth::Auth");
-    let values = [
+    let mut values = vec![
         ("module", module),
         ("Service", &api.name),
-        ("version", &format!("{version:?}")),
+        ("version", &version),
+        ("sync", database.map_or("", |it| it.sync)),
         (
             "disabled",
             only_if(
@@ -71,19 +99,20 @@ pub(crate) fn project(
         ("auth", only_if(is_secured, "pub mod auth;\n")),
         ("authenticator", only_if(is_secured, &authenticator)),
     ];
+    values.extend(WITH_DATABASE.map(|(key, text)| (key, only_if(database.is_some(), text))));
     let mut files: BTreeMap<_, _> =
         TEMPLATES.iter().map(|(path, text)| ((*path).to_owned(), fill(text, &values))).collect();
     files.extend(
         is_secured.then(|| ("src/auth.rs".into(), template!("document/auth.rs.in").into())),
     );
-    let runtime = format!("doudou-rt = {{ {} }}", source.dependency("doudou-rt"));
-    let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
-    let mut dependencies = super::dependencies(&code, vec![runtime, tokio.to_owned()]);
-    let generator = source.dependency("doudou-build");
-    dependencies += &format!("\n\n[build-dependencies]\ndoudou-build = {{ {generator} }}");
-    if dependencies.contains(super::REGEX) {
-        dependencies += &format!("\n{} # gives garde's derive the Unicode classes", super::REGEX);
+    let mut app = "pub struct App;";
+    if database.is_some() {
+        app = "pub struct App {\n    pub db: doudou_rt::db::Db,\n}";
+        let limit = template!("document/main.rs.in").lines().next().unwrap_or_default();
+        let main = fill(template!("project/main.rs.in"), &values);
+        files.insert("src/main.rs".into(), format!("{limit}\n\n{main}"));
     }
+    let dependencies = dependencies(&code, source, database);
     files.extend([
         (REPORT.to_owned(), report(&api, Some(&differences))),
         // In `src/`, so that the Docker build has it.
@@ -91,8 +120,27 @@ pub(crate) fn project(
         ("src/svc.rs".to_owned(), code.service),
     ]);
     let (writer, modules) = (Writer::new(&api), Modules::of(&api));
-    files.extend(writer.stubs(module, &modules).into_iter().chain(writer.type_files(&modules)));
+    files
+        .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
     Ok(Project { files, dependencies, root: root_path(&document::server_url(&document)) })
+}
+
+/// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.
+fn dependencies(code: &Verified, source: &Source, database: Option<&Database<'_>>) -> String {
+    let own = |name: &str, more: &str| format!("{name} = {{ {}{more} }}", source.dependency(name));
+    let features = database.map(|it| format!(", features = {:?}", it.features));
+    let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
+    let mut lines = vec![own("doudou-rt", &features.unwrap_or_default()), tokio.to_owned()];
+    let mut for_build = vec![own("doudou-build", "")];
+    if let Some(database) = database {
+        lines.extend(database.dependencies.lines().chain([super::SERDE]).map(str::to_owned));
+        for_build.push(own("doudou-ddl", ""));
+    }
+    let lines = super::dependencies(code, lines);
+    if lines.contains(super::REGEX) {
+        for_build.push(format!("{} # gives garde's derive the Unicode classes", super::REGEX));
+    }
+    format!("{lines}\n\n[build-dependencies]\n{}", for_build.join("\n"))
 }
 
 /// Returns the path of a server URL, or an empty text.

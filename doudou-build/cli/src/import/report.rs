@@ -12,6 +12,12 @@ pub(crate) const REPORT: &str = "IMPORT.md";
 /// Maximum number of notes on the terminal.
 const MAX_SHOWN: usize = 12;
 
+const UNDOCUMENTED: &str = "
+The old server may differ from its document, so run its tests against this service too.
+`#[lenient]` in src/svc.rs accepts `\"1\"` for a number, `null` for an omitted field, and names in
+another letter case. `doudou_rt::set_status` in a method sends another success status.
+";
+
 /// The types that don't keep a value's text, by a part of their names.
 const REWRITTEN: &[(&str, &str)] = &[
     (
@@ -91,6 +97,7 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
         text += "\n## Breaking changes against the document\n\n";
         text.extend(differences.iter().map(|it| format!("- {}\n", one_line(it))));
         text.extend(differences.is_empty().then_some("None.\n"));
+        text += UNDOCUMENTED;
     }
     if !notes.is_empty() || differences.is_some_and(|it| !it.is_empty()) {
         output::line(format_args!("{REPORT} has the full list"));

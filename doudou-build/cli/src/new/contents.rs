@@ -22,6 +22,7 @@ pub(super) struct Place {
 }
 
 /// The part of a project that depends on its tables or its document.
+#[derive(Default)]
 pub(super) struct Application {
     pub(super) files: Files,
     /// Additional lines for `[dependencies]`.
@@ -59,6 +60,8 @@ const BOOKS: &[(&str, &str)] = &[
     ("tests/api.rs", template!("books/test.rs.in")),
 ];
 
+const METADATA: &str = "[package.metadata.doudou]\nwide-columns = true\n\n";
+
 /// The profiles of Cargo.toml. Cargo accepts profiles only in the root manifest.
 const PROFILE: &str = "
 [profile.dev]
@@ -82,20 +85,35 @@ pub(super) fn books(names: &Names) -> Application {
     }
 }
 
-/// Returns the application that declares the API of an OpenAPI document.
+/// Returns the application that declares the API of an OpenAPI document. `tables` has the structs
+/// and the settings of its database, if it has one.
 pub(super) fn imported(
     document: &Path,
     only: &[String],
+    tables: Option<Application>,
     names: &Names,
     place: &Place,
 ) -> Result<Application> {
     names.check_for_import()?;
+    let database = tables.as_ref().map(|Application { features, dependencies, sync, .. }| {
+        import::Database { features, dependencies, sync }
+    });
     let import::Project { mut files, dependencies, root } =
-        import::project(document, only, &names.module, &place.source)?;
-    let settings = match &*root {
-        "" => String::new(),
-        root => format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n"),
-    };
+        import::project(document, only, &names.module, &place.source, database.as_ref())?;
+    let values = [
+        ("package", &*names.package),
+        ("metadata", if tables.is_some() { METADATA } else { "" }),
+        ("dependencies", &dependencies),
+        ("profile", if place.is_member { "" } else { PROFILE }),
+    ];
+    files.insert("Cargo.toml".into(), fill(template!("document/Cargo.toml.in"), &values));
+    let mut application = tables.unwrap_or_default();
+    let mut settings = application.settings.clone();
+    if !root.is_empty() {
+        settings.extend((!settings.is_empty()).then_some('\n'));
+        settings +=
+            &format!("# The path of the document's server URL.\nGDD_ROUTE_ROOT_PATH={root}\n");
+    }
     // The management pages are below the root path too.
     let linking =
         [(".env", template!("project/env")), ("README.md", template!("project/README.md.in"))];
@@ -103,7 +121,8 @@ pub(super) fn imported(
     for (path, text) in fill_all(&linking, &values) {
         files.insert(path, text.replace("/go-doudou/", &format!("{root}/go-doudou/")));
     }
-    Ok(Application { files, dependencies, settings, features: Vec::new(), sync: String::new() })
+    application.files.extend(files);
+    Ok(application)
 }
 
 pub(super) fn sync_statement(names: &Names) -> String {
@@ -130,12 +149,10 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
         ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),
         ("sync", &application.sync),
+        ("authenticator", ""),
         ("profile", if is_member { "" } else { PROFILE }),
     ];
     let mut files = fill_all(PROJECT, &values);
-    if application.features.is_empty() {
-        files.insert("Cargo.toml".into(), fill(template!("document/Cargo.toml.in"), &values));
-    }
     files.extend(application.files);
     if !is_member {
         let has_database = !application.features.is_empty();

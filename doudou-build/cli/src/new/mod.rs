@@ -14,6 +14,7 @@ use crate::outcome::{Context, Outcome, Result, failure};
 use crate::project::{Source, Workspace, membership};
 use crate::{files, output, tools};
 use contents::{Files, Place};
+pub(crate) use database::crud;
 use names::Names;
 
 pub(crate) fn new(arguments: &New) -> Result<Outcome> {
@@ -33,7 +34,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     // An existing manifest is kept, and needs no declarations in the workspace's.
     let declaring = workspace.as_mut().filter(|_| !folder.join("Cargo.toml").exists());
     let place = Place {
-        source: Source::choose(arguments.doudou.as_deref(), declaring)?,
+        source: Source::choose(arguments.doudou.as_deref(), declaring)?.for_folder(&folder),
         is_member,
         port: free_port(workspace.as_ref().map(|it| &*it.root)).to_string(),
     };
@@ -43,14 +44,13 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|it| folder.join(it).exists());
     let application = match (&arguments.database, &arguments.from) {
         (None, None) => contents::books(&names),
-        (None, Some(_))
+        (_, Some(_))
             if has_code
                 || ["src", "build.rs", ".env"].iter().any(|it| folder.join(it).exists()) =>
         {
             return Err(failure!("the folder already has code or settings")
                 .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
         }
-        (None, Some(document)) => contents::imported(document, &arguments.only, &names, &place)?,
         (Some(_), _)
             if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
         {
@@ -58,7 +58,11 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
                 "use --database with a new folder; `doudou ddl -r` writes only the structs",
             ));
         }
-        (Some(url), _) => database::application(url, &arguments.tables, &names)?,
+        (url, Some(document)) => {
+            let tables = url.as_ref().map(|url| database::domain(url, arguments, &names));
+            contents::imported(document, &arguments.only, tables.transpose()?, &names, &place)?
+        }
+        (Some(url), None) => database::application(url, arguments, &names)?,
     };
     let mut project = contents::project(application, &names, &place);
     if has_code {
@@ -66,7 +70,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     } else if !is_member {
         project.extend(contents::lock_file());
     }
-    let workflow = contents::workflow(arguments.database.is_some());
+    let workflow = contents::workflow(arguments.database.is_some() && arguments.from.is_none());
     if !place.is_member && is_repository_root(&folder) {
         project.extend(workflow.clone());
     }

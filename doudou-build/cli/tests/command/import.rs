@@ -362,3 +362,36 @@ fn scopes_that_every_caller_needs_are_checked() {
         );
     }
 }
+
+#[test]
+fn equal_errors_share_an_enum_with_a_readable_name() {
+    let mut paths = json!({});
+    for (name, statuses) in [
+        ("getPet", ["400", "404"]),
+        ("getOwner", ["404", "400"]),
+        ("removeVisit", ["400", "404"]),
+        ("listPets", ["400", "500"]),
+        ("listOwners", ["400", "500"]),
+        ("addPet", ["400", "409"]),
+        ("register", ["400", "409"]),
+    ] {
+        let mut responses = json!({"204": {}});
+        for status in statuses {
+            responses[status] = json!({"description": format!("{status} of {name}")});
+        }
+        let example = if name == "register" { "b" } else { "a" };
+        let schema = json!({"properties": {"message": {"type": "string", "example": example}}});
+        responses["400"] = json!({"description": "Invalid", "schema": schema});
+        paths[format!("/{name}")] = json!({"post": {"operationId": name, "responses": responses}});
+    }
+    let folder = with_document(&json!({"swagger": "2.0", "paths": paths}).to_string());
+    folder.expect(0, "doudou new clinic --from api.yaml", &["\n0 breaking changes"]);
+    let types = folder.read("clinic/src/types.rs");
+    let enums = Vec::from_iter(types.lines().filter_map(|line| line.strip_prefix("pub enum ")));
+    assert_eq!(enums, ["ApiError {", "ConflictError {", "ListError {"]);
+    assert!(types.contains("/// Invalid") && !types.contains("404 of"), "{types}");
+    assert_code(&folder, "clinic/src/svc.rs", &[r#"Error 404: 404 of getPet #[post("/getPet")]"#]);
+
+    folder.run(0, "doudou client api.yaml");
+    assert_code(&folder, "api-client/src/types.rs", &["pub type GetPetError = ApiError;"]);
+}

@@ -56,4 +56,11 @@ components:
     Error:
       type: object
       required: [code, message]
-      properties: {code: {type: integer, format: int32}, message: {type: string}}
+      properties:
+        code: {type: integer, format: int32}
+        message: {type: string}
+        type: {type: string}
+        path: {type: string}
+        timestamp: {type: string, format: date-time}
+        errors: {type: object, additionalProperties: {type: array, items: {type: string}}}
+        fieldErrors: {type: array, items: {type: object, properties: {field: {type: string}, message: {type: string}}}}

@@ -7,15 +7,15 @@ use crate::import::model::{ANY, Base, Field, Kind, Place, Variant, most_frequent
 /// rejects an invalid request.
 const RUNTIME_STATUSES: [&str; 7] = ["400", "4XX", "default", "422", "401", "500", "5XX"];
 
-/// The other statuses that the runtime can send for any request.
-const RARE_STATUSES: [&str; 5] = ["403", "408", "413", "415", "503"];
+/// The other statuses that the runtime can send for any request, or for an error of the ORM.
+const RARE_STATUSES: [&str; 7] = ["403", "404", "408", "409", "413", "415", "503"];
 
 impl Reader<'_> {
     /// Returns the error enum with these variants.
     pub(super) fn errors(&mut self, variants: Vec<Variant>, site: &Site) -> usize {
         let (id, is_new) = self.declare(format!("{variants:?}"), &site.part("Error"));
         let ty = &mut self.api.types[id];
-        // A shared enum is named after its statuses instead of its first operation.
+        // `errors::merge` renames a shared enum, but clients keep this name as an alias.
         if !is_new {
             let join =
                 |part: fn(&Variant) -> &str| Vec::from_iter(variants.iter().map(part)).join("Or");
@@ -81,8 +81,7 @@ impl Reader<'_> {
         for id in errors {
             for variant in &mut self.api.types[*id].variants {
                 let status = &*variant.wire;
-                let is_sent = status != unused
-                    && RUNTIME_STATUSES.iter().chain(&RARE_STATUSES).any(|it| *it == status);
+                let is_sent = RUNTIME_STATUSES.iter().chain(&RARE_STATUSES).any(|it| *it == status);
                 // Any JSON value includes the common body.
                 let differs = |body: &Field| Some(&*key(body)) != common && !body.ty.is(ANY);
                 variant.from_problem = is_sent && variant.body().is_some_and(differs);

@@ -15,6 +15,23 @@ const MESSAGE_NAMES: &[&str] = &[
     "messages", "msg", "reason", "text",
 ];
 
+/// The message of one violation.
+const DETAIL: &str = "detail.clone()";
+
+/// The field of one violation.
+const FIELD: &str = "field.clone()";
+
+const EACH: &str = "violations.iter()";
+
+const NOW: &str = "chrono::Utc::now().into()";
+
+const FIELD_NAMES: &[&str] =
+    &["field", "field_name", "key", "loc", "name", "param", "parameter", "path", "property"];
+
+/// The endings of the names of lists and maps that have an item for each violation.
+const VIOLATIONS: &[&str] =
+    &["details", "errors", "fields", "invalid_params", "issues", "violations"];
+
 /// Maximum nesting of the structs in an error body.
 const MAX_DEPTH: usize = 3;
 
@@ -36,12 +53,19 @@ impl Writer<'_> {
         // If no name suggests a message, the first field that can hold one gets it.
         let parts = |id: usize| self.api.types[id].fields().filter_map(|it| it.ty.declared());
         let fields = reachable([id], parts).into_iter().flat_map(|id| self.api.types[id].fields());
-        let fill = |chosen| Filler { writer: self, chosen }.declared_value(id, "message", 0);
+        let fill = |chosen| {
+            Filler { writer: self, chosen, in_violation: false }.declared_value(id, "message", 0)
+        };
         let mut values = ["message"].into_iter().chain(fields.map(|it| &*it.name)).filter_map(fill);
         let value = values.find(|it| it.contains(MESSAGE)).or_else(|| fill("message"))?;
         let message = match value.contains(MESSAGE) {
             true => "let message = problem.detail.as_deref().unwrap_or(&problem.title);",
             false => "let _ = &problem;",
+        };
+        let violations = if value.contains(EACH) {
+            "\n        let violations = problem.violations();"
+        } else {
+            ""
         };
         let docs = match self.api.envelope == Some(id) {
             true => "such as an invalid parameter or an unknown route",
@@ -51,11 +75,17 @@ impl Writer<'_> {
             "\n/// The body of the runtime's own errors, {docs}.\n\
              impl From<doudou_rt::Problem> for {} {{\n    \
              fn from(problem: doudou_rt::Problem) -> Self {{\n        \
-             {message}\n        \
+             {message}{violations}\n        \
              {value}\n    }}\n}}\n",
             self.api.types[id].name,
         ))
     }
+}
+
+/// Whether an expression has a value of the failure, instead of only defaults.
+fn is_informative(value: &str) -> bool {
+    let sources = [MESSAGE, DETAIL, FIELD, EACH, "problem.", "::now()", "::request_path()"];
+    sources.iter().any(|source| value.contains(source))
 }
 
 /// Writes the expression for an error body.
@@ -63,6 +93,8 @@ struct Filler<'a> {
     writer: &'a Writer<'a>,
     /// A field that gets the message, beside those of [`MESSAGE_NAMES`].
     chosen: &'a str,
+    /// Whether the expression describes one violation instead of the whole problem.
+    in_violation: bool,
 }
 
 impl Filler<'_> {
@@ -86,7 +118,7 @@ impl Filler<'_> {
                 let variants = ty.variants.iter().filter_map(|it| {
                     Some(format!("{}::{}({})", ty.name, it.name, value(it.fields.first()?, name)?))
                 });
-                variants.min_by_key(|it| !it.contains(MESSAGE))
+                variants.min_by_key(|it| (!it.contains(MESSAGE), !is_informative(it)))
             }
             Kind::Strings => {
                 let find = |names: &[&str]| {
@@ -109,23 +141,63 @@ impl Filler<'_> {
 
     fn field_value(&self, field: &Field, owner: usize, name: &str, depth: usize) -> Option<String> {
         let value = self.value(&field.ty, name, depth).filter(|_| !field.boxed);
-        let is_informative = |it: &String| it.contains(MESSAGE) || it.contains("problem.");
         match (self.writer.wrapper(field, Some(owner)), value) {
             ("", value) => value,
-            ("Option", value) => {
-                Some(value.filter(is_informative).map_or("None".into(), |it| format!("Some({it})")))
+            // Another optional time, such as `retry_at`, is not the present.
+            ("Option", Some(value)) if value == NOW && !name.starts_with("time") => {
+                Some("None".into())
             }
+            ("Option", value) => Some(
+                value
+                    .filter(|it| is_informative(it))
+                    .map_or("None".into(), |it| format!("Some({it})")),
+            ),
             _ => Some("doudou_rt::Maybe::Absent".to_owned()),
         }
     }
 
+    fn is_message(&self, name: &str) -> bool {
+        MESSAGE_NAMES.contains(&name) || name == self.chosen
+    }
+
     fn value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
-        let is_message = MESSAGE_NAMES.contains(&name) || name == self.chosen;
+        let single = self.single_value(ty, name, depth)?;
+        let Some(all) = self.violations(ty, name, depth) else { return Some(single) };
+        Some(match single.contains(MESSAGE) {
+            true => format!("if violations.is_empty() {{ {single} }} else {{ {all} }}"),
+            false => all,
+        })
+    }
+
+    /// Returns a list or map with an item for each violation, if the name and the type suit that.
+    fn violations(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
+        let (Base::List(item) | Base::Map(item)) = &ty.base else { return None };
+        let is_named = self.is_message(name) || VIOLATIONS.iter().any(|it| name.ends_with(it));
+        if !is_named || name == "extra" || item.nullable || self.in_violation {
+            return None;
+        }
+        let item = Self { in_violation: true, ..*self }.value(item, "message", depth);
+        let item = match item.filter(|it| it.contains(DETAIL))? {
+            item if !ty.is_list() => format!("({FIELD}, {item})"),
+            item if item.contains(FIELD) => item,
+            item => item.replace(DETAIL, "format!(\"{field}: {detail}\")"),
+        };
+        Some(format!("{EACH}.map(|(field, detail)| {item}).collect()"))
+    }
+
+    fn single_value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
+        let is_field = self.in_violation && FIELD_NAMES.contains(&name);
+        let is_message = is_field || self.is_message(name);
+        let message = match (is_field, self.in_violation) {
+            (true, _) => FIELD,
+            (false, true) => DETAIL,
+            (false, false) => MESSAGE,
+        };
         let expression = match (&ty.base, name) {
             (Base::Named(id), _) => return self.declared_value(*id, name, depth),
-            (Base::Plain(ANY), _) if is_message => return Some(format!("{MESSAGE}.into()")),
+            (Base::Plain(ANY), _) if is_message => return Some(format!("{message}.into()")),
             (Base::Map(item), _) if is_message && !item.nullable && name != "extra" => {
-                let member = self.value(item, name, depth).filter(|it| it.contains(MESSAGE));
+                let member = self.single_value(item, name, depth).filter(|it| it.contains(message));
                 return Some(member.map_or("Default::default()".into(), |it| {
                     format!("[(\"message\".to_owned(), {it})].into()")
                 }));
@@ -136,7 +208,14 @@ impl Filler<'_> {
                     self.value(item, name, depth).unwrap_or_default()
                 ));
             }
-            (Base::Plain(STRING), _) if is_message => MESSAGE,
+            (Base::Plain(STRING), _) if is_message => message,
+            (Base::Plain(STRING), "r#type") => "problem.r#type.to_string()",
+            (Base::Plain(STRING), "instance" | "path" | "uri" | "url") => {
+                "doudou_rt::request_path().unwrap_or_default()"
+            }
+            (Base::Plain(STRING), "time" | "timestamp") => "chrono::Utc::now().to_rfc3339()",
+            (Base::Plain("i64"), "time" | "timestamp") => "chrono::Utc::now().timestamp_millis()",
+            (Base::Plain(plain), _) if plain.contains("DateTime<") => NOW,
             (Base::Plain(STRING), "title") => "problem.title.to_string()",
             (Base::Plain(STRING), "request_id") => {
                 "problem.request_id().unwrap_or_default().to_owned()"

@@ -25,6 +25,7 @@ impl Writer<'_> {
             source.start(Part::Method(index));
             source.head(0, "", &[security(common)]);
         }
+        source.text.extend(self.is_service().then_some("#[lenient]\n"));
         source.start(Part::Envelope);
         source.head(
             0,
@@ -69,11 +70,16 @@ impl Writer<'_> {
     }
 
     /// Returns the files of the module `name` by their paths. It has `App`, whose methods are `todo!`
-    /// or call such a function in the module of their tag.
-    pub(in crate::import) fn stubs(&self, name: &str, modules: &Modules) -> Vec<(String, String)> {
+    /// or call such a function in the module of their tag. `app` is its declaration.
+    pub(in crate::import) fn stubs(
+        &self,
+        name: &str,
+        app: &str,
+        modules: &Modules,
+    ) -> Vec<(String, String)> {
         let (mut source, mut files, mut declarations) =
             (Source::default(), Vec::new(), String::new());
-        source.line(0, "\n/// The state that all requests share.\npub struct App;\n");
+        source.line(0, format!("\n/// The state that all requests share.\n{app}\n"));
         source.line(0, format!("impl crate::svc::{} for App {{", self.api.name));
         for (index, method) in self.api.methods.iter().enumerate() {
             source.text.extend((index > 0).then_some('\n'));
@@ -138,7 +144,7 @@ impl Writer<'_> {
             }
             (None, []) => {}
             (None, [only]) => source.line(depth + 1, format!("let _ = {only};")),
-            (None, _) => source.line(depth + 1, format!("let _ = ({});", names.join(", "))),
+            (None, _) => source.line(depth + 1, format!("let _ = (&{});", names.join(", &"))),
         }
         if module.is_none() {
             source.line(depth + 1, format!("todo!({name:?})"));

@@ -98,15 +98,19 @@ impl Writer<'_> {
             if *kind == Kind::Errors && self.is_service() {
                 source.head(
                     1,
-                    "Any other failure. It is logged and becomes a 500.",
+                    "Any other error, from `?`. A missing row is a 404, a duplicate a 409, and an\n\
+                     error without a status a logged 500.",
                     &["error(transparent)".into()],
                 );
-                source.line(1, "Internal(#[from] doudou_rt::BoxError),");
+                source.line(1, "Internal(#[from_any] doudou_rt::Error),");
             }
             match unknown {
                 Some(unknown) => tolerant::finish_enum(ty, &unknown, source),
                 None => source.line(0, "}"),
             }
+        }
+        for alias in ty.aliases.iter().filter(|_| self.is_tolerant) {
+            source.line(0, format!("#[doc(hidden)]\npub type {alias} = {name};"));
         }
         written.iter().flatten().flat_map(|it| &it.function).for_each(|it| source.line(0, it));
     }

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 pub(crate) use doudou_context::bookmark::{Bookmark, HEADER, is_used};
 use doudou_context::bookmark::{Caller, Writes};
-use http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, COOKIE, SET_COOKIE};
+use http::header::{
+    ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, CONTENT_LANGUAGE, COOKIE, SET_COOKIE,
+};
 use http::{HeaderMap, HeaderValue, Method};
 
 const COOKIE_PREFIX: &str = "doudou-bookmark=";
@@ -18,13 +20,21 @@ pub(crate) fn is_in_cookies(cookies: &HeaderValue) -> bool {
     memchr::memmem::find(cookies.as_bytes(), COOKIE_PREFIX.as_bytes()).is_some()
 }
 
+/// Returns whether the value of a `content-language` header is a bookmark. The TypeScript client
+/// sends this private-use tag to other origins, because CORS allows that header without a preflight.
+#[inline]
+pub(crate) fn is_language_tag(value: &[u8]) -> bool {
+    value.starts_with(b"x-doudou-")
+}
+
 /// Returns the caller of a request with these headers.
 #[inline(never)]
 pub(crate) fn caller(headers: &HeaderMap) -> Arc<Caller> {
     let values = |name| headers.get_all(name).into_iter().map(HeaderValue::as_bytes);
     let cookies = values(COOKIE).flat_map(|line| line.split(|byte| *byte == b';'));
     let own = cookies.filter_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()));
-    Caller::of_request(Bookmark::of(values(HEADER).chain(own)))
+    let tags = values(CONTENT_LANGUAGE).filter(|value| is_language_tag(value));
+    Caller::of_request(Bookmark::of(values(HEADER).chain(own).chain(tags)))
 }
 
 /// Adds a bookmark to the response of a request that may have written.

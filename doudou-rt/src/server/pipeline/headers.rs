@@ -38,6 +38,9 @@ impl Present {
                 "x-request-timeout" => present.request_timeout = true,
                 "x-doudou-public" => present.public = true,
                 "x-doudou-bookmark" => present.bookmark = true,
+                "content-language" => {
+                    present.bookmark |= bookmark::is_language_tag(value.as_bytes());
+                }
                 "cookie" => present.bookmark |= bookmark::is_in_cookies(value),
                 _ => {}
             }

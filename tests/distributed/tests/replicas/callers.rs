@@ -155,6 +155,11 @@ async fn a_write_reaches_the_request_and_the_next_one([one, other]: &[Instance; 
             assert_eq!(caller.balance(other, 1).await, balance, "{way:?}");
         }
     }
+    for (language, expected) in [("x-doudou-0-a1", "8"), ("en", "0")] {
+        let request = reqwest::Client::default().get(format!("{}/balances/1", one.url));
+        let response = request.header("content-language", language).send().await.unwrap();
+        assert_eq!(response.text().await.unwrap(), expected);
+    }
     assert_eq!(Caller::default().balance(one, 1).await, 0, "the replicas are paused");
 }
 

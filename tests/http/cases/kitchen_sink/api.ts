@@ -623,7 +623,7 @@ async function exchange(
   url: string,
   init: RequestInit,
 ): Promise<Response> {
-  const transport = (url: string, init: RequestInit) => fetchWithBookmark(client, url, init);
+  const transport = (url: string, init: RequestInit) => fetchWithBookmark(client, operation, url, init);
   if (init.redirect) return transport(url, init);
   const isSafe = ["GET", "HEAD"].includes(operation.method);
   let redirect: Response | undefined;
@@ -666,30 +666,61 @@ async function exchange(
   }
 }
 
-/** Sends a request, so that the service's read replicas show it all earlier writes to its origin. */
-async function fetchWithBookmark(client: ClientOptions, url: string, init: RequestInit): Promise<Response> {
+/**
+ * Sends a request, so that the service's read replicas show it all earlier writes. A gateway's CORS
+ * rules may refuse the bookmark's own header, so a private-use language tag carries it too.
+ */
+async function fetchWithBookmark(
+  client: ClientOptions,
+  operation: ApiOperation<unknown>,
+  url: string,
+  init: RequestInit,
+): Promise<Response> {
   const name = "x-doudou-bookmark";
-  const key = `${name} ${parseUrl(url, globalThis.location?.origin)?.origin}`;
-  const headers = new Headers(init.headers);
-  const bookmark = storedBookmark(key);
-  if (bookmark) headers.append(name, bookmark);
-  const response = await (client.fetch ?? fetch)(url, { ...init, headers });
+  const page = globalThis.location?.origin;
+  const origin = parseUrl(url, page)?.origin;
+  const key = `${name} ${origin}`;
+  const own = storedBookmark(key);
+  const all = (own + storedBookmark(name)).match(/[a-z0-9]{1,8}/g)?.join("-");
+  const mayCross = page !== undefined && (origin !== page || init.redirect === "follow");
+  const plain = new Headers(init.headers);
+  const isDeclared = Object.keys(operation.headers ?? {}).some((it) => it.toLowerCase() === "content-language");
+  if (all && mayCross && !isDeclared && !plain.has("content-language")) plain.set("content-language", `x-doudou-${all}`);
+  const full = new Headers(plain);
+  if (all) full.append(name, all);
+  const transport = async (headers: Headers) => (client.fetch ?? fetch)(url, { ...init, headers });
+  let response: Response;
+  if (mayCross && own && ["GET", "HEAD"].includes(operation.method)) {
+    // Older services know only the header. Its refusal looks like any network error, so only a
+    // request that can be repeated tries it.
+    response = await transport(full).catch((error) => (error instanceof TypeError ? transport(plain) : Promise.reject(error)));
+  } else {
+    response = await transport(mayCross ? plain : full);
+  }
   // Any new text serves. That of the response would be old if it came from a cache.
-  if (response.headers.has(name)) storedBookmark(key, Math.random().toString(36));
+  if (response.headers.has(name)) for (const it of [key, name]) storedBookmark(it, Math.random().toString(36));
   return response;
 }
 
-/** Stores or returns a bookmark. All clients of a program share it, and so do the tabs of a site. */
+/**
+ * Stores or returns a bookmark. All clients of a program share it, and so do the tabs of a site. It
+ * expires after five minutes, when each replica in use has the write.
+ */
 function storedBookmark(key: string, latest?: string): string {
-  const memory = globalThis as unknown as Record<string, string>;
-  if (latest) memory[key] = latest;
+  const texts: string[] = [];
   try {
-    const storage = globalThis.document ? globalThis.localStorage : undefined;
-    if (latest) storage?.setItem(key, latest);
-    return (memory[key] ?? "") + (storage?.getItem(key) ?? "");
+    for (const isShared of globalThis.document ? [false, true] : [false]) {
+      const store = (isShared ? globalThis.localStorage : globalThis) as unknown as Record<string, string>;
+      // Older clients store no time.
+      const [text, time] = (latest ?? store[key] ?? "").split("@");
+      if (time && !(Math.abs(globalThis.Date.now() - Number(time)) < 300_000)) delete store[key];
+      else if (text) texts.push(text);
+      if (text && !time) store[key] = `${text}@${globalThis.Date.now()}`;
+    }
   } catch {
-    return memory[key] ?? "";
+    // The browser forbids storage.
   }
+  return texts.join("");
 }
 
 /** Whether a redirect is a result of the method. A browser reports any redirect as status 0. */

@@ -56,6 +56,32 @@ async function bookmarks() {
   for (let count = 0; count < 4; count++) await api.oldGoods();
   const [none, first, same, second] = requests.map((it) => it.headers.get(name));
   equal([none, first !== null, same === first, second !== first], [null, true, true, true]);
+
+  // A page calls a gateway that refuses the header. An older client has left a bookmark.
+  const storage = { [`${name} http://gateway.test`]: "0.old" };
+  const browser = { location: { origin: "http://page.test" }, document: {}, localStorage: storage };
+  for (const [key, value] of Object.entries(browser)) Object.defineProperty(globalThis, key, { value, configurable: true });
+  const seen: string[] = [];
+  const fetch = async (_: string, init: RequestInit) => {
+    const headers = new Headers(init.headers);
+    const isTagged = /^x-doudou(-[a-z0-9]{1,8})+$/.test(headers.get("content-language") ?? "");
+    seen.push(headers.has(name) ? "refused" : isTagged ? "tag" : "none");
+    return headers.has(name) ? Promise.reject(new TypeError("CORS")) : Response.json([]);
+  };
+  const gateway = new ShopClient({ baseUrl: "http://gateway.test", fetch });
+  const now = Date.now;
+  try {
+    await gateway.oldGoods();
+    await gateway.changePrice({ id: 1, price: { amount: 1, currency: "EUR" } });
+    await new ShopClient({ baseUrl: "http://other.test", fetch }).oldGoods();
+    Date.now = () => now() + 300_000;
+    await gateway.oldGoods();
+    equal(seen, ["refused", "tag", "tag", "tag", "none"]);
+    equal(Object.keys(storage), []);
+  } finally {
+    Date.now = now;
+    for (const key of Object.keys(browser)) Reflect.deleteProperty(globalThis, key);
+  }
 }
 
 function page(status: number): Response {

@@ -16,6 +16,8 @@ pub(crate) struct Proxy {
     pub(crate) lies: AtomicU32,
     /// Breaks the open connections.
     pub(crate) cut: tokio::sync::Notify,
+    /// Makes the open connections drop all data, without closing them.
+    pub(crate) freeze: tokio::sync::Notify,
     /// Chooses the responses to lose by their number, from 0.
     drops: fn(u32) -> bool,
 }
@@ -32,6 +34,7 @@ impl Proxy {
             dropped,
             lies,
             cut: Default::default(),
+            freeze: Default::default(),
             drops,
         });
         let own = Arc::clone(&proxy);
@@ -94,6 +97,7 @@ impl Proxy {
         tokio::select! {
             _ = tokio::io::copy(&mut from_client, &mut to_server) => None,
             end = responses => end,
+            () = self.freeze.notified() => std::future::pending().await,
             () = self.cut.notified() => None,
         }
     }

@@ -234,7 +234,7 @@ async fn text_beyond_a_columns_charset_is_invalid_and_keeps_the_transaction() {
             .await
             .unwrap();
         let transaction = db.transaction(async |db| {
-            fails!(db.find(team::NAME.eq("👍")), Error::Invalid { .. }, "utf8mb4");
+            fails!(db.find(team::NAME.eq("👍")), Error::Invalid { .. }, "such as an emoji");
             fails!(db.insert(team::New { name: "👍".into() }), Error::Invalid { .. });
             db.insert(named("a")).await
         });

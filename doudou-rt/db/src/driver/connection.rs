@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::hints::Hints;
+use super::hints::{Hints, calls_nothing};
 use super::link::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Step};
 use super::pool::{Place, Pool};
 use super::running::{self, Running};
@@ -260,6 +260,8 @@ impl Connection {
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text);
         let writes = !self.is_read_only && !self.link()?.only_reads(&script.text, is_query);
+        let needs_bookmark =
+            self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text));
         self.has_state |= has_state;
         if !is_pure {
             Ticket::update(Ticket::add_effect);
@@ -273,7 +275,7 @@ impl Connection {
         } else {
             self.attempt(writes, |link| link.run_script(script)).await
         };
-        if !is_pure {
+        if needs_bookmark {
             self.note_write();
         }
         // Any function may have made a setting for the next statements of a pinned connection.

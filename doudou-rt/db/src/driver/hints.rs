@@ -44,9 +44,37 @@ impl Hints {
     }
 }
 
+/// Returns whether each parenthesis of a single query follows an operator, a keyword or a standard
+/// function, so that it calls no stored function.
+pub(super) fn calls_nothing(sql: &str) -> bool {
+    const HARMLESS: &str = "SELECT FROM JOIN ON USING WHERE HAVING AND OR NOT IN EXISTS ALL AS UNION \
+                            OVER COUNT SUM MIN MAX AVG COALESCE CAST LOWER UPPER";
+    let is_gap = |it: char| it.is_ascii_whitespace() || "(),=<>+-*/".contains(it);
+    let is_harmless = |(at, _): (usize, &str)| {
+        let before = sql[..at].trim_ascii_end();
+        let rest = before.trim_end_matches(|it| !is_gap(it));
+        let word = &before[rest.len()..];
+        !rest.trim_ascii_end().ends_with('.')
+            && (word.is_empty() || HARMLESS.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
+    };
+    // A comment could stand between a name and its parenthesis.
+    ![";", "--", "/*", "#"].iter().any(|it| sql.contains(it))
+        && sql.match_indices('(').all(is_harmless)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_known_words_before_a_parenthesis_call_nothing() {
+        assert!(calls_nothing("SELECT count(*) FROM t WHERE ((id IN (1)) OR a = (SELECT 1))"));
+        for call in
+            ["f", "f\n", "s.count", "s . count", "`a in`", "éin", "f$in", "f/**/", "f -- in\n"]
+        {
+            assert!(!calls_nothing(&format!("SELECT max({call}(1))")), "{call}");
+        }
+    }
 
     #[test]
     fn only_a_plain_query_is_pure() {

@@ -188,6 +188,12 @@ pub(crate) trait Link: Any + Send {
         Box::pin(async { Err(Error::Config("this database has no read replicas".into()).into()) })
     }
 
+    /// Returns the account's other sessions that are running a statement.
+    #[cfg(any(feature = "mysql", feature = "postgres"))]
+    fn activity(&mut self) -> Attempt<'_, Vec<super::remote::Activity>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Returns the state of the session, if the database is a server.
     #[cfg(any(feature = "mysql", feature = "postgres"))]
     fn tenure(&mut self) -> Option<&mut super::remote::Tenure> {

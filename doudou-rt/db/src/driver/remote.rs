@@ -1,6 +1,7 @@
 //! The behaviour that all database servers share: logging in, and failovers.
 
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -118,6 +119,28 @@ pub(crate) struct Tenure {
     pub(crate) is_spoiled: bool,
     /// On a read replica, the time up to which this session is known to see the primary's commits.
     pub(super) reached: Option<Instant>,
+    /// `None` if a pooler or a proxy hides the session.
+    pub(crate) session: Option<SessionId>,
+}
+
+/// Identifies a session in the process list of its server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SessionId {
+    pub(super) server: u64,
+    pub(super) id: u64,
+}
+
+impl SessionId {
+    pub(crate) fn new(server: impl Hash, id: u64) -> Self {
+        Self { server: BuildHasherDefault::<DefaultHasher>::new().hash_one(server), id }
+    }
+}
+
+/// A session that is running a statement.
+pub(crate) struct Activity {
+    pub(crate) id: u64,
+    /// Whether the statement waits for a lock.
+    pub(crate) is_blocked: bool,
 }
 
 impl Remote {
@@ -138,7 +161,13 @@ impl Remote {
 
     pub(super) fn tenure(&self) -> Tenure {
         let generation = self.generation.load(Ordering::Relaxed);
-        Tenure { generation, opened: Instant::now(), is_spoiled: false, reached: None }
+        Tenure {
+            generation,
+            opened: Instant::now(),
+            is_spoiled: false,
+            reached: None,
+            session: None,
+        }
     }
 
     /// Logs a refusal now and then, because its callers may be shed before they see it.

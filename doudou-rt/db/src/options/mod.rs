@@ -105,6 +105,9 @@ pub struct Options {
     pub(crate) replicas: Replicas,
     /// `DB_REPLICA_MAX_LAG`: the replication lag beyond which a replica is not used. Default: 10 s.
     pub(crate) replica_max_lag: Duration,
+    /// The unit of the time limits after which a read gives up on a replica. Tests raise it.
+    #[doc(hidden)]
+    pub replica_tick: Duration,
     /// Whether `target` is one of `replicas`.
     pub(crate) is_replica: bool,
     /// `DB_TENANT_ROLE`: a role of PostgreSQL that row-level security limits to one tenant, and under
@@ -151,6 +154,7 @@ impl Options {
             backfill_replicas: Replicas::default(),
             replicas: Replicas::default(),
             replica_max_lag: Duration::from_secs(10),
+            replica_tick: Duration::from_millis(250),
             is_replica: false,
             tenant_role: None,
             allow_unsafe_topology: false,

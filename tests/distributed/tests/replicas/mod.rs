@@ -2,8 +2,11 @@
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a process reports to its parent")]
 
 mod callers;
+mod faults;
 mod pool;
 mod servers;
+
+use std::time::Duration;
 
 use doudou_distributed_tests::dao::account;
 use doudou_distributed_tests::domain::Account;
@@ -12,11 +15,18 @@ use doudou_test_support::mysql_server;
 
 use self::servers::Replicated;
 
-async fn connect(url: &str, replicas: &str, max_lag: &str) -> Result<Db> {
+fn options(url: &str, replicas: &str, max_lag: &str) -> Result<Options> {
     let variables =
         [("DATABASE_URL", url), ("DB_REPLICAS", replicas), ("DB_REPLICA_MAX_LAG", max_lag)];
     let lookup = |name: &str| Some(variables.iter().find(|it| it.0 == name)?.1.to_owned());
-    Db::connect_with(Options::from_variables(lookup)?).await
+    Options::from_variables(lookup)
+}
+
+/// Opens a pool whose reads stay on a replica that is only starved of CPU.
+async fn connect(url: &str, replicas: &str, max_lag: &str) -> Result<Db> {
+    let mut options = options(url, replicas, max_lag)?;
+    options.replica_tick = Duration::from_secs(10);
+    Db::connect_with(options).await
 }
 
 /// Runs all steps in a process of their own, because a process shares one bookmark.
@@ -28,6 +38,7 @@ async fn run_all(start: impl Future<Output = Option<Replicated>>) {
         return doudou_test_support::skip(mysql_server::NO_MYSQL);
     };
     Box::pin(callers::run_all(&servers)).await;
+    Box::pin(faults::run_all(&servers)).await;
     Box::pin(pool::run_all(&servers)).await;
 }
 

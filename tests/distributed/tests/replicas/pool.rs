@@ -14,14 +14,14 @@ use doudou_rt::db::{Db, Error, parent};
 use doudou_test_support::postgres_server::Process;
 use sqlx::{Executor as _, MySqlConnection, PgConnection};
 
-use super::connect;
 use super::servers::{Replicated, Server};
+use super::{connect, options};
 use crate::clusters::servers::listing;
 use crate::proxy::Proxy;
 use crate::until;
 
 /// Runs `work` as a request that has arrived without a bookmark.
-async fn request<T>(work: impl Future<Output = T>) -> T {
+pub(super) async fn request<T>(work: impl Future<Output = T>) -> T {
     let mut current = Current { caller: Some(Caller::of_request(None)), ..Current::NOTHING };
     let mut work = Box::pin(work);
     std::future::poll_fn(|context| current.during(|| work.as_mut().poll(context))).await
@@ -31,7 +31,7 @@ pub(super) async fn port(db: &Db) -> i64 {
     db.replica().query(port_query(db), ()).await.unwrap()[0]
 }
 
-async fn until_served_by(db: &Db, server: &Server) {
+pub(super) async fn until_served_by(db: &Db, server: &Server) {
     until(&server.address(), async || request(port(db)).await == server.port).await;
 }
 
@@ -39,11 +39,11 @@ async fn balance(db: &Db, id: i32) -> i64 {
     db.replica().get::<Account>(id).await.unwrap().balance
 }
 
-async fn set(db: &Db, id: i32, balance: i64) {
+pub(super) async fn set(db: &Db, id: i32, balance: i64) {
     db.patch(id, [account::BALANCE.set(balance)]).await.unwrap();
 }
 
-fn gauge(name: &str, server: &Server) -> f64 {
+pub(super) fn gauge(name: &str, server: &Server) -> f64 {
     let family = doudou_db::gather().into_iter().find(|family| family.name() == name).unwrap();
     let series =
         family.get_metric().iter().find(|it| it.get_label()[0].value() == server.address());
@@ -85,7 +85,7 @@ async fn the_handle_keeps_its_tenant_and_follows_a_migration(servers: &Replicate
     }
     for handle in [db.tenant(2).replica(), db.replica().tenant(2)] {
         assert_eq!(handle.list(quota::all().select(quota::ORG)).await.unwrap(), [2]);
-        let sql = "SELECT org FROM quota WHERE org <= {tenant}";
+        let sql = "SELECT org FROM quota WHERE 0 < {tenant}";
         assert_eq!(handle.query::<i64>(sql, ()).await.unwrap(), [2]);
         assert_ne!(handle.query::<i64>(port_query(&db), ()).await.unwrap(), [primary.port]);
     }
@@ -150,7 +150,7 @@ async fn each_connection_behind_a_load_balancer_is_checked(servers: &Replicated)
     let url = current.url.replace(&current.address(), &balancer.url["http://".len()..]);
     paused.pause().await;
     set(&primary.admin, 8, 1).await;
-    let db = connect(&primary.url, &url, "5m").await.unwrap();
+    let db = Db::connect_with(options(&primary.url, &url, "5m").unwrap()).await.unwrap();
     // Only the monitor has a connection so far.
     balancer.lead_to(paused.address().parse().ok());
     assert_eq!(request(balance(&db, 8)).await, 1);

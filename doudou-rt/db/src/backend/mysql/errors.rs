@@ -4,7 +4,9 @@ use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
 use crate::driver::Failure;
-use crate::driver::errors::{self, duplicate, lost, missing, missing_column, missing_table};
+use crate::driver::errors::{
+    self, duplicate, lost, missing, missing_column, missing_table, warn_once,
+};
 use crate::error::Error;
 use crate::table::Shape;
 
@@ -31,6 +33,22 @@ pub(super) fn is_full(error: &sqlx::Error) -> bool {
 /// cannot reach as one that shuts down.
 pub(super) fn may_pass(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::Io(_)) || is_full(error) || number(error) == Some(1053)
+}
+
+/// Returns whether `KILL QUERY`, `max_execution_time` or `max_statement_time` has stopped a
+/// statement. During a sort, MariaDB reports that as 1028.
+pub(super) fn is_stopped(error: &sqlx::Error) -> bool {
+    matches!(number(error), Some(1028 | 1317 | 1969 | 3024))
+}
+
+/// Logs the remedy for the developer, because the returned message reaches the service's caller.
+fn beyond_charset(cause: &str, shape: Option<&'static Shape>) -> Error {
+    let table = shape.map(|shape| format!(" of `{}`", shape.name())).unwrap_or_default();
+    warn_once(format!(
+        "the charset of a column{table} cannot hold a text ({cause}); declare \
+         `#[dd(charset = \"utf8mb4\")]` and sync"
+    ));
+    Error::invalid("a text has a character that is not supported here, such as an emoji")
 }
 
 pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
@@ -65,10 +83,9 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
         | 3140 | 3141 | 3157 | 1390 => Error::invalid(message),
         // Two columns with different collations are a fault of the tables, not of a value.
         1267 | 1270 | 1271 if message.matches("IMPLICIT").count() > 1 => missing(message),
-        1267 | 1270 | 1271 | 3854 | 3988 => Error::invalid(format!(
-            "{message}; the column's charset cannot hold this text: declare \
-             `#[dd(charset = \"utf8mb4\")]` and sync"
-        )),
+        1267 | 1270 | 1271 | 3988 => beyond_charset(message, shape),
+        // This message quotes the text, which must stay out of the log.
+        3854 => beyond_charset("error 3854", shape),
         1054 => missing_column(message, shape),
         NO_SUCH_TABLE => missing_table(message),
         1364 => missing(message),

@@ -1,11 +1,11 @@
 //! Identifies a session, so that a `KILL` can hit no other.
 
-use sqlx::mysql::MySqlDatabaseError;
+use sqlx::mysql::{MySqlDatabaseError, MySqlRow};
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::link::MySqlLink;
 use crate::driver::errors::warn_once;
-use crate::driver::remote::{Kill, Sighting};
+use crate::driver::remote::{Activity, Kill, SessionId, Sighting};
 
 /// `ER_NO_SUCH_THREAD`.
 const UNKNOWN_SESSION: u16 = 1094;
@@ -33,6 +33,10 @@ impl Identity {
         Some(Self { id: row.try_get_unchecked(0).ok()?, host: text(1)?, server: text(2)? })
     }
 
+    pub(super) fn session(&self) -> SessionId {
+        SessionId::new(&self.server, self.id)
+    }
+
     pub(super) async fn kill(
         &self,
         through: &mut MySqlLink,
@@ -56,6 +60,16 @@ impl Identity {
         let _ = through.inner.execute(AssertSqlSafe(format!("KILL {part}{id}"))).await;
         Ok(Sighting::Present)
     }
+}
+
+/// Implements `Link::activity`. The state of each wait for a table or a schema has this prefix.
+pub(super) async fn activity(link: &mut MySqlConnection) -> sqlx::Result<Vec<Activity>> {
+    let sql = "SELECT id, (state LIKE 'Waiting for %') IS TRUE FROM information_schema.processlist \
+               WHERE command IN ('Query', 'Prepare', 'Execute') AND id <> CONNECTION_ID()";
+    let read = |row: &MySqlRow| {
+        Ok(Activity { id: row.try_get_unchecked(0)?, is_blocked: row.try_get_unchecked(1)? })
+    };
+    link.fetch_all(sql).await?.iter().map(read).collect()
 }
 
 /// Whether a proxy would take the id in a `KILL` for that of one of its own sessions.

@@ -15,12 +15,12 @@ use sqlx::{
 };
 
 use super::fence::Fence;
-use super::identity::Identity;
+use super::identity::{self, Identity};
 use super::prediction::Inspections;
 use super::server::Server;
 use super::session::{self, Variables};
 use super::{errors, handwritten, position, state};
-use crate::driver::remote::{self, Tenure};
+use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
@@ -58,8 +58,9 @@ impl MySqlLink {
         server: Arc<Server>,
         variables: Variables,
         identity: Option<Identity>,
-        tenure: Tenure,
+        mut tenure: Tenure,
     ) -> Self {
+        tenure.session = identity.as_ref().map(Identity::session);
         Self {
             inner,
             server,
@@ -94,6 +95,9 @@ impl MySqlLink {
     }
 
     pub(super) fn failure(&mut self, error: sqlx::Error, shape: Option<&'static Shape>) -> Failure {
+        if self.server.remote.is_replica && errors::is_stopped(&error) {
+            return Error::Timeout.into();
+        }
         let failure = errors::classify(error, shape);
         self.server.remote.note(&failure.error, &mut self.tenure);
         failure
@@ -369,8 +373,14 @@ impl Link for MySqlLink {
     fn position(&mut self) -> Attempt<'_, Position> {
         Box::pin(async move {
             let is_replica = self.server.remote.is_replica;
-            let found = position::read(&mut self.inner, &self.variables, is_replica).await;
+            let found = position::read(&mut self.inner, &mut self.variables, is_replica).await;
             found.map_err(|error| self.failure(error, None))?.map_err(Failure::refused)
+        })
+    }
+
+    fn activity(&mut self) -> Attempt<'_, Vec<Activity>> {
+        Box::pin(async move {
+            identity::activity(&mut self.inner).await.map_err(|error| self.failure(error, None))
         })
     }
 

@@ -1,20 +1,26 @@
 //! Reads the log position of a server: its GTIDs, or the sequence number of a Galera node.
 
-use sqlx::{Executor as _, MySqlConnection, Row as _};
+use sqlx::mysql::MySqlRow;
+use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::session::Variables;
-use crate::driver::replicas::Position;
+use crate::driver::replicas::{Position, Replication};
 use crate::error::{Error, Result};
 
 /// Each query selects the database, the GTIDs, whether commits get GTIDs, and the server's role.
 const MYSQL: &str = "\
     SELECT DATABASE(), @@global.gtid_executed, @@global.gtid_mode = 'ON' AND @@global.log_bin, \
-    @@global.read_only";
+    @@global.read_only, @@global.gtid_purged, @@global.server_uuid, @@global.innodb_read_only, \
+    @@global.log_bin AND COALESCE(/*!80026 @@global.log_replica_updates, */ 0)";
 /// A promoted server needs both positions. `gtid_binlog_pos` omits what it has replicated without
 /// logging it, and `gtid_current_pos` omits its own commits while their numbers are lower.
 const MARIADB: &str = "\
     SELECT DATABASE(), @@global.gtid_current_pos, @@global.log_bin, @@global.read_only, \
     @@global.gtid_binlog_pos, @@global.server_id";
+/// The number of replication threads on MariaDB, and of the tables that were ever created. Unlike
+/// `SHOW REPLICA STATUS`, these need no privilege.
+const COUNTERS: &str =
+    "; SHOW GLOBAL STATUS LIKE 'Slaves_running'; SHOW GLOBAL STATUS LIKE 'Com_create_table'";
 const GALERA: &str = "\
     SELECT DATABASE(); SHOW GLOBAL STATUS LIKE 'wsrep_cluster_state_uuid'; \
     SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'";
@@ -22,15 +28,16 @@ const GALERA: &str = "\
 /// Returns the position. The inner error is the reason why the server has none.
 pub(super) async fn read(
     link: &mut MySqlConnection,
-    variables: &Variables,
+    variables: &mut Variables,
     is_replica: bool,
 ) -> sqlx::Result<Result<Position>> {
-    let (query, settings) = match variables {
+    let (query, settings) = match &*variables {
         _ if variables.node.galera.is_some() => (GALERA, ""),
         Variables { is_mariadb: true, .. } => (MARIADB, "`log_bin`"),
         _ => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
     };
-    let rows = link.fetch_all(query).await?;
+    let counters = if is_replica && query == MARIADB { COUNTERS } else { "" };
+    let rows = link.fetch_all(AssertSqlSafe([query, counters].concat())).await?;
     let text = |row: usize, column: usize| -> sqlx::Result<&str> {
         let row = rows.get(row).ok_or(sqlx::Error::RowNotFound)?;
         Ok(row.try_get_unchecked::<Option<&str>, _>(column)?.unwrap_or_default())
@@ -41,7 +48,7 @@ pub(super) async fn read(
     } else if !is_replica && !is_on(2)? {
         return Ok(Err(Error::Config(format!(
             "DB_REPLICAS needs GTIDs to tell whether a replica has a write; set {settings} on the \
-             primary and the replicas"
+             primary and the replicas. The readers of Aurora are not supported"
         ))));
     } else if !is_replica && is_on(3)? {
         return Ok(Err(Error::ReadOnly));
@@ -49,12 +56,59 @@ pub(super) async fn read(
         let server = text(0, 5)?;
         let is_own = |entry: &&str| !is_replica && entry.split('-').nth(1) == Some(server);
         parse_list(entries(text(0, 1)?).chain(entries(text(0, 4)?).filter(is_own)))
+    } else if is_on(6)? {
+        return Ok(Err(Error::Config(
+            "it has `innodb_read_only`, like a reader of Aurora, so its GTIDs don't show which \
+             commits it has"
+                .into(),
+        )));
     } else {
         parse_set(text(0, 1)?)
     };
     let mut position = position.ok_or_else(|| sqlx::Error::Protocol("malformed GTIDs".into()))?;
     position.add_fact(format!("the database `{}`", text(0, 0)?));
+    if query != GALERA {
+        position.own_log = Some(format!("the transactions of {}", text(0, 5)?));
+    }
+    if !counters.is_empty() && text(1, 1)? == "0" {
+        position.replication = Replication::Stopped(text(2, 1)?.parse().unwrap_or_default());
+    } else if is_replica && query == MYSQL && !has_replicated(text(0, 1)?, text(0, 4)?, text(0, 5)?)
+    {
+        // Without `log_replica_updates`, all GTIDs count as purged.
+        let logs_updates = is_on(7)?;
+        position.replication = match is_applying(link, variables).await? {
+            Some(true) => Replication::Proven,
+            None if !logs_updates => Replication::Unknown,
+            _ => Replication::Restoring,
+        };
+    }
     Ok(Ok(position))
+}
+
+/// Returns whether MySQL has logged a commit of another server since a dump has set `gtid_purged`.
+fn has_replicated(executed: &str, purged: &str, own_uuid: &str) -> bool {
+    let last = |entry: &str| entry.rsplit([':', '-']).next()?.parse::<u64>().ok();
+    let ends = |set: &str| {
+        Vec::from_iter(entries(set).filter(|entry| !entry.starts_with(own_uuid)).map(last))
+    };
+    purged.is_empty() || ends(executed) != ends(purged)
+}
+
+/// Returns whether a replication thread of MySQL runs, if the account may see that.
+async fn is_applying(
+    link: &mut MySqlConnection,
+    variables: &mut Variables,
+) -> sqlx::Result<Option<bool>> {
+    let runs = |channel: &MySqlRow| {
+        matches!(channel.try_get_unchecked::<&str, _>("Replica_SQL_Running"), Ok("Yes"))
+    };
+    if !variables.hides_replication {
+        match link.fetch_all("SHOW REPLICA STATUS").await {
+            Err(sqlx::Error::Database(_)) => variables.hides_replication = true,
+            channels => return Ok(Some(channels?.iter().any(runs))),
+        }
+    }
+    Ok(None)
 }
 
 fn entries(text: &str) -> impl Iterator<Item = &str> {
@@ -95,6 +149,17 @@ fn parse_list<'a>(entries: impl Iterator<Item = &'a str>) -> Option<Position> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_commit_of_another_server_ends_a_restore() {
+        for (executed, purged) in [("a:1-9", ""), ("a:1-9", "a:1-8"), ("a:1-9,\nb:1", "a:1-9")] {
+            assert!(has_replicated(executed, purged, "own"), "{executed} {purged}");
+        }
+        for (executed, purged) in [("a:1-9", "a:1-9"), ("a:1-9", "a:9"), ("a:1-9,\nown:1", "a:1-9")]
+        {
+            assert!(!has_replicated(executed, purged, "own"), "{executed} {purged}");
+        }
+    }
 
     #[test]
     fn a_replica_needs_every_transaction_of_the_primary() {

@@ -38,6 +38,8 @@ pub(super) struct Variables {
     pub(super) is_vitess: bool,
     /// Whether `COMMIT` and `ROLLBACK` take no options, as on `OceanBase`.
     pub(super) lacks_chaining: bool,
+    /// Whether the server has refused `SHOW REPLICA STATUS` in this session.
+    pub(super) hides_replication: bool,
     /// `max_allowed_packet`, in bytes.
     pub(super) packet: usize,
 }

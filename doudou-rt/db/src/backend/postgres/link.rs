@@ -34,7 +34,7 @@ use super::request::Request;
 use super::server::{self, Identity, Server};
 use super::statements::Statements;
 use super::{errors, handwritten, position, settings};
-use crate::driver::remote::{self, Tenure};
+use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
@@ -174,6 +174,10 @@ impl PostgresLink {
         }
         if errors::has_new_columns(&error) {
             self.server.forget_statements();
+        }
+        // A query that `temp_file_limit` has stopped must not move to the primary.
+        if self.server.remote.is_replica && errors::code(&error) == Some("53400") {
+            return Error::Timeout.into();
         }
         let failure = errors::classify(error, shape, &self.server.remote.builder);
         self.server.remote.note(&failure.error, &mut self.tenure);
@@ -521,6 +525,12 @@ impl Link for PostgresLink {
         Box::pin(async move {
             let found = position::read(&mut self.inner, self.server.remote.is_replica).await;
             found.map_err(|error| self.fatal(error, None))
+        })
+    }
+
+    fn activity(&mut self) -> Attempt<'_, Vec<Activity>> {
+        Box::pin(async move {
+            server::activity(&mut self.inner).await.map_err(|error| self.fatal(error, None))
         })
     }
 

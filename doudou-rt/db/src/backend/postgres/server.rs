@@ -15,7 +15,7 @@ use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 use super::link::PostgresLink;
 use super::rows::RawRows;
 use super::{settings, stored};
-use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
+use crate::driver::remote::{self, Activity, Kill, Refusal, Remote, SessionId, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
 
@@ -95,6 +95,19 @@ pub(super) async fn is_read_only(link: &mut PgConnection) -> sqlx::Result<bool> 
     link.fetch_one("SELECT current_setting('transaction_read_only')::bool").await?.try_get(0)
 }
 
+/// Implements `Link::activity`.
+pub(super) async fn activity(link: &mut PgConnection) -> sqlx::Result<Vec<Activity>> {
+    let sql = format!(
+        "{AS_LOGIN_ROLE}; SELECT pid::int8, (wait_event_type = 'Lock') IS TRUE FROM pg_stat_activity \
+         WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid() \
+         AND state IN ('active', 'disabled') AND wait_event IS DISTINCT FROM 'ClientRead'"
+    );
+    let read = |row: &PgRow| {
+        Ok(Activity { id: row.try_get(0).map(i64::cast_unsigned)?, is_blocked: row.try_get(1)? })
+    };
+    link.fetch_all(AssertSqlSafe(sql)).await?.iter().map(read).collect()
+}
+
 impl Server {
     pub(super) fn new(
         remote: Remote,
@@ -162,7 +175,7 @@ impl remote::Server for Server {
         self.epoch.fetch_add(1, Ordering::Relaxed);
     }
 
-    async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<PostgresLink, Refusal> {
+    async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<PostgresLink, Refusal> {
         let opened = self.open().await?;
         #[cfg(feature = "pipeline")]
         let request = opened.is_pooled.then(|| connect::CancelRequest::of(&opened)).flatten();
@@ -184,6 +197,9 @@ impl remote::Server for Server {
             );
             identity = identify(&mut connection, sql).await.unwrap_or(None);
         }
+        tenure.session = identity
+            .as_ref()
+            .map(|it| SessionId::new(it.server, it.process.cast_unsigned().into()));
         let ends = (connection, shared_socket);
         self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
         let mut link =

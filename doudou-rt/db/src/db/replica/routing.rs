@@ -1,5 +1,6 @@
 //! Opens the read replicas of a pool, runs reads on them, and notes the writes that reads must see.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -103,22 +104,16 @@ impl Db {
         let mut failure = None;
         if let Some(choice) = replicas.choose(Bookmark::of_caller(caller), history, patience).await
         {
-            let result = tokio::select! {
-                result = self.read_on_replica(&choice, operation, reading) => result,
-                () = choice.node.lost.notified() => Ok(None),
-            };
-            match result {
+            match self.read_on_replica(&choice, operation, reading).await {
                 Ok(Some(outcome)) => {
                     history.add(choice.node.id());
                     METRICS.replicas.count_read(&choice.node.name);
                     return Ok(outcome);
                 }
                 Ok(None) => {}
-                // Moving slow or queued reads would overload the primary too, and a query that
-                // tries to write must not succeed there.
-                Err(error @ (Error::Timeout | Error::PoolTimeout | Error::ReadOnly)) => {
-                    return Err(error);
-                }
+                // A query that was stopped would overload the primary too, and one that tries to
+                // write must not succeed there.
+                Err(error @ (Error::Timeout | Error::ReadOnly)) => return Err(error),
                 Err(error) => failure = Some((&choice.node.name, error)),
             }
         }
@@ -145,9 +140,22 @@ impl Db {
         reading: Reading<'_>,
     ) -> Result<Option<Outcome>> {
         let start = Instant::now();
-        let connection = choice.pool.acquire(start, false, self.tenant_id()).await;
-        record_wait(start, connection.is_ok());
-        let mut session = self.0.shared.session(Lease::Pooled(connection?), operation, 0).await?;
+        doudou_context::recording::begin_wait(start);
+        let connection = choice.connect(start, self.tenant_id()).await;
+        record_wait(start, connection.is_some());
+        let Some(mut connection) = connection else { return Ok(None) };
+        let id = connection.link()?.tenure().and_then(|tenure| tenure.session);
+        let session = self.0.shared.session(Lease::Pooled(connection), operation, 0).await?;
+        choice.watch(id, pin!(self.read_confirmed(choice, session, reading))).await
+    }
+
+    /// Returns `None` if the session lacks the needed commits, or the read takes locks.
+    async fn read_confirmed(
+        &self,
+        choice: &Choice<'_>,
+        mut session: Session<'_>,
+        reading: Reading<'_>,
+    ) -> Result<Option<Outcome>> {
         session.assume(self.0.view.as_ref());
         session.lease.connection()?.is_read_only = true;
         if !choice.confirm(session.lease.connection()?).await? {

@@ -20,8 +20,11 @@
 
 mod monitor;
 mod position;
+mod probe;
+mod watchdog;
 
 use std::collections::HashMap;
+use std::fmt::Display;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -34,7 +37,8 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-pub(crate) use self::position::Position;
+pub(crate) use self::position::{Position, Replication};
+use self::probe::Probe;
 use super::connection::Connection;
 use super::pool::Pool;
 use crate::error::Result;
@@ -44,6 +48,10 @@ use crate::options::Options;
 const MAX_BOOKMARKS: usize = 50_000;
 /// The longest time for which the startup waits for the replicas.
 const STARTUP_WAIT: Duration = Duration::from_secs(1);
+/// The time for which reads avoid a replica after one has given up on it.
+const AVOIDANCE: Duration = Duration::from_secs(3);
+/// The time without trouble after which the next one is logged again.
+const QUIET: Duration = Duration::from_mins(1);
 
 /// Opens the pool of a replica.
 pub(crate) type Open = fn(&Options) -> BoxFuture<'_, Result<Arc<Pool>>>;
@@ -82,8 +90,17 @@ pub(crate) struct Node {
     /// Empty until the first login has succeeded.
     pub(crate) pool: OnceLock<Arc<Pool>>,
     progress: Mutex<Progress>,
-    /// Reports that the server doesn't answer, so that its running reads give up.
-    pub(crate) lost: Notify,
+    probe: Arc<tokio::sync::Mutex<Probe>>,
+    /// The latest time of each [`Trouble`].
+    troubles: Mutex<[Option<Instant>; 2]>,
+}
+
+/// The reason why a read has given up on a replica.
+#[derive(Clone, Copy)]
+enum Trouble {
+    /// The pool is busy, or logins fail. Its idle connections still serve reads.
+    NoConnection,
+    Stall,
 }
 
 #[derive(Default)]
@@ -120,8 +137,8 @@ impl Replicas {
         tasks.spawn(monitor::sample_primary(Arc::clone(primary), Arc::clone(&signals)).await?);
         let mut nodes = Vec::new();
         for (name, options) in replicas {
-            let (pool, progress, lost) = Default::default();
-            let node = Arc::new(Node { name, options, pool, progress, lost });
+            let (pool, progress, probe, troubles) = Default::default();
+            let node = Arc::new(Node { name, options, pool, progress, probe, troubles });
             tasks.spawn(monitor::follow_replica(Arc::clone(&node), Arc::clone(&signals), open));
             nodes.push(node);
         }
@@ -144,7 +161,8 @@ impl Replicas {
         let mut has_asked = false;
         let decision = self.signals.until(|| {
             let choice = self.find(needed, history, bookmark.is_some());
-            let is_close = |node: &Arc<Node>| node.is_usable() && node.lag() < patience;
+            let is_close =
+                |node: &Arc<Node>| node.is_usable() && !node.is_avoided() && node.lag() < patience;
             if choice.is_some() || !self.nodes.iter().any(is_close) {
                 return Some(choice);
             }
@@ -164,14 +182,16 @@ impl Replicas {
         *bookmarks.entry(bookmark).or_insert_with(Instant::now)
     }
 
-    /// Takes the suitable replicas in turn, and prefers those with a free connection.
+    /// Takes the suitable replicas in turn, and prefers those with a free connection. Among those, it
+    /// prefers the ones with little lag, so that a client that polls doesn't alternate between states.
     fn find(
         &self,
         needed: Instant,
         history: &ReadHistory,
         has_bookmark: bool,
     ) -> Option<Choice<'_>> {
-        let mut suitable = Vec::from_iter(self.nodes.iter().filter_map(|node| {
+        let available = self.nodes.iter().filter(|node| !node.is_avoided());
+        let mut suitable = Vec::from_iter(available.filter_map(|node| {
             let others = [node.oldest_allowed(), history.last_elsewhere(node.id())];
             let needed = others.into_iter().flatten().fold(needed, Instant::max);
             let reached = lock(&node.progress).reached.clone().filter(|it| it.time > needed)?;
@@ -180,7 +200,8 @@ impl Replicas {
         if let count @ 2.. = suitable.len() {
             suitable.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % count);
         }
-        suitable.into_iter().min_by_key(|choice| choice.pool.is_exhausted())
+        let lags = |node: &Node| node.lag() > node.options.replica_max_lag / 10;
+        suitable.into_iter().min_by_key(|choice| (choice.pool.is_exhausted(), lags(choice.node)))
     }
 
     /// Keeps reads from the replicas that lack the schema migration that has just ended.
@@ -197,6 +218,9 @@ impl Replicas {
     pub(crate) async fn close(&self) {
         let mut tasks = std::mem::take(&mut *lock(&self.tasks));
         tasks.shutdown().await;
+        for node in &self.nodes {
+            *node.probe.lock().await = Probe::default();
+        }
         for pool in Vec::from_iter(self.pools()) {
             pool.close().await;
         }
@@ -232,6 +256,23 @@ impl Node {
         lock(&self.progress).reached.as_ref().map(|sample| sample.time) > self.oldest_allowed()
     }
 
+    /// Sends the next reads elsewhere, so that they don't each wait for this replica first.
+    fn avoid(&self, trouble: Trouble, cause: impl Display) {
+        let last = lock(&self.troubles)[trouble as usize].replace(Instant::now());
+        if last.is_none_or(|last| last.elapsed() >= QUIET) {
+            let name = &self.name;
+            doudou_text::log!(WARN, "reads move away from the read replica {name}: {cause}");
+        }
+    }
+
+    fn is_avoided(&self) -> bool {
+        let troubles = *lock(&self.troubles);
+        let has =
+            |it: Trouble| troubles[it as usize].is_some_and(|time| time.elapsed() < AVOIDANCE);
+        let has_idle = |pool: &Arc<Pool>| pool.size().1 > 0 && !pool.is_exhausted();
+        has(Trouble::Stall) || has(Trouble::NoConnection) && !self.pool.get().is_some_and(has_idle)
+    }
+
     fn oldest_allowed(&self) -> Option<Instant> {
         Instant::now().checked_sub(self.options.replica_max_lag)
     }
@@ -250,7 +291,10 @@ impl Choice<'_> {
         if may_remember && link.tenure().and_then(|tenure| tenure.reached) > Some(self.needed) {
             return Ok(true);
         }
-        let has_all = connection.position().await?.lacks(&self.reached.position).is_none();
+        let mut own = connection.position().await?;
+        own.recognize(&self.reached.position);
+        let has_all = own.replication != Replication::Restoring
+            && own.lacks(&self.reached.position).is_none();
         if let Some(tenure) = connection.link()?.tenure() {
             tenure.reached = has_all.then_some(self.reached.time);
         }

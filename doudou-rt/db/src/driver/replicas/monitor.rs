@@ -3,54 +3,19 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::{Node, Open, Position, Sample, Signals, lock};
-use crate::driver::link::Link;
+use super::probe::{LIMIT, MIN_PAUSE, Probe};
+use super::{Node, Open, Position, Replication, Sample, Signals, lock};
 use crate::driver::pool::Pool;
 use crate::error::{Error, Result};
 
 /// The time between two samples, unless a read asks for one.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The shortest pause between two queries to a server.
-const MIN_PAUSE: Duration = Duration::from_millis(1);
-/// The time that a server has for a login, and for its position.
-const LIMIT: Duration = Duration::from_secs(2);
+/// The longest pause after the primary has refused to tell its position.
+const MAX_BACKOFF: Duration = Duration::from_mins(1);
 /// The most samples that are kept for a replica that lags.
 const MAX_PENDING: usize = 256;
-
-/// A connection beyond the pool's size, so that a busy pool doesn't look like lag.
-#[derive(Default)]
-struct Probe(Option<Box<dyn Link>>);
-
-impl Probe {
-    /// Returns the position of a server. If the kept connection fails, a new one is tried.
-    async fn sample(&mut self, pool: &Pool) -> Result<Sample> {
-        if let Some(mut link) = self.0.take() {
-            // After a failover, these checks lead to the same server as the pool's connections.
-            let has_role = match link.test(MIN_PAUSE) {
-                Some(test) => test.await,
-                None => true,
-            };
-            if !has_role || !link.is_reusable(MIN_PAUSE) {
-                link.close().await;
-            } else if let Ok(sample) = self.ask(link).await {
-                return Ok(sample);
-            }
-        }
-        self.ask(pool.source.connect(LIMIT, &Notify::new()).await?).await
-    }
-
-    async fn ask(&mut self, mut link: Box<dyn Link>) -> Result<Sample> {
-        let time = Instant::now();
-        let late = |_| Error::Connection(format!("no answer within {LIMIT:?}"));
-        let answer = timeout(LIMIT, link.position()).await.map_err(late)?;
-        let position = answer.map_err(|failure| failure.error)?;
-        self.0 = Some(link);
-        Ok(Sample { time, position })
-    }
-}
 
 /// Checks that the primary has a log position, and returns the task that samples it.
 pub(super) async fn sample_primary(
@@ -62,24 +27,32 @@ pub(super) async fn sample_primary(
         return Err(error);
     }
     Ok(async move {
-        let mut has_failed = false;
+        let mut failing_since = None;
         loop {
             match probe.sample(&pool).await {
                 Ok(sample) => {
-                    has_failed = false;
+                    failing_since = None;
                     signals.latest.send_replace(Some(Arc::new(sample)));
                     sleep(MIN_PAUSE).await;
                     let _ = timeout(INTERVAL, signals.demand.notified()).await;
                 }
                 Err(error) => {
-                    if !std::mem::replace(&mut has_failed, true) {
+                    if failing_since.is_none() {
                         doudou_text::log!(
                             WARN,
                             "cannot read the primary's log position, without which no read \
-                             replica is used; check that DATABASE_URL leads to the primary: {error}"
+                             replica is used; check that DATABASE_URL leads to the primary, and \
+                             remove DB_REPLICAS if that is Aurora, which has none: {error}"
                         );
                     }
-                    sleep(INTERVAL).await;
+                    let failing = failing_since.get_or_insert_with(Instant::now).elapsed();
+                    let is_outage = matches!(error, Error::Connection(_) | Error::ReadOnly);
+                    sleep(if is_outage {
+                        INTERVAL
+                    } else {
+                        (failing / 2).clamp(INTERVAL, MAX_BACKOFF)
+                    })
+                    .await;
                 }
             }
         }
@@ -97,12 +70,23 @@ struct Comparison {
     ///
     /// Its numbers then prove nothing: it follows another server, or the primary was restored.
     is_ahead: Option<bool>,
+    /// Whether it was seen to follow another server. Its own later commits, such as `FLUSH
+    /// PRIVILEGES`, are then none that a failover has lost.
+    has_followed: bool,
+    /// The state of its replication, with [`Replication::Unknown`] decided.
+    replication: Replication,
+    /// The number of times that its position must move to show that it replicates. A restore moves
+    /// it once.
+    missing_moves: u8,
 }
 
 impl Comparison {
     fn add_sample(&mut self, sample: Arc<Sample>) {
         if let Some((own, _)) = self.own.as_ref().filter(|(_, time)| *time < sample.time) {
-            self.is_ahead = Some(own.exceeds(&sample.position));
+            let ignored = own.own_log.as_ref().filter(|_| self.has_followed);
+            let is_ahead = own.exceeds(&sample.position, ignored);
+            self.has_followed = !is_ahead && own.own_log != sample.position.own_log;
+            self.is_ahead = Some(is_ahead);
         }
         if self.pending.len() == MAX_PENDING {
             // Dropping the sample with the closest neighbours keeps the rest evenly spread.
@@ -112,10 +96,35 @@ impl Comparison {
         self.pending.push(sample);
     }
 
+    /// Judges the replica's new position by comparing it with the one before.
+    fn judge(&mut self, own: &Position, max_lag: Duration) -> Replication {
+        let before = self.own.as_ref().map(|(before, _)| before);
+        let has_lost = before.is_some_and(|before| own.lacks(before).is_some());
+        let has_gained = before.is_some_and(|before| before.lacks(own).is_some());
+        let overdue = self.pending.first().filter(|oldest| oldest.time.elapsed() >= max_lag);
+        self.missing_moves =
+            if has_lost || overdue.is_some_and(|it| own.lacks(&it.position).is_some()) {
+                2
+            } else {
+                self.missing_moves.saturating_sub(has_gained.into())
+            };
+        match (before.map(|before| before.replication), own.replication) {
+            (Some(Replication::Stopped(earlier)), Replication::Stopped(now))
+                if has_gained || now != earlier =>
+            {
+                Replication::Restoring
+            }
+            (_, Replication::Unknown) if self.missing_moves > 0 => Replication::Restoring,
+            (_, Replication::Unknown) => Replication::Proven,
+            (_, replication) => replication,
+        }
+    }
+
     /// Notes the replica's position, and returns the latest pending sample that it has reached.
-    fn advance(&mut self, own: Position) -> Option<Arc<Sample>> {
+    fn advance(&mut self, own: Position, max_lag: Duration) -> Option<Arc<Sample>> {
+        self.replication = self.judge(&own, max_lag);
         let (own, _) = self.own.insert((own, Instant::now()));
-        self.is_ahead.filter(|is_ahead| !is_ahead)?;
+        self.is_ahead.filter(|is_ahead| !is_ahead && self.replication == Replication::Proven)?;
         let latest = self.pending.iter().rposition(|it| own.lacks(&it.position).is_none())?;
         self.pending.drain(..=latest).next_back()
     }
@@ -123,7 +132,17 @@ impl Comparison {
     /// Describes why the replica doesn't reach the pending samples.
     fn obstacle(&self) -> Option<String> {
         if self.is_ahead? {
-            return Some("it is ahead of the primary; check which server it replicates".into());
+            return Some(
+                "it is ahead of the primary; check which server it replicates, and whether it has \
+                 errant transactions"
+                    .into(),
+            );
+        }
+        if self.replication != Replication::Proven {
+            return Some(
+                "it is not seen to replicate, so it may be in a restore; start its replication"
+                    .into(),
+            );
         }
         let missing = self.own.as_ref()?.0.lacks(&self.pending.last()?.position)?;
         Some(format!(
@@ -137,7 +156,6 @@ impl Comparison {
 pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open: Open) {
     let mut samples = signals.latest.subscribe();
     samples.mark_changed();
-    let mut probe = Probe::default();
     let mut comparison = Comparison::default();
     let mut is_reported = false;
     let name = &node.name;
@@ -154,13 +172,18 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
                 Some(pool) => pool,
                 None => open(&node.options).await.map(|pool| node.pool.get_or_init(|| pool))?,
             };
-            probe.sample(pool).await
+            node.probe.lock().await.sample(pool).await
         };
-        let answer = answer.await.map(|own| comparison.advance(own.position));
+        let answer = answer.await.map(|Sample { mut position, .. }| {
+            if let Some(primary) = &*samples.borrow() {
+                position.recognize(&primary.position);
+            }
+            comparison.advance(position, node.options.replica_max_lag)
+        });
         {
             let mut progress = lock(&node.progress);
             progress.behind_since = comparison.pending.first().map(|oldest| oldest.time);
-            if !matches!(answer, Ok(None)) {
+            if !matches!(answer, Ok(None)) || comparison.replication == Replication::Restoring {
                 progress.reached = answer.as_ref().ok().cloned().flatten();
             } else if let Some((own, _)) = &comparison.own {
                 // The server may have restarted from an earlier state.
@@ -181,8 +204,7 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
             doudou_text::log!(INFO, "the read replica {name} is in use again");
         }
         if answer.is_err() {
-            (comparison.own, comparison.is_ahead) = (None, None);
-            node.lost.notify_waiters();
+            (comparison.own, comparison.is_ahead, comparison.has_followed) = (None, None, false);
             sleep(INTERVAL).await;
         } else if comparison.is_ahead.is_none() {
             // Only a sample that begins after the replica's answer can decide it.
@@ -192,5 +214,44 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
                 |it: &Option<Arc<Sample>>| it.as_ref().is_some_and(|it| it.time > answered);
             let _ = timeout(LIMIT, samples.clone().wait_for(is_later)).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a position of `server` in the logs of the servers `a` and `b`.
+    fn position(server: &str, [a, b]: [u64; 2], replication: Replication) -> Position {
+        let mut position = Position::default();
+        position.add("a".into(), 0..=a);
+        position.add("b".into(), 0..=b);
+        (position.own_log, position.replication) = (Some(server.into()), replication);
+        position
+    }
+
+    /// Returns after which steps the replica `b` has reached the primary `a`.
+    fn reaches(replication: Replication, steps: &[([u64; 2], [u64; 2])]) -> Vec<bool> {
+        let mut comparison = Comparison::default();
+        Vec::from_iter(steps.iter().map(|(primary, own)| {
+            std::thread::sleep(MIN_PAUSE);
+            let primary = position("a", *primary, Replication::Proven);
+            comparison.add_sample(Arc::new(Sample { time: Instant::now(), position: primary }));
+            comparison.advance(position("b", *own, replication), Duration::ZERO).is_some()
+        }))
+    }
+
+    #[test]
+    fn one_jump_does_not_show_that_a_replica_replicates() {
+        let steps = [(1, 1), (1, 1), (5, 1), (5, 5), (6, 5), (6, 6)].map(|(a, b)| ([a, 0], [b, 0]));
+        assert_eq!(reaches(Replication::Unknown, &steps), [false, true, false, false, false, true]);
+        assert_eq!(reaches(Replication::Proven, &steps), [false, true, false, true, false, true]);
+    }
+
+    #[test]
+    fn a_former_primary_may_have_own_commits_only_from_after_the_switchover() {
+        let steps = [7, 7, 8, 8, 8].map(|own| ([1, 7], [1, own]));
+        assert_eq!(reaches(Replication::Proven, &steps), [false, true, true, true, true]);
+        assert_eq!(reaches(Replication::Proven, &steps[2..]), [false; 3]);
     }
 }

@@ -1,0 +1,93 @@
+//! The connection through which a server is monitored.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::runtime::Handle;
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::Sample;
+use crate::driver::link::{Damage, Link};
+use crate::driver::pool::Pool;
+use crate::driver::remote::{Activity, SessionId};
+use crate::error::{Error, Result};
+
+/// The shortest pause between two queries to a server.
+pub(super) const MIN_PAUSE: Duration = Duration::from_millis(1);
+/// The time that a server has for a login, and for each answer.
+pub(super) const LIMIT: Duration = Duration::from_secs(2);
+
+/// A connection beyond the pool's size, so that a busy pool doesn't look like lag.
+#[derive(Default)]
+pub(super) struct Probe {
+    link: Option<Box<dyn Link>>,
+    latest: Option<Arc<ProcessList>>,
+}
+
+pub(super) struct ProcessList {
+    time: Instant,
+    /// The session that has read the list.
+    pub(super) observer: Option<SessionId>,
+    /// The result of [`Link::activity`], or `None` if the server refuses to tell.
+    pub(super) sessions: Option<Vec<Activity>>,
+}
+
+impl Probe {
+    /// Returns the position of a server. If the kept connection fails, a new one is tried.
+    pub(super) async fn sample(&mut self, pool: &Pool) -> Result<Sample> {
+        if let Some(mut link) = self.link.take() {
+            // After a failover, these checks lead to the same server as the pool's connections.
+            let has_role = match link.test(MIN_PAUSE) {
+                Some(test) => test.await,
+                None => true,
+            };
+            // A killed session retires all others, but its read needs to see that this one lives.
+            let is_observer = self.latest.as_ref().is_some_and(|list| list.time.elapsed() < LIMIT);
+            if !has_role || !(is_observer || link.is_reusable(MIN_PAUSE)) {
+                link.close().await;
+            } else if let Ok(sample) = self.ask(link).await {
+                return Ok(sample);
+            }
+        }
+        self.ask(pool.source.connect(LIMIT, &Notify::new()).await?).await
+    }
+
+    async fn ask(&mut self, mut link: Box<dyn Link>) -> Result<Sample> {
+        let time = Instant::now();
+        let late = |_| Error::Connection(format!("no answer within {LIMIT:?}"));
+        let answer = timeout(LIMIT, link.position()).await.map_err(late)?;
+        let position = answer.map_err(|failure| failure.error)?;
+        self.link = Some(link);
+        Ok(Sample { time, position })
+    }
+
+    /// Returns a process list that is younger than `max_age`, if the server answers.
+    pub(super) async fn list(
+        &mut self,
+        pool: &Pool,
+        max_age: Duration,
+    ) -> Option<Arc<ProcessList>> {
+        if self.latest.as_ref().is_none_or(|list| list.time.elapsed() >= max_age) {
+            let mut link = match self.link.take() {
+                Some(link) => link,
+                None => pool.source.connect(LIMIT, &Notify::new()).await.ok()?,
+            };
+            let sessions = match timeout(LIMIT, link.activity()).await.ok()? {
+                Err(failure) if failure.damage == Damage::Connection => return None,
+                answer => answer.ok(),
+            };
+            let observer = self.link.insert(link).tenure()?.session;
+            self.latest = Some(Arc::new(ProcessList { time: Instant::now(), observer, sessions }));
+        }
+        self.latest.clone()
+    }
+}
+
+impl Drop for Probe {
+    fn drop(&mut self) {
+        if let Some((link, runtime)) = self.link.take().zip(Handle::try_current().ok()) {
+            runtime.spawn(link.close());
+        }
+    }
+}

@@ -3,6 +3,7 @@
 fn main() {
     doudou_ddl::compile("before");
     doudou_ddl::compile("after");
+    doudou_ddl::compile("legacy");
     doudou_ddl::compile("sites");
     doudou_ddl::compile("uuids");
     doudou_build::compile("office.rs");

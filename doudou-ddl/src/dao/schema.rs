@@ -15,6 +15,13 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
     code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, declared::*};");
     for TableBinding { table, module, fields, .. } in tables {
         let deleted = fields.iter().position(|field| field.deleted);
+        let marks = fields.iter().filter_map(|field| field.mark.as_ref());
+        let mut mark = String::from_iter(
+            marks.map(|mark| format!(".with_mark(super::doudou_db::Mark::{mark})")),
+        );
+        if fields.iter().any(|field| field.local_time) {
+            mark += ".with_local_time(|| ::chrono::Local::now().naive_local())";
+        }
         let field_types = match fields.is_empty() {
             true => "&[]".to_owned(),
             false => format!("super::{}::__DOUDOU_FIELDS", identifier(module)),
@@ -26,7 +33,7 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
                 {deleted:?},
                 &super::TABLES,
                 {field_types},
-            );
+            ){mark};
 
             fn {module}_table(prefix: &str) -> Table {{
                 {}

@@ -132,7 +132,7 @@ fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {
-        if !doudou_schema::is_required(column) || column.is_tenant {
+        if !doudou_schema::is_required(column) || column.is_tenant || field.mark.is_some() {
             continue;
         }
         let FieldBinding { ident, constant, ty, .. } = field;

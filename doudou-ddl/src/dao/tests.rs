@@ -38,6 +38,11 @@ fn errors_name_their_cause_and_location() {
             "pub struct A { #[dd(pk, tenant)] pub a: u8, #[dd(references(A.a))] pub b: u8 }",
             "another tenant",
         ),
+        ("pub struct A { #[dd(local_time)] pub a: u8 }", "needs `deleted`"),
+        ("pub struct A { #[dd(deleted = 0)] pub a: u8 }", "cannot mark deleted rows"),
+        ("pub struct A { #[dd(deleted = 1, default = 1)] pub a: u8 }", "cannot mark deleted rows"),
+        ("pub struct A { #[dd(deleted = \"millis\")] pub a: u32 }", "cannot mark deleted rows"),
+        ("pub struct A { #[dd(deleted = \"time\")] pub a: String }", "cannot mark deleted rows"),
         ("pub struct A { #[dd(deleted)] pub id: u8 }", "cannot mark deleted rows"),
         ("pub struct A { #[dd(deleted)] pub a: bool, #[dd(deleted)] pub b: bool }", "already has"),
         ("pub struct A { #[dd(pkk)] pub id: u8 }", "`pkk`"),
@@ -197,6 +202,8 @@ fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
         ("#[dd(view)] pub struct B { pub org_id: Option<u8> }", true),
         ("#[dd(shared)] pub struct B { #[dd(references(Org.id))] pub owner: u8 }", false),
         ("pub struct B { #[dd(references(Org.id, across_tenants))] pub owner: u8 }", false),
+        ("#[dd(view)] pub struct B { pub total: u8 }", true),
+        ("#[dd(view, shared)] pub struct B { pub total: u8 }", false),
         ("pub struct B { pub id: u8 }", false),
     ] {
         let output = generate("shared", Some(&format!("{known} {other}")));

@@ -59,7 +59,8 @@
 //!   each `cfg_attr` of that type, so that its table is never pruned by mistake. A file's `#![cfg]`
 //!   with an unknown option counts as true.
 
-pub(crate) mod bindings;
+#[doc(hidden)]
+pub mod bindings;
 mod definition;
 mod distribution;
 mod field;

@@ -186,8 +186,14 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     spec(
         "deleted",
         FIELD,
-        "deleted",
-        "Marks soft-deleted rows for the ORM: a `bool` or a nullable time.",
+        "deleted, deleted = 1, deleted = \"seconds\"",
+        "Marks soft-deleted rows for the ORM: a `bool`, a nullable time, or a column that is 0 until a delete writes the stated value.",
+    ),
+    spec(
+        "local_time",
+        FIELD,
+        "local_time",
+        "Beside `deleted`: a soft delete writes local time instead of UTC into columns without a time zone.",
     ),
     spec(
         "tenant",

@@ -72,6 +72,7 @@ mod job_servers;
 mod jobs;
 mod keepalives;
 mod kept;
+mod legacy;
 mod lent;
 mod messages;
 mod mysql;

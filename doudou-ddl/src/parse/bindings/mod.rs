@@ -1,5 +1,7 @@
 //! The Rust side of each table: the paths, fields and types that generated code has to name.
+#![allow(missing_debug_implementations, reason = "only the `doudou` command uses these types")]
 
+mod deleted;
 mod types;
 
 use std::collections::{BTreeMap, HashSet};
@@ -8,25 +10,27 @@ use std::path::{Path, PathBuf};
 use doudou_build::syntax::{ItemId, ModuleId, docs, hold, ident_text};
 use syn::Visibility;
 
+pub use deleted::starts_at_zero;
 pub(crate) use types::{Conversion, Storage, ValueType};
 
 use super::field::{Field, Member};
 use super::problem::{Problem, SourceSpan, locate_all};
 use super::reader::{Gaps, Reader};
 use super::registry::{Target, attribute_items};
+use super::syntax::Item;
 use super::{Diagnostics, ParseError, check, files, manifest, snake_case, sqlx, table};
+use doudou_schema::declared::Table;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Table, Type};
 
 /// Stands for the table prefix in names. The real prefix is known at run time only.
-pub(crate) const PREFIX: &str = "\0";
+pub const PREFIX: &str = "\0";
 
 /// A parsed domain. It is complete only if `diagnostics` has no errors.
-pub(crate) struct Bindings {
-    pub(crate) tables: Vec<TableBinding>,
+pub struct Bindings {
+    pub tables: Vec<TableBinding>,
     /// The enums and newtypes that columns hold.
     pub(crate) values: Vec<ValueType>,
-    pub(crate) diagnostics: Diagnostics,
+    pub diagnostics: Diagnostics,
     /// The files that the result depends on.
     pub(crate) inputs: Vec<PathBuf>,
     /// Whether the package needs the tables of jobs too.
@@ -38,40 +42,44 @@ pub(crate) struct Bindings {
 }
 
 /// A table and its struct.
-pub(crate) struct TableBinding {
+pub struct TableBinding {
     /// The definition, with [`PREFIX`] in its names.
-    pub(crate) table: Table,
+    pub table: Table,
     /// Name of the generated module, without `r#`.
-    pub(crate) module: String,
+    pub module: String,
     /// Whether the struct is `pub`.
     pub(crate) public: bool,
     /// The struct's `Debug` and `Clone` derives, if any. Its fields implement these traits too.
     pub(crate) derives: Vec<String>,
     pub(crate) docs: String,
-    pub(crate) layout: Layout,
+    pub layout: Layout,
     /// One field per column, in column order.
-    pub(crate) fields: Vec<FieldBinding>,
+    pub fields: Vec<FieldBinding>,
 }
 
 /// A field that is a column.
-pub(crate) struct FieldBinding {
+pub struct FieldBinding {
     /// The identifier, with `r#` if it has one.
-    pub(crate) ident: String,
+    pub ident: String,
     /// Name of the column's constant.
     pub(crate) constant: String,
     /// The path from the row to the field: `audit.created_at`.
-    pub(crate) access: String,
+    pub access: String,
     /// The column's Rust type, spelled so that it resolves anywhere in the crate.
-    pub(crate) ty: String,
+    pub ty: String,
     pub(crate) conversion: Conversion,
     pub(crate) docs: String,
     /// Whether the field has `#[dd(deleted)]`.
-    pub(crate) deleted: bool,
+    pub deleted: bool,
+    /// The variant of the ORM's `Mark` for `deleted = …`, as code.
+    pub(crate) mark: Option<String>,
+    /// Whether the field has `local_time`.
+    pub local_time: bool,
 }
 
 /// A struct, and the source of each of its fields.
-pub(crate) struct Layout {
-    pub(crate) path: String,
+pub struct Layout {
+    pub path: String,
     pub(crate) fields: Vec<(String, Source)>,
 }
 
@@ -85,7 +93,7 @@ pub(crate) enum Source {
 }
 
 /// Reads a domain as [`parse`](super::parse) does, with the details that code generation needs.
-pub(crate) fn read(domain: &Path) -> Result<Bindings, ParseError> {
+pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
     let mut reader = Reader::new(domain, files::Syntax::Keep)?;
     let structs = reader.tables();
     let mut drafts = table::assemble(&mut reader, &structs, "");
@@ -225,11 +233,16 @@ impl Binder {
                 Some(Member::Column(member))
                     if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
                 {
-                    let deleted = item("deleted")
-                        .filter(|item| item.flag(&mut self.reader.problems))
-                        .map(|it| it.place);
-                    if let Some(span) = deleted {
-                        self.check_deleted(span, member, columns);
+                    let deleted = item("deleted");
+                    let mark = deleted.and_then(|item| self.mark(item, member, columns));
+                    let local_time =
+                        item("local_time").filter(|it| it.flag(&mut self.reader.problems));
+                    if let (Some(item), None) = (local_time, deleted) {
+                        item.refuse(
+                            "needs `deleted`",
+                            "move it to the field that has `deleted`",
+                            &mut self.reader.problems,
+                        );
                     }
                     let constant = ident_text(ident).to_uppercase();
                     // Two fields for one column have been reported already.
@@ -253,6 +266,8 @@ impl Binder {
                         conversion: conversion.clone(),
                         docs: docs(&field.attrs),
                         deleted: deleted.is_some(),
+                        local_time: local_time.is_some(),
+                        mark,
                     });
                     Source::Column(conversion)
                 }
@@ -263,20 +278,15 @@ impl Binder {
         Some(layout)
     }
 
-    fn check_deleted(&mut self, span: SourceSpan, field: &Field, earlier: &[FieldBinding]) {
+    /// Checks a `deleted` attribute, and returns [`FieldBinding::mark`].
+    fn mark(&mut self, item: &Item, field: &Field, earlier: &[FieldBinding]) -> Option<String> {
         let column = &field.column;
-        let is_stated =
-            |word| column.sql_type.as_ref().is_some_and(|it| it.to_lowercase().contains(word));
-        let is_time = matches!(column.ty, Type::DateTime | Type::Instant)
-            || is_stated("datetime")
-            || is_stated("timestamp");
-        let is_flag = column.ty == Type::Bool || is_stated("bool") || is_stated("tinyint(1)");
-        let is_manual = !column.has_default() && column.on_update.is_none();
-        let fits = if column.nullable { is_time && is_manual } else { is_flag };
-        if !fits && !field.is_refused() {
+        let span = item.place;
+        let mark = deleted::mark(item, column);
+        if let Err(help) = mark
+            && !field.is_refused()
+        {
             let message = format!("`{}` cannot mark deleted rows", column.name);
-            let help =
-                "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`";
             self.error(span, message, help);
         } else if earlier.iter().any(|field| field.deleted) {
             self.error(
@@ -285,5 +295,6 @@ impl Binder {
                 "keep only one",
             );
         }
+        mark.ok().flatten()
     }
 }

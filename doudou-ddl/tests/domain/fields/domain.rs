@@ -26,7 +26,7 @@ pub struct Fields {
     pub minus: f64,
     #[dd(default = true)]
     pub yes: bool,
-    #[dd(default = "FALSE", deleted)]
+    #[dd(default = "FALSE", deleted, local_time)]
     pub no: bool,
     #[dd(default = "'it''s'")]
     pub text: String,

@@ -63,7 +63,7 @@ impl Accounts {
         // Raw SQL or an earlier version may have deleted the row, and left its keys.
         let deleted = match live {
             Bound::Null => Rows::new(shape, Node::IsNull(Term::column(column), false)),
-            _ => Rows::by(shape, &[column], vec![true.into()]),
+            _ => Rows::new(shape, Node::Not(Box::new(Rows::by(shape, &[column], vec![live]).node))),
         };
         rows.with_deleted.then(|| rows.clone().combine(BinOper::And, deleted))
     }
@@ -99,7 +99,8 @@ impl Db {
 impl Session<'_> {
     /// Deletes the logins of some accounts. It may leave a transaction for [`Self::end`].
     pub(super) async fn end_logins(&mut self, accounts: Rows) -> Result<()> {
-        let holders = self.shared.accounts.holders(accounts.shape);
+        let shape = accounts.shape;
+        let holders = self.shared.accounts.holders(shape);
         let found = self.select(&Select::new(accounts)).await?;
         let mut all = Vec::new();
         for holder in holders {
@@ -110,13 +111,14 @@ impl Session<'_> {
             let table = self.builder.own_table(LOGINS);
             let text =
                 format!("DELETE FROM {table} WHERE holder IN (?{})", ", ?".repeat(some.len() - 1));
-            let script = Script {
+            let mut script = Script {
                 text,
                 arguments: some.to_vec(),
                 fetch: false,
                 is_pinned: false,
                 settings: Settings::new(),
             };
+            self.spare_other_tenants(shape, &mut script);
             self.lease.connection()?.run_script(script).await?;
         }
         Ok(())

@@ -5,6 +5,7 @@
 
 use std::mem::discriminant;
 
+use doudou_schema::declared::IndexKind;
 use futures_util::future::BoxFuture;
 
 use super::any_row::{AnyRow, RowType};
@@ -56,6 +57,7 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
                 Change::To(Bound::Integer((text != "0").into()))
             }
             Some(text) => Change::To(Bound::Text(text)),
+            None if let Some((_, live)) = shape.live().filter(|it| it.0 == at) => Change::To(live),
             None if declared.defaults_to_now() => Change::Now,
             None if declared.nullable && !declared.has_default() => Change::To(Bound::Null),
             None => continue,
@@ -164,6 +166,17 @@ pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'
     batches
 }
 
+/// Returns the columns of a unique index whose values identify a new row.
+fn unique_columns(shape: &Shape, row: &Changes) -> Option<Vec<usize>> {
+    let is_given = |at: &usize| row.value(*at).is_some_and(|value| *value != Bound::Null);
+    shape.indexes().find_map(|index| {
+        let given = index.columns().filter_map(|name| shape.position(name)).filter(is_given);
+        let given = Vec::from_iter(given);
+        let is_unique = index.kind == IndexKind::Unique && index.condition.is_none();
+        (is_unique && given.len() == index.parts.len()).then_some(given)
+    })
+}
+
 impl Session<'_> {
     /// Returns the number of inserted rows. For `lock`, see [`InsertMode::lock`].
     pub(super) async fn insert_batches(
@@ -228,15 +241,18 @@ impl Session<'_> {
         add_lost_defaults(&mut row, shape, columns);
         let returning = self.builder.can.insert_returns && self.shared.uses_returning;
         let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
-        if !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known)) {
+        let lacks_key = !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known));
+        let unique = if lacks_key { unique_columns(shape, &row) } else { None };
+        if lacks_key && unique.is_none() {
             return Err(Error::Unsupported(format!(
                 "{} cannot return a row of `{table}` without its key; set it or use `insert_many`",
                 self.builder.can.name
             )));
         }
+        let key_columns = unique.as_deref().unwrap_or(shape.key());
         self.check_defaults(shape, columns, &row)?;
         let stored = |at: &usize| Some(self.builder.stored(shape, *at, row.value(*at)?));
-        let key: Vec<_> = shape.key().iter().map(stored).collect();
+        let key: Vec<_> = key_columns.iter().map(stored).collect();
         let is_unsure = |at: usize| {
             let is_computed = columns[at].may_compute_unreadable();
             (is_computed || forms[at].is_foreign && !columns[at].is_auto) && row.get(at).is_none()
@@ -245,6 +261,7 @@ impl Session<'_> {
         let mut rows = [row];
         let statement = self.builder.insert(shape, &mut rows, InsertMode { returning, lock })?;
         if !returning
+            && !lacks_key
             && lock.is_none()
             && self.may_predict(&rows[0])?
             && let Some(result) =
@@ -258,7 +275,7 @@ impl Session<'_> {
         let result = match self.write(statement, returning, &rows, None).await {
             Ok(done) if !returning => {
                 let key = key.into_iter().map(|value| value.unwrap_or(done.id.into())).collect();
-                self.read_back(Rows::by(shape, shape.key(), key).with_deleted()).await
+                self.read_back(Rows::by(shape, key_columns, key).with_deleted()).await
             }
             Ok(done) if done.rows.is_empty() => Box::pin(self.diverted_row(shape, key)).await,
             other => other.map(|done| done.rows),

@@ -89,9 +89,16 @@ impl Session<'_> {
 
     /// Warns if an upsert restores a row unasked. The result's column `at` has the row's old mark.
     pub(super) fn warn_if_restored(&self, upsert: &Upsert, found: &Fetched, row: usize, at: usize) {
-        let Some(column) = upsert.shape.deleted.filter(|_| upsert.restores_unasked) else { return };
+        let Some((column, live)) = upsert.shape.live().filter(|_| upsert.restores_unasked) else {
+            return;
+        };
         let column = &upsert.shape.columns()[column];
-        if !found.0.is_null(row, at) && (column.nullable || found.read(row, at).unwrap_or(false)) {
+        let was_deleted = match live {
+            Bound::Null => !found.0.is_null(row, at),
+            Bound::Text(live) => found.read::<String>(row, at).is_ok_and(|own| own != live),
+            _ => found.read::<bool>(row, at).unwrap_or(false),
+        };
+        if was_deleted {
             warn_once(format!(
                 "an upsert restored a soft-deleted row of `{}`, with its old key and values; set \
                  `{}` in the upsert if that is meant, or else use a partial unique index that \

@@ -1,6 +1,9 @@
 //! Operations that update or delete rows.
 
 use std::slice;
+use std::time::UNIX_EPOCH;
+
+use doudou_schema::declared;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
@@ -13,7 +16,7 @@ use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select};
-use crate::table::{Keyed, Shape, Table};
+use crate::table::{Keyed, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 fn found(shape: &'static Shape, rows: u64) -> Result<()> {
@@ -22,9 +25,26 @@ fn found(shape: &'static Shape, rows: u64) -> Result<()> {
 
 /// Returns the change that marks a row as deleted, if the table has a column for it.
 pub(super) fn mark(shape: &Shape) -> Option<Changes> {
-    let column = shape.deleted?;
-    let is_time = shape.columns()[column].nullable;
-    Some(Changes(vec![(column, if is_time { Change::Now } else { Change::To(true.into()) })]))
+    let (column, mark) = shape.mark()?;
+    let mut changes = Changes(Vec::new());
+    let change = match mark {
+        Mark::Now => Change::Now,
+        Mark::Number(number) => Change::To(Bound::Integer(number.into())),
+        Mark::UnixTime(unit) => {
+            let nanos = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos().cast_signed();
+            Change::To(Bound::Integer((nanos / i128::from(unit)).max(1)))
+        }
+    };
+    changes.set(column, change);
+    if let Some(now) = shape.local_time.map(|clock| clock()) {
+        for (at, other) in shape.columns().iter().enumerate() {
+            let gets_time = other.is_touched() || at == column && matches!(mark, Mark::Now);
+            if gets_time && other.ty != declared::Type::Instant {
+                changes.set(at, Change::To(Bound::DateTime(now)));
+            }
+        }
+    }
+    Some(changes)
 }
 
 impl<S: Tenancy> Db<S> {

@@ -191,10 +191,10 @@ impl Session<'_> {
         let nulls = pairs.extract_if(.., |it| declared.nulls_not_distinct && it.1 == Bound::Null);
         let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
         // A new row that is not deleted meets the condition of an index that ignores deleted rows.
-        let is_live = unmarked(shape).is_some_and(|(at, unmarked)| {
-            let is_unmarked =
-                |own: &Change| matches!((own, &unmarked), (Change::To(a), Change::To(b)) if a == b);
-            ignores_deleted(declared, &shape.columns()[at]) && row.get(at).is_none_or(is_unmarked)
+        let is_live = shape.live().is_some_and(|(at, live)| {
+            let is_unmarked = |own: &Change| matches!(own, Change::To(own) if *own == live);
+            ignores_deleted(declared, &shape.columns()[at], &live)
+                && row.get(at).is_none_or(is_unmarked)
         });
         let condition = declared.condition.as_deref().filter(|_| !is_live);
         let tests = tests.chain(condition.map(Node::Declared));
@@ -341,18 +341,19 @@ impl Session<'_> {
 
 /// Returns the column that marks deleted rows, with its value in the other rows.
 pub(super) fn unmarked(shape: &Shape) -> Option<(usize, Change)> {
-    let column = shape.deleted?;
-    let is_time = shape.columns()[column].nullable;
-    Some((column, Change::To(if is_time { Bound::Null } else { false.into() })))
+    shape.live().map(|(column, value)| (column, Change::To(value)))
 }
 
 /// Returns whether the condition of an index is just that `marker` does not mark a row as deleted.
-fn ignores_deleted(index: &declared::Index, marker: &declared::Column) -> bool {
+fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: &Bound) -> bool {
     let plain = |sql: &str| {
         sql.to_lowercase().replace(|it: char| it.is_whitespace() || "`\"()".contains(it), "")
     };
-    let spellings: &[&str] =
-        if marker.nullable { &["?isnull"] } else { &["not?", "!?", "?=false", "?=0", "?isfalse"] };
+    let spellings: &[&str] = if *live == Bound::Null {
+        &["?isnull"]
+    } else {
+        &["not?", "!?", "?=false", "?=0", "?='0'", "?isfalse"]
+    };
     let (condition, name) = (index.condition.as_deref().map(plain), plain(&marker.name));
     spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))
 }

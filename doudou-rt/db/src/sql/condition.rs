@@ -218,10 +218,14 @@ impl Scope<'_> {
 
     /// Returns the condition that excludes soft-deleted rows, if the table can have any.
     pub(super) fn not_deleted(&self) -> Option<Expr> {
-        let column = self.shape.deleted?;
+        let (column, live) = self.shape.live()?;
         let form = &self.layout.forms[column];
-        let no = Expr::Constant(if form.stored == Type::Bool { false.into() } else { 0.into() });
-        Some(match (self.layout.columns[column].is_nullable, form.is_foreign) {
+        let no = Expr::Constant(match &live {
+            Bound::Text(zero) => zero.clone().into(),
+            _ if form.stored == Type::Bool => false.into(),
+            _ => 0.into(),
+        });
+        Some(match (live == Bound::Null, form.is_foreign) {
             (true, _) => self.column(column).is_null(),
             (false, true) => self.view(column).eq(no),
             (false, false) => self.column(column).eq(no),

@@ -91,6 +91,19 @@ impl Tables {
     }
 }
 
+/// The value that a soft delete writes. Live rows have NULL in place of a time, and 0 in place of a
+/// number.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub enum Mark {
+    /// The current time.
+    Now,
+    /// A constant other than 0.
+    Number(u32),
+    /// The time since 1970, in units of this many nanoseconds.
+    UnixTime(u32),
+}
+
 /// A table without its Rust type, so that statements are built by code that is not generic.
 #[doc(hidden)]
 pub struct Shape {
@@ -98,6 +111,10 @@ pub struct Shape {
     pub(crate) define: fn(&str) -> declared::Table,
     /// Position of the `#[dd(deleted)]` column.
     pub(crate) deleted: Option<usize>,
+    /// The value of `deleted = …`.
+    stated_mark: Option<Mark>,
+    /// The clock of `local_time`. Generated code supplies it, because it needs a feature of chrono.
+    pub(crate) local_time: Option<fn() -> chrono::NaiveDateTime>,
     pub(crate) domain: &'static Tables,
     fields: &'static [FieldType],
     details: OnceLock<Details>,
@@ -123,7 +140,45 @@ impl Shape {
         domain: &'static Tables,
         fields: &'static [FieldType],
     ) -> Self {
-        Self { define, deleted, domain, fields, details: OnceLock::new() }
+        Self {
+            define,
+            deleted,
+            stated_mark: None,
+            local_time: None,
+            domain,
+            fields,
+            details: OnceLock::new(),
+        }
+    }
+
+    #[must_use]
+    pub const fn with_local_time(mut self, now: fn() -> chrono::NaiveDateTime) -> Self {
+        self.local_time = Some(now);
+        self
+    }
+
+    #[must_use]
+    pub const fn with_mark(mut self, mark: Mark) -> Self {
+        self.stated_mark = Some(mark);
+        self
+    }
+
+    /// Returns the position of the `#[dd(deleted)]` column, and its value in deleted rows.
+    pub(crate) fn mark(&self) -> Option<(usize, Mark)> {
+        let column = self.deleted?;
+        let implied = if self.columns()[column].nullable { Mark::Now } else { Mark::Number(1) };
+        Some((column, self.stated_mark.unwrap_or(implied)))
+    }
+
+    /// Returns the position of the `#[dd(deleted)]` column, and its value in live rows.
+    pub(crate) fn live(&self) -> Option<(usize, Bound)> {
+        let (column, mark) = self.mark()?;
+        let value = match mark {
+            Mark::Now => Bound::Null,
+            _ if self.columns()[column].is_text() => Bound::Text("0".to_owned()),
+            _ => Bound::Integer(0),
+        };
+        Some((column, value))
     }
 
     fn details(&self) -> &Details {
@@ -135,8 +190,9 @@ impl Shape {
             let may_lose = |it: &declared::Column| {
                 it.has_default() && (it.fill.is_some() || it.renamed_from.is_some())
             };
-            let lost_defaults =
-                Vec::from_iter((0..table.columns.len()).filter(|at| may_lose(&table.columns[*at])));
+            let marker = self.stated_mark.and(self.deleted);
+            let is_lost = |at: &usize| may_lose(&table.columns[*at]) || marker == Some(*at);
+            let lost_defaults = Vec::from_iter((0..table.columns.len()).filter(is_lost));
             Details {
                 references: vec![OnceLock::new(); table.foreign_keys.len()],
                 tenant: table.columns.iter().position(|column| column.is_tenant),

@@ -52,6 +52,7 @@ fn main() -> ExitCode {
 fn execute(command: Command) -> Result<Outcome> {
     match command {
         Command::New(arguments) => new::new(&arguments),
+        Command::Crud(arguments) => new::crud(&arguments),
         Command::Link(arguments) => link::link(&arguments),
         Command::Source(arguments) => source::source(&arguments),
         Command::Run(arguments) => run::run(&arguments),

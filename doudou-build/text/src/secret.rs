@@ -73,14 +73,19 @@ pub fn is_secret_name(name: &str) -> bool {
 
 /// Returns whether the name of a table's field suggests a secret.
 pub fn is_stored_secret(name: &str) -> bool {
-    const COLUMNS: [&str; 7] = [
+    const COLUMNS: [&str; 12] = [
         "pass_hash",
         "password_digest",
+        "password_encrypted",
+        "password_hashed",
+        "password_md5",
+        "password_salt",
         "pw_hash",
         "pwd",
         "recovery_codes",
         "reset_code",
         "token_digest",
+        "user_pass",
     ];
     (is_secret_name(name) || is_among(name, &COLUMNS)) && !is_among(name, &["page_token"])
 }

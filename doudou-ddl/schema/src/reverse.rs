@@ -110,6 +110,30 @@ pub async fn views(
     Ok(described)
 }
 
+/// Returns the distinct values of a column in up to 100,000 rows, as text. `None` is NULL.
+///
+/// # Errors
+/// The query fails.
+pub async fn sample(
+    connection: &mut Connection,
+    table: &Table,
+    column: &Column,
+) -> Result<Vec<Option<String>>, Error> {
+    let dialect = connection.dialect();
+    let name = dialect.identifier(&column.name);
+    let value = match column.ty {
+        Type::Bool => format!("CASE WHEN {name} THEN 1 WHEN NOT {name} THEN 0 END"),
+        // The sum turns bits into a number.
+        Type::Int { .. } => format!("{name} + 0"),
+        _ => name,
+    };
+    let query = format!(
+        "SELECT DISTINCT trim(CAST(v AS char(40))) FROM (SELECT {value} AS v FROM {} LIMIT 100000) s",
+        dialect.table(&table.full_name())
+    );
+    Ok(connection.query("reading rows", &query).await?.concat())
+}
+
 /// Leaves out the names of sequences, because each installation needs its own. A name stays if a
 /// struct states it or a default draws from it.
 fn omit_sequence_names(tables: &mut [Table], structs: &HashMap<TableName, &Table>) {

@@ -63,7 +63,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         session.connected(Waits::default(), describe).await?;
     output::warn(warnings);
     let Described { tables, omitted: kept, approximate } = described;
-    let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional);
+    let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional, "");
     let edits = edits.map_err(|error| failed(&error))?;
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {

@@ -32,6 +32,15 @@ pub fn emit_declared(prefix: &str, tables: &[Table]) -> Vec<File> {
     files(Naming::new(prefix, Derives::default(), tables), tables)
 }
 
+/// Like [`emit_declared`], for a new package without sqlx. Struct names lack the prefix `omitted`.
+#[must_use]
+pub fn emit_for_service(omitted: &str, tables: &[Table]) -> Vec<File> {
+    let mut naming = Naming::new("", Derives::default(), tables);
+    naming.derives.lacks_sqlx = true;
+    naming.omitted = omitted;
+    files(naming, tables)
+}
+
 pub(super) fn files(mut naming: Naming<'_>, tables: &[Table]) -> Vec<File> {
     let tables: Vec<_> = tables.iter().collect();
     let names = naming.name_tables(&tables);

@@ -82,7 +82,7 @@ mod tests;
 
 pub use fresh::File;
 #[doc(hidden)]
-pub use fresh::emit_declared;
+pub use fresh::{emit_declared, emit_for_service};
 pub use mysql::{emit, emit_wide, update, update_understood};
 #[doc(hidden)]
 pub use types::type_path;

@@ -14,6 +14,8 @@ use crate::parse::snake_case;
 pub(super) struct Naming<'a> {
     /// The table name prefix.
     pub(super) prefix: &'a str,
+    /// A further prefix that the names of new structs omit. Their `name` attribute has it.
+    pub(super) omitted: &'a str,
     pub(super) derives: Derives,
     /// Struct name by table.
     pub(super) structs: BTreeMap<TableName, String>,
@@ -83,7 +85,9 @@ impl<'a> Naming<'a> {
     /// Of tables that would get the same name, one in the connection's own namespace and in lower
     /// case keeps it. Those in other namespaces begin with their namespace.
     pub(super) fn name_tables(&mut self, tables: &[&Table]) -> Vec<String> {
-        let plain = |table: &Table| names::of_struct(stripped(&table.name, self.prefix));
+        let short =
+            |table: &Table| stripped(stripped(&table.name, self.prefix), self.omitted).to_owned();
+        let plain = |table: &Table| names::of_struct(&short(table));
         let mut counts = HashMap::<_, usize>::new();
         for table in tables {
             *counts.entry(plain(table).to_lowercase()).or_default() += 1;
@@ -92,11 +96,11 @@ impl<'a> Naming<'a> {
         order.sort_by_key(|(_, it)| (it.namespace.is_some(), it.name.contains(char::is_uppercase)));
         let mut modules = vec![String::new(); tables.len()];
         for (at, table) in order {
-            let (name, own) = (plain(table), stripped(&table.name, self.prefix));
+            let (name, own) = (plain(table), short(table));
             let is_contested = counts[&name.to_lowercase()] > 1 || self.types.has(&name);
             let stem = match &table.namespace {
                 Some(namespace) if is_contested => format!("{namespace}_{own}"),
-                _ => own.to_owned(),
+                _ => own,
             };
             self.structs.insert(table.full_name(), self.types.unique(names::of_struct(&stem), ""));
             modules[at] = self.modules.unique(names::of_module(&stem), "_");

@@ -1,5 +1,6 @@
 //! The command line. The doc comments are the text of `--help`.
 
+pub(crate) mod crud;
 pub(crate) mod gateway;
 pub(crate) mod production;
 
@@ -30,6 +31,8 @@ pub(crate) struct Arguments {
 pub(crate) enum Command {
     /// Create a service that runs at once, or a workspace for several
     New(New),
+    /// Add CRUD methods for a table to this service
+    Crud(crud::Crud),
     /// Let a service of the workspace call another
     Link(Link),
     /// Show or change where the project gets the doudou crates
@@ -97,7 +100,9 @@ pub(crate) struct Selection {
   doudou new crm --database postgres://user:password@localhost/crm
   doudou new blog --database sqlite://blog.db
   doudou new petshop --from openapi.yaml
+  doudou new petshop --from openapi.yaml --database mysql://user:password@localhost/pets
   doudou new .          add the missing files to the current folder")]
+#[command(mut_group("Conventions", |group| group.requires("database")))]
 pub(crate) struct New {
     /// Folder to create; its name is the name of the package
     #[arg(value_name = "NAME")]
@@ -105,14 +110,16 @@ pub(crate) struct New {
     /// Create a workspace without a service
     #[arg(long, conflicts_with_all = ["database", "from"])]
     pub(crate) workspace: bool,
-    /// Existing database, for whose tables a CRUD service is generated
+    /// Existing database; without --from, a CRUD service is generated for its tables
     #[arg(long, value_name = "URL")]
     pub(crate) database: Option<String>,
-    /// Tables to serve, separated by commas [default: all]
+    /// Tables to use, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "database")]
     pub(crate) tables: Vec<String>,
+    #[command(flatten)]
+    pub(crate) conventions: crud::Conventions,
     /// OpenAPI or Swagger document (JSON or YAML) whose API the service declares
-    #[arg(long, value_name = "FILE", conflicts_with = "database")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) from: Option<PathBuf>,
     /// Tags or operation ids to import, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "from")]

@@ -1,17 +1,16 @@
 //! Compares the tables of two versions of a package, without a database.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use doudou_build::tooling::OtherPackage;
 use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
 use doudou_schema::release::{Verdict, compare};
-use regex::Regex;
 
 use crate::outcome::{Result, failure};
 use crate::output;
+use crate::project::domains;
 
 /// Lists the changes between two source folders, and returns the number of breaking ones.
 ///
@@ -100,17 +99,6 @@ fn read(package: &Path, kind: Kind) -> Result<(Vec<Table>, Vec<StoredTypes>)> {
         types.push(StoredTypes::read(&path).map_err(|error| failure!("{error}"))?);
     }
     Ok((tables, types))
-}
-
-/// Returns the arguments of `doudou_ddl::compile` in a package's build script.
-fn domains(package: &Path) -> Vec<PathBuf> {
-    let script = OtherPackage::read(package).and_then(|it| fs::read_to_string(it.script().0).ok());
-    let script = script.unwrap_or_default();
-    // As tokens, the script has no comments.
-    let code = script.parse::<proc_macro2::TokenStream>().unwrap_or_default().to_string();
-    let call =
-        Regex::new(r#"doudou_ddl\s*::\s*compile\s*\(\s*"([^"]*)""#).expect("the pattern is valid");
-    call.captures_iter(&code).map(|found| found[1].into()).collect()
 }
 
 fn calls_release(path: &Path) -> bool {

@@ -1,6 +1,6 @@
 //! `doudou link`: lets one service of a workspace call another.
 
-mod tokens;
+pub(crate) mod tokens;
 mod wiring;
 
 use doudou_build::syntax::identifier;
@@ -16,6 +16,7 @@ use crate::project::{
 };
 use crate::template::quoted;
 use crate::{files, output};
+pub(crate) use wiring::formatted;
 use wiring::{Callee, Wiring};
 
 pub(crate) fn link(arguments: &Link) -> Result<Outcome> {

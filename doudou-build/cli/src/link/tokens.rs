@@ -86,7 +86,7 @@ pub(super) fn calls(tokens: TokenStream, callee: &[&str]) -> Vec<Group> {
 }
 
 /// Whether the tokens have an identifier of this name that doesn't start a path.
-pub(super) fn mentions(tokens: TokenStream, name: &str) -> bool {
+pub(crate) fn mentions(tokens: TokenStream, name: &str) -> bool {
     let mut found = false;
     walk(tokens, &mut |_, from| {
         let starts_path = matches!(from, [_, one, other, ..] if is(one, ":") && is(other, ":"));

@@ -273,7 +273,7 @@ fn discover(
 }
 
 /// Formats the edited text, if rustfmt is installed and wouldn't change the original.
-fn formatted(mut file: TextFile, edition: &str) -> TextFile {
+pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
     let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
     // From standard input, rustfmt doesn't follow `mod` items into other files.
     let rustfmt = |text: &str| {

@@ -1,5 +1,6 @@
 //! The user's project: its packages, and the services that their build scripts declare.
 
+mod domain;
 pub(crate) mod manifest;
 pub(crate) mod membership;
 mod proto;
@@ -8,6 +9,7 @@ mod service;
 mod source;
 mod workspace;
 
+pub(crate) use domain::domains;
 pub(crate) use proto::ProtoFile;
 pub(crate) use revision::Revision;
 pub(crate) use service::{Declared, enter_build_environment};

@@ -1,10 +1,12 @@
-//! `new --database`, against a SQLite file and a MariaDB that the test starts.
+//! `new --database` and `crud`, against a SQLite file and a MariaDB that the test starts.
 
 use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::support::{Folder, Running, assert_has, free_ports};
+
+const BLOG: &str = include_str!("../data/blog.sql");
 
 /// Calls a running service.
 struct Api<'a> {
@@ -86,6 +88,19 @@ fn a_database_becomes_a_service() {
         &["Found 7 tables", "`log`", "zero dates", "`_prisma_migrations`"],
     );
     folder.enter("crm");
+    let socket = folder.home.path().join("socket");
+    let sql = |sql: &str| {
+        let client = format!("mariadb --no-defaults --socket={} -u root -N", socket.display());
+        folder.run(0, &format!("{client} shop -e \"{sql}\""))
+    };
+    sql("CREATE TABLE t_pet (id int PRIMARY KEY, name text, created_at datetime(6), \
+         update_at datetime ON UPDATE current_timestamp, deleted_at datetime(3)); \
+         INSERT INTO t_pet VALUES (1, 'a', '2020-01-01', NULL, NULL), (2, 'b', NULL, NULL, now())");
+    folder.expect(
+        0,
+        "doudou crud t_pet --prefix t_ --local-time",
+        &["Soft delete `t_pet.deleted_at`"],
+    );
     folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),
@@ -94,12 +109,12 @@ fn a_database_becomes_a_service() {
     // The manual creates this private key.
     folder.run(0, "git check-ignore localhost.key");
     let output = folder.run(0, "cargo fmt --check && cargo test --test api");
-    assert!(output.contains("5 passed") && !output.contains("warning: `crm`"), "{output}");
+    assert!(output.contains("6 passed") && !output.contains("warning: `crm`"), "{output}");
 
     // The start then shows that the zero date is the only difference between tables and structs.
     let sync = r#"println!("{:?}", db.sync(crm::dao::TABLES).await.unwrap_err().to_string()); //"#;
     folder.replace("src/main.rs", "//", sync);
-    let mut running = folder.start("DB_SYNC=check doudou run --once --port 0");
+    let mut running = folder.start("TZ=CST-8 DB_SYNC=check doudou run --once --port 0");
     let differences = running.wait_for("the tables differ");
     assert!(
         differences.contains("solved") && differences.matches(r"\n  ").count() == 1,
@@ -143,16 +158,23 @@ fn a_database_becomes_a_service() {
         ("PUT", "/problem/+%2F8=", "{}", 200, "+/8="),
         ("GET", "/problem?id=%2B%2F8=", "", 200, "+/8="),
         ("GET", "/problem?order_by=solved", "", 422, "solved"),
+        ("GET", "/pet/2", "", 404, ""),
+        ("PUT", "/pet/2", r#"{"name": "c"}"#, 404, ""),
+        ("PUT", "/pet/1", r#"{"name": "c"}"#, 200, r#"2020-01-01T00:00:00","update_at":"2"#),
+        ("POST", "/pet", r#"{"id": 3}"#, 201, ""),
+        ("DELETE", "/pet/3", "", 204, ""),
     ]);
+    let is_local = "least(created_at, update_at, deleted_at) > utc_timestamp() + INTERVAL 4 HOUR";
+    assert_eq!(sql(&format!("SELECT id FROM t_pet WHERE {is_local}")), "3\n");
     api.check_two_pages("/customer?order_by=-full_name", ["Bobby", "Ada"]);
 }
 
-fn with_sqlite_file() -> Folder {
+pub(crate) fn with_sqlite_file(sql: &'static str) -> Folder {
     let folder = Folder::empty();
     let url = format!("sqlite://{}/it's 1%25.db?mode=rwc", folder.current.display());
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let mut connection = doudou_ddl::sqlite::open(&url, Duration::ZERO).await.unwrap();
-        sqlx::raw_sql(include_str!("../data/blog.sql")).execute(&mut connection).await.unwrap();
+        sqlx::raw_sql(sql).execute(&mut connection).await.unwrap();
         sqlx::Connection::close(connection).await.unwrap();
     });
     folder
@@ -160,7 +182,7 @@ fn with_sqlite_file() -> Folder {
 
 #[test]
 fn generated_types_hide_passwords_and_require_whole_updates() {
-    let mut folder = with_sqlite_file();
+    let mut folder = with_sqlite_file(BLOG);
     let output = folder.run(0, "doudou new part --database *.db --tables login,post");
     folder.enter("part");
     assert_has(&folder.read("src/domain/login.rs"), &["#[serde(skip)]\n    pub password_hash:"]);
@@ -178,7 +200,7 @@ fn generated_types_hide_passwords_and_require_whole_updates() {
 
 #[test]
 fn a_sqlite_file_becomes_a_service() {
-    let mut folder = with_sqlite_file();
+    let mut folder = with_sqlite_file(BLOG);
     let checksum = folder.run(0, "cksum *.db");
     folder.expect(2, "doudou new blog --database 'sqlite:a.db?mode=rwc'", &["no SQLite file"]);
     folder.run(0, "doudou new part --database *.db --tables post");
@@ -228,6 +250,9 @@ fn a_sqlite_file_becomes_a_service() {
         ("POST", "/login", r#"{"password_hash": "first", "nite": "c"}"#, 400, "nite"),
         ("POST", "/login", r#"{"password_hash": "first"}"#, 201, r#"{"id":2,"note":null}"#),
         ("DELETE", "/post/a%2Fb/1", "", 204, ""),
+        ("GET", "/post/a%2Fb/1", "", 404, ""),
+        // The soft-deleted row keeps its key.
+        ("POST", "/post", r#"{"author": 1, "slug": "a/b"}"#, 409, ""),
         ("POST", "/own", r#"{"price": "7.5"}"#, 201, r#"{"id":1,"price":"7.50"}"#),
     ]);
 }

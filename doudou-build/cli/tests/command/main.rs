@@ -5,6 +5,7 @@
 
 mod built;
 mod compose;
+mod crud;
 mod database;
 mod desk;
 mod dockerfile;

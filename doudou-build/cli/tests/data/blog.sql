@@ -20,6 +20,7 @@ CREATE TABLE post (
   slug TEXT,
   editor TEXT REFERENCES Author (AuthorId),
   cover BLOB DEFAULT x'00',
+  deleted_at datetime,
   PRIMARY KEY (slug, author)
 ) WITHOUT ROWID;
 CREATE TABLE "own" (

@@ -105,11 +105,11 @@ pub fn update_declared(
     tables: &[Table],
     fresh: Option<&[Table]>,
 ) -> Result<Vec<FileEdit>, EmitError> {
-    update_for_rows(domain, prefix, parsed, tables, fresh, BTreeSet::new())
+    update_for_rows(domain, prefix, parsed, tables, fresh, BTreeSet::new(), "")
 }
 
 /// Like [`update_declared`]. The fields of the `optional` columns become an `Option`, although the
-/// columns are required.
+/// columns are required. The names of new structs lack the prefix `omitted`.
 ///
 /// # Errors
 ///
@@ -121,6 +121,7 @@ pub fn update_for_rows(
     tables: &[Table],
     fresh: Option<&[Table]>,
     optional: BTreeSet<(TableName, String)>,
+    omitted: &str,
 ) -> Result<Vec<FileEdit>, EmitError> {
     let known = tenants::tenant_columns(parsed.declared.iter().chain(&parsed.views));
     let mut tables = Cow::Borrowed(tables);
@@ -134,6 +135,7 @@ pub fn update_for_rows(
     let tables = &*tables;
     let mut naming = Naming::new(prefix, Derives::of(domain), tables);
     naming.optional = optional;
+    naming.omitted = omitted;
     let mut edits = if parsed.files.is_empty() {
         let file = |File { name, text }: File| new_file(domain.join(name), text);
         fresh::files(naming, tables).into_iter().map(file).collect()

@@ -198,7 +198,7 @@ fn restore(source: &mut Source, field: &syn::Field, new: &describe::Field) {
         (&field.attrs, fields::of_vis(field)),
         &format!("field `{}`", name_of(field)),
         Changes::default(),
-        |item| !matches!(item.name(), "name" | "deleted" | "tenant"),
+        |item| !matches!(item.name(), "name" | "deleted" | "local_time" | "tenant"),
     );
 }
 

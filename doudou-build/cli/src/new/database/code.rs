@@ -1,20 +1,14 @@
 //! Writes the code of a service for tables.
-//!
-//! The service calls `Db::release` only if its structs match the tables exactly. They don't where
-//! SQLite's column types or zero dates are approximated.
 
-use doudou_ddl::emit::File;
+use doudou_build::syntax::identifier;
+use doudou_ddl::parse::snake_case;
+use doudou_schema::declared::Type;
 
-use super::resource::{Field, Resource, base64_attribute};
-use crate::new::contents::{Application, Files, sync_statement};
+use super::resource::{Field, Resource, Role};
+use crate::new::contents::Files;
 use crate::new::names::Names;
 use crate::output::list;
 use crate::template::{fill, template};
-
-const CHECK_TABLES: &str = "
-# Startup compares your tables with src/domain/, and changes none of them.
-DB_SYNC=check
-";
 
 /// The crates that column types may need.
 const CRATES: &[(&str, &str)] = &[
@@ -35,130 +29,119 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
     ),
 ];
 
-/// Generates the application that serves the tables. `difference` says how the structs differ from
-/// the tables, if they do.
-pub(super) fn application(
-    resources: &[Resource],
-    structs: &[File],
-    url: &str,
-    mut features: Vec<&'static str>,
-    difference: Option<&str>,
-    names: &Names,
-) -> Application {
-    let mut files: Files = structs
-        .iter()
-        .map(|it| (format!("src/domain/{}", it.name), with_serde(it, resources)))
-        .collect();
-    let [mut modules, mut declarations, mut methods, mut tests] = [const { String::new() }; 4];
-    // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
-    let mut page = "Page".to_owned();
-    while resources.iter().any(|it| it.row.starts_with(&page)) {
-        page += "Of";
-    }
-    for resource in resources {
-        let write = |template| for_table(template, resource, &page);
-        files.insert(
-            format!("src/svc/{}.rs", resource.module),
-            write(template!("tables/types.rs.in")),
-        );
-        modules += &format!("pub mod {};\n", resource.module);
-        declarations += &write(template!("tables/declarations.rs.in"));
-        methods += &write(template!("tables/methods.rs.in"));
-        tests += &write(template!("tables/test.rs.in"));
-    }
+/// Returns the crates that some code uses, each with its entry for Cargo.toml.
+pub(super) fn crates(code: &str) -> Vec<(&'static str, String)> {
+    let uses_clock =
+        ["Utc::now()", "Local::now()", ", local_time)"].iter().any(|it| code.contains(it));
+    let entry = |&(name, entry): &(&'static str, &str)| match name {
+        "chrono" if uses_clock => Some((name, entry.replace('[', "[\"clock\", "))),
+        _ => [" ", "<"]
+            .iter()
+            .any(|before| code.contains(&format!("{before}{name}::")))
+            .then(|| (name, entry.to_owned())),
+    };
+    CRATES.iter().filter_map(entry).collect()
+}
+
+/// Returns the calls that declare the unknown column types, except those that `script` has.
+pub(super) fn externs(resources: &[Resource], script: &str) -> String {
     let has_type =
         |ty: &str| resources.iter().flat_map(|it| &it.fields).any(|field| field.ty.contains(ty));
-    let externs: String = EXTERN_TYPES
+    EXTERN_TYPES
         .iter()
-        .filter(|(ty, _)| has_type(ty))
+        .filter(|(ty, _)| has_type(ty) && !script.contains(ty))
         .map(|(ty, schema)| {
             format!("\n        .extern_type({ty:?}, doudou_build::ExternType::{schema})")
         })
-        .collect();
+        .collect()
+}
+
+/// Generates the module with the requests of a table. `dao` is the path of the ORM's module.
+pub(super) fn requests(resource: &Resource, dao: &str) -> String {
+    let dao = format!("{dao}::{}", identifier(&snake_case(resource.ident())));
+    let text = for_table(template!("tables/types.rs.in"), resource, &[("dao", &dao)]);
+    if resource.has("domain") { text.replace("crate::domain::", "domain::") } else { text }
+}
+
+/// Generates the files of a new service for the tables.
+pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
+    // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
+    let mut page = "Page".to_owned();
+    while resources.iter().any(|it| it.ident().starts_with(&page)) {
+        page += "Of";
+    }
+    let shared = [
+        ("App", "App"),
+        ("Error", "ApiError"),
+        ("Page", &page),
+        ("Result", "Result"),
+        ("case", ""),
+        ("db", "db"),
+        ("ignore", ""),
+        ("page", "page"),
+        ("svc", "crate::svc"),
+    ];
+    let all =
+        |template| String::from_iter(resources.iter().map(|it| for_table(template, it, &shared)));
+    let declarations = all(template!("tables/declarations.rs.in")).replace(" crate::svc::", " ");
+    let imported =
+        |code: String| code.replace("crate::domain::", "domain::").replace("crate::svc::", "svc::");
     let values = [
         ("module", &*names.module),
         ("Service", &names.service),
         ("Page", &page),
-        ("modules", &modules),
-        ("declarations", &declarations),
-        ("methods", &methods),
-        ("tests", &tests),
-        ("externs", &externs),
+        ("modules", &all("pub mod @module@;\n")),
+        ("declarations", &imported(declarations)),
+        ("shared", &fill(template!("tables/shared.rs.in"), &shared)),
+        ("paging", &fill(template!("tables/page.rs.in"), &shared)),
+        ("methods", &imported(all(template!("tables/methods.rs.in")))),
+        ("tests", &all(template!("tables/test.rs.in"))),
+        ("auth", ""),
+        ("externs", &externs(resources, "")),
     ];
-    for (path, text) in [
+    let files = [
         ("build.rs", template!("tables/build.rs.in")),
         ("src/svc.rs", template!("tables/svc.rs.in")),
         ("src/@module@.rs", template!("tables/app.rs.in")),
         ("tests/api.rs", template!("tables/tests.rs.in")),
-    ] {
-        files.insert(fill(path, &values), fill(text, &values));
-    }
-    if difference.is_none() {
-        files.insert(".env.prod".into(), CHECK_TABLES.to_owned());
-    }
-    // Single quotes prevent the expansion of `$`.
-    files.insert(".env.local".into(), format!("DATABASE_URL='{}'\n", url.replace('\'', "%27")));
-
-    let imports = |name: &str| {
-        structs
-            .iter()
-            .any(|it| it.text.lines().any(|line| line.starts_with(&format!("use {name}::"))))
-    };
-    let needed = CRATES.iter().filter(|(name, _)| imports(name));
-    features.extend(imports("bigdecimal").then_some("bigdecimal"));
-    Application {
-        files,
-        dependencies: needed.map(|(name, source)| format!("{name} = {source}\n")).collect(),
-        features,
-        settings: [template!("tables/env"), difference.map_or(CHECK_TABLES, |_| "")].concat(),
-        sync: difference.map_or_else(
-            || sync_statement(names),
-            |difference| format!("// No `db.release`: the structs {difference}."),
-        ),
-    }
+    ];
+    let modules = resources
+        .iter()
+        .map(|it| (format!("src/svc/{}.rs", it.module), requests(it, "crate::dao")));
+    modules.chain(files.map(|(path, text)| (fill(path, &values), fill(text, &values)))).collect()
 }
 
-/// Replaces the sqlx derives of an emitted file, so that its types can be sent to callers.
-fn with_serde(file: &File, resources: &[Resource]) -> String {
-    const SERDE: &str = "serde::Serialize, serde::Deserialize";
-    let (mut result, mut in_enum) = (String::new(), false);
-    let served = resources.iter().filter(|resource| resource.file == file.name);
-    let secrets = Vec::from_iter(
-        served.flat_map(Resource::secrets).map(|field| format!("    pub {}:", field.ident)),
-    );
-    for line in file.text.split_inclusive('\n').filter(|line| !line.starts_with("use sqlx::")) {
-        if line.starts_with("#[derive(") {
-            in_enum = line.contains("sqlx::Type");
-            result += &line
-                .replace("FromRow", SERDE)
-                .replace("sqlx::Type", &format!("{SERDE}, doudou_rt::db::Value"));
-            continue;
-        }
-        // Callers see the labels of an enum as the database spells them.
-        if in_enum && line.starts_with("    #[sqlx(rename") {
-            result += &line.replacen("sqlx", "serde", 1);
-        }
-        if secrets.iter().any(|start| line.starts_with(start)) {
-            result += "    #[serde(skip)]\n";
-        } else if line.starts_with("    pub ")
-            && line.contains("Vec<u8>")
-            && !line.contains("Vec<Vec<")
-        {
-            result += &base64_attribute(line.contains("Option<"));
-        }
-        result += line;
+/// Fills a template for one table. A line such as `#if list !get` states the conditions for the
+/// lines up to the next such line.
+pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &str)]) -> String {
+    let mut sections = template.split("#if ");
+    let mut text = sections.next().unwrap_or_default().to_owned();
+    for (conditions, lines) in sections.filter_map(|section| section.split_once('\n')) {
+        text.extend(conditions.split(' ').all(|part| resource.has(part)).then_some(lines));
     }
-    result
-}
-
-/// Fills a template for one table. The part after `@update@` needs a column that can change.
-fn for_table(template: &str, resource: &Resource, page: &str) -> String {
-    let (always, update) = template.split_once("@update@").unwrap_or((template, ""));
-    let update = if resource.changeable().next().is_some() { update } else { "" };
-    let searchable = || resource.fields.iter().filter(|field| field.searchable);
+    let searchable =
+        || resource.fields.iter().filter(|it| it.searchable && it.role != Role::Deleted);
     let has_default = |field: &Field| field.column.nullable || field.column.default.is_some();
-    let call =
-        |field: &Field, method| format!("{}.{method}(self.{})", field.constant(), field.ident);
+    let call = |field: &Field, method: &str| {
+        let value = format!("self.{}", field.ident);
+        let value = match (field.is_wrapped, method == "set_some" || field.column.nullable) {
+            (false, _) => value,
+            (true, true) => format!("{value}.map(db::Json)"),
+            (true, false) => format!("db::Json({value})"),
+        };
+        format!("{}.{method}({value})", field.constant())
+    };
+    let stamp = |field: &Field| Some(format!("{}.set({})", field.constant(), field.now.as_ref()?));
+    // The later of two values for a column wins, so a caller can override a default.
+    let initial = resource.fields.iter().filter_map(|field| match field.role {
+        Role::Deleted if field.ty == "bool" => Some(format!("{}.set(false)", field.constant())),
+        Role::Ordinary if !field.column.defaults_to_now() => None,
+        _ => stamp(field),
+    });
+    let touched =
+        resource.fields.iter().filter(|it| it.role == Role::Updated || it.column.is_touched());
+    let inserted =
+        resource.insertable().map(|it| call(it, if has_default(it) { "set_some" } else { "set" }));
 
     // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
     let key = resource.key.iter().zip(1..).map(|(field, number)| {
@@ -166,10 +149,10 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
         if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{number}") }
     });
     let key: Vec<String> = key.collect();
-    let of_row = |it: &Field| match &*it.ty {
-        "String" => format!("row.{}.clone()", it.ident),
-        _ if it.is_binary() => format!("row.{}.clone().into()", it.ident),
-        _ => format!("row.{}", it.ident),
+    let of_row = |it: &Field| match it.column.ty {
+        Type::Text | Type::Native => format!("row.{}.clone()", it.access),
+        _ if it.is_binary() => format!("row.{}.clone().into()", it.access),
+        _ => format!("row.{}", it.access),
     };
     let values = list(
         key.iter()
@@ -184,13 +167,20 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
     };
     let assignment = |it: &Field| call(it, if it.may_stay() { "set_some" } else { "set" });
     fill(
-        &[always, update].concat(),
+        &fill(&text, shared),
         &[
             ("name", &resource.name),
             ("module", &resource.module),
-            ("Page", page),
-            ("dao", &resource.dao),
-            ("Row", &resource.row),
+            ("row", &resource.row),
+            ("Row", resource.ident()),
+            (
+                "rename",
+                &String::from_iter(resource.case.iter().map(|it| format!(", rename_all = {it:?}"))),
+            ),
+            (
+                "sample",
+                &list(resource.insertable().map(|it| format!("{}: Default::default()", it.ident))),
+            ),
             ("path", &key.iter().map(|name| format!("/{{{name}}}")).collect::<String>()),
             (
                 "parameters",
@@ -204,12 +194,13 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
             ("key_of_row", &list(resource.key.iter().map(of_row))),
             ("filter_fields", &searchable().map(filter_field).collect::<String>()),
             ("filters", &searchable().map(filter).collect::<String>()),
-            ("order_names", &list(searchable().map(|it| format!("`{}`", it.wire_name())))),
+            ("order_names", &list(searchable().map(|it| format!("`{}`", resource.order_name(it))))),
             (
                 "orders",
                 &list(
-                    searchable()
-                        .map(|it| format!("({:?}, {}.asc())", it.wire_name(), it.constant())),
+                    searchable().map(|it| {
+                        format!("({:?}, {}.asc())", resource.order_name(it), it.constant())
+                    }),
                 ),
             ),
             (
@@ -219,19 +210,15 @@ fn for_table(template: &str, resource: &Resource, page: &str) -> String {
                     .map(|it| it.declaration(has_default(it)))
                     .collect::<String>(),
             ),
-            (
-                "inserts",
-                &list(
-                    resource
-                        .insertable()
-                        .map(|it| call(it, if has_default(it) { "set_some" } else { "set" })),
-                ),
-            ),
+            ("inserts", &list(initial.chain(inserted))),
             (
                 "update_fields",
                 &resource.changeable().map(Field::update_declaration).collect::<String>(),
             ),
-            ("updates", &list(resource.changeable().map(assignment))),
+            (
+                "updates",
+                &list(resource.changeable().map(assignment).chain(touched.filter_map(stamp))),
+            ),
         ],
     )
 }

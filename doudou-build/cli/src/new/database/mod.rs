@@ -1,19 +1,46 @@
-//! `doudou new --database`: a service for the tables of an existing database.
+//! `doudou new --database` and `doudou crud`: CRUD methods for tables.
+//!
+//! A new service calls `Db::release` only if its structs match the tables exactly. They don't where
+//! SQLite's column types or zero dates are approximated.
 
+mod attributes;
 mod code;
+mod conventions;
+mod existing;
 mod resource;
 mod source;
 
 use std::collections::{BTreeSet, HashMap};
 
+use doudou_ddl::emit::{File, emit_for_service, type_path};
+use doudou_ddl::model::Mapping;
 use doudou_schema::declared::names::same_name;
 use doudou_schema::declared::{Described, Index, Table};
+use quote::ToTokens;
+use syn::Item;
 
-use super::contents::Application;
+use super::contents::{Application, Files, sync_statement};
 use super::names::Names;
-use crate::outcome::{Result, failure};
+use crate::arguments::New;
+use crate::outcome::{Context, Result, failure};
 use crate::output;
-use resource::{Resource, defaults_to_zero_date};
+use crate::template::template;
+use conventions::{Recogniser, report_marker, shared_prefix, warn_of_marker};
+pub(crate) use existing::crud;
+use resource::{Field, Resource, Role, defaults_to_zero_date};
+
+const UNPROTECTED: &str =
+    "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it";
+
+const LOCAL_ONLY: &str = "# The API has no authentication yet, so only this machine may call it.
+GDD_HOST=127.0.0.1
+
+";
+
+const CHECK_TABLES: &str = "
+# Startup compares your tables with src/domain/, and changes none of them.
+DB_SYNC=check
+";
 
 /// The bookkeeping tables of migration tools. They are left out unless `--tables` names them.
 #[rustfmt::skip]
@@ -23,13 +50,25 @@ const MIGRATION_TABLES: &[&str] = &[
     "schema_migrations", "seaql_migrations",
 ];
 
-/// Reads the database without changing it. An empty `chosen` means all tables.
-pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result<Application> {
-    let (source, Described { mut tables, omitted, approximate }) = source::read(url)?;
+/// Returns a CRUD service for the tables of a database.
+pub(super) fn application(url: &str, arguments: &New, names: &Names) -> Result<Application> {
+    generate(url, arguments, names, true)
+}
+
+/// Returns only the structs and the settings for the tables of a database.
+pub(super) fn domain(url: &str, arguments: &New, names: &Names) -> Result<Application> {
+    generate(url, arguments, names, false)
+}
+
+/// Reads the database without changing it.
+fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Result<Application> {
+    let (mut source, url) = source::open(url)?;
+    let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
     let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
     let all: Vec<String> = tables.iter().map(name).collect();
     let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
-    let chosen = chosen.iter().map(|name| find_table(&known, name)).collect::<Result<Vec<_>>>()?;
+    let chosen =
+        arguments.tables.iter().map(|name| find_table(&known, name)).collect::<Result<Vec<_>>>()?;
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
     let mut wanted = chosen.clone();
     if chosen.is_empty() {
@@ -39,6 +78,7 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
             bookkeeping.into_iter().map(|it| (it, "it belongs to a migration tool".into())),
         );
     }
+    let prefix = omitted_prefix(arguments.conventions.prefix.clone(), &tables);
     keep_with_references(&mut tables, &wanted);
     let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
     let mut difference = is_approximate.then_some("only approximate the SQLite tables");
@@ -54,12 +94,37 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
         }
     }
 
+    let mut features = source.features(&tables);
+    let mut options = arguments.conventions.clone();
+    options.local_time |= url.split(['?', '&']).any(|parameter| parameter == "loc=Local");
+    let mut recogniser = Recogniser::new(options, Some(source), &tables)?;
+    let mut files = Files::new();
+    let mut resources: Vec<Resource> = Vec::new();
     // The first files are those of the tables, in the same order.
-    let structs = doudou_ddl::emit::emit_declared("", &tables);
-    let mut resources = Vec::new();
-    for (table, file) in tables.iter().zip(&structs).filter(|it| wanted.contains(&name(it.0))) {
-        match Resource::new(table, file, &resources) {
-            Ok(resource) => resources.push(resource),
+    for (at, mut file) in emit_for_service(&prefix, &tables).into_iter().enumerate() {
+        let table = tables.get(at);
+        let marker = table.map_or(Ok(None), |table| recogniser.marker(table));
+        let (row, fields) =
+            annotate(&mut file, table, marker.as_ref().ok().and_then(Option::as_ref))?;
+        files.insert(format!("src/domain/{}", file.name), file.text);
+        let Some(table) = table else { continue };
+        if !has_routes || !wanted.contains(&name(table)) {
+            if let Err(reason) = marker {
+                warn_of_marker(table, &reason);
+            }
+            continue;
+        }
+        let mut route = file.name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
+        while resources.iter().any(|other| other.name == route) {
+            route += "_table";
+        }
+        let is_taken = |module: &str| resources.iter().any(|other| other.module == module);
+        match marker.and_then(|_| Resource::new(table, route, row, fields, is_taken)) {
+            Ok(mut resource) => {
+                recogniser.stamp(table, &mut resource);
+                resource.parts.push("comparable");
+                resources.push(resource);
+            }
             Err(reason) => left_out.push((name(table), reason.message)),
         }
     }
@@ -67,40 +132,82 @@ pub(super) fn application(url: &str, chosen: &[String], names: &Names) -> Result
         if chosen.contains(&table) {
             return Err(failure!("can't serve `{table}`: {reason}").help("remove it from --tables"));
         } else if chosen.is_empty() {
-            output::line(format_args!("No routes for `{table}`: {reason}"));
+            let missing = if has_routes { "routes" } else { "struct" };
+            output::line(format_args!("No {missing} for `{table}`: {reason}"));
         }
     }
-    if resources.is_empty() {
-        return Err(failure!("the database has no table that can be served")
-            .help("to start without tables, omit --database"));
-    }
-    output::note(
-        "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it",
-    );
-    for resource in &resources {
-        for field in resource.secrets() {
-            output::note(format!(
-                "responses omit `{}.{}`: if it is no secret, replace its `#[serde(skip)]` in \
-                 src/domain/{} with `// doudou: keep`",
-                resource.name,
-                field.wire_name(),
-                resource.file
-            ));
+    let mut settings = template!("tables/env").to_owned();
+    if has_routes {
+        if resources.is_empty() {
+            return Err(failure!("the database has no table that can be served")
+                .help("to start without tables, omit --database"));
         }
+        output::note(UNPROTECTED);
+        files.extend(code::service(&resources, names));
+        settings.insert_str(0, LOCAL_ONLY);
     }
-    if let Some(difference) = difference {
+    recogniser.finish()?;
+    let sync = if let Some(difference) = difference {
         output::note(format!(
             "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"
         ));
+        format!("// No `db.release`: the structs {difference}.")
+    } else {
+        files.insert(".env.prod".into(), CHECK_TABLES.to_owned());
+        settings += CHECK_TABLES;
+        sync_statement(names)
+    };
+    let crates = code::crates(&String::from_iter(files.values().map(String::as_str)));
+    features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
+    let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
+    // Single quotes prevent the expansion of `$`.
+    files.insert(".env.local".into(), format!("DATABASE_URL='{}'\n", url.replace('\'', "%27")));
+    Ok(Application { files, dependencies, features, settings, sync })
+}
+
+/// Returns the table prefix that structs and routes omit, and reports it.
+fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
+    let names = tables.iter().map(|table| &*table.name).filter(|it| !MIGRATION_TABLES.contains(it));
+    let prefix = given.or_else(|| shared_prefix(&Vec::from_iter(names))).unwrap_or_default();
+    if !prefix.is_empty() {
+        output::line(format_args!("Table prefix `{prefix}`: structs and routes omit it"));
     }
-    Ok(code::application(
-        &resources,
-        &structs,
-        &source.url,
-        source.features(&tables),
-        difference,
-        names,
-    ))
+    prefix
+}
+
+/// Adds serde and the soft delete to an emitted file. Returns the path and the fields of its struct.
+fn annotate(
+    file: &mut File,
+    table: Option<&Table>,
+    marker: Option<&(usize, String)>,
+) -> Result<(String, Vec<Field>)> {
+    let mut row = String::new();
+    let mut fields = Vec::new();
+    let mut insertions = Vec::new();
+    for item in syn::parse_file(&file.text).context(&file.name)?.items {
+        if let (Item::Struct(item), Some(table)) = (&item, table) {
+            row = format!("crate::domain::{}", item.ident);
+            for (written, column) in item.fields.iter().zip(&table.columns) {
+                let ty = written.ty.to_token_stream().to_string().replace(' ', "");
+                // The innermost name of `Option<Vec<Mood>>`.
+                let of_enum = ty.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
+                let ty = type_path(&column.ty, &format!("crate::domain::{of_enum}"));
+                let ty = if column.nullable { format!("Option<{ty}>") } else { ty };
+                let mut field =
+                    Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
+                if let Some((_, attribute)) = marker.filter(|(at, _)| *at == fields.len()) {
+                    field.role = Role::Deleted;
+                    report_marker(table, fields.len(), attribute);
+                    insertions.push(attributes::above(&written.vis, attribute));
+                }
+                fields.push(field);
+            }
+        }
+        insertions.extend(attributes::serde(&item, &fields, None, |_| false));
+    }
+    insertions.sort();
+    insertions.iter().rev().for_each(|(offset, text)| file.text.insert_str(*offset, text));
+    Ok((row, fields))
 }
 
 /// Returns the name by which `--tables` chooses a table: `users` or `auth.users`.

@@ -1,13 +1,10 @@
 //! The names and fields with which the generated API exposes a table.
 
-use doudou_build::syntax::{ident_text, identifier, is_identifier};
-use doudou_ddl::emit::{File, type_path};
+use doudou_build::syntax::{ident_text, is_identifier};
 use doudou_schema::declared::{Column, DefaultValue, Index, IndexKind, Table, Type};
 use doudou_text::secret::is_stored_secret;
-use quote::ToTokens;
-use syn::Item;
 
-use crate::outcome::{Context, Result, failure};
+use crate::outcome::{Result, failure};
 
 /// Names that the generated svc.rs uses for crates and modules.
 const RESERVED: &[&str] =
@@ -18,10 +15,7 @@ const LIST_PARAMETERS: &[&str] = &["order_by", "page_size", "page_token"];
 
 /// The attribute that sends a binary field as base64.
 pub(super) fn base64_attribute(optional: bool) -> String {
-    format!(
-        "    #[serde({}with = \"doudou_rt::base64\")]\n",
-        if optional { "default, " } else { "" }
-    )
+    format!("#[serde({}with = \"doudou_rt::base64\")]", if optional { "default, " } else { "" })
 }
 
 /// Whether MySQL fills a column with `0000-00-00`, which no date type can hold.
@@ -35,22 +29,38 @@ pub(super) struct Resource {
     pub(super) name: String,
     /// The module in `src/svc/`.
     pub(super) module: String,
-    /// The module in `crate::dao`.
-    pub(super) dao: String,
-    /// The struct's file in `src/domain/`.
-    pub(super) file: String,
-    /// The struct in `crate::domain`.
+    /// The path of the struct, from `crate`.
     pub(super) row: String,
+    /// The `rename_all` of the struct, which the requests repeat.
+    pub(super) case: Option<String>,
+    /// The conditions of the templates that hold, such as the operations to generate.
+    pub(super) parts: Vec<&'static str>,
     pub(super) fields: Vec<Field>,
     /// The fields of the primary key, in its order.
     pub(super) key: Vec<Field>,
+}
+
+/// The meaning of a column. Callers can write only ordinary ones.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Role {
+    Ordinary,
+    Created,
+    Updated,
+    Deleted,
 }
 
 #[derive(Clone)]
 pub(super) struct Field {
     /// The identifier, with `r#` if it needs one.
     pub(super) ident: String,
-    /// The type without `Option`, as a path that is valid in svc.rs.
+    /// The path from the row to the field, through embedded structs.
+    pub(super) access: String,
+    pub(super) role: Role,
+    /// The code for the current time, if the methods write that.
+    pub(super) now: Option<String>,
+    /// Whether the column's constant takes the value in a `db::Json`.
+    pub(super) is_wrapped: bool,
+    /// The type without `Option`, as a path that is valid in the whole crate.
     pub(super) ty: String,
     pub(super) column: Column,
     /// Whether list requests can filter and sort by this field.
@@ -62,23 +72,21 @@ pub(super) struct Field {
 }
 
 impl Resource {
-    /// Pairs a table with its emitted struct. The error says why the table can't be served.
-    pub(super) fn new(table: &Table, file: &File, others: &[Self]) -> Result<Self> {
+    /// Pairs a table with its struct. `is_taken` tests the name of a module.
+    ///
+    /// The error says why the table can't be served.
+    pub(super) fn new(
+        table: &Table,
+        name: String,
+        row: String,
+        fields: Vec<Field>,
+        is_taken: impl Fn(&str) -> bool,
+    ) -> Result<Self> {
         if let Some((parent, _)) = &table.partition_of {
             return Err(failure!("it is a partition of `{parent}`"));
         }
         let primary =
             table.primary_key.as_ref().ok_or_else(|| failure!("it has no primary key"))?;
-        let items = syn::parse_file(&file.text).context(&file.name)?.items;
-        let Some(Item::Struct(row)) = items.iter().find(|it| matches!(it, Item::Struct(_))) else {
-            return Err(failure!("it has no struct"));
-        };
-        let fields: Vec<_> = row
-            .fields
-            .iter()
-            .zip(&table.columns)
-            .map(|(field, column)| Field::new(field, column, table))
-            .collect();
         let key = primary.columns().map(|name| {
             let field = fields.iter().find(|it| it.column.name == name && it.scalar);
             field
@@ -87,30 +95,41 @@ impl Resource {
         });
         let key = key.collect::<Result<_>>()?;
 
-        let mut name = file.name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
-        while others.iter().any(|other| other.name == name) {
-            name += "_table";
-        }
         let mut module = name.clone();
-        while !is_identifier(&module)
-            || RESERVED.contains(&&*module)
-            || others.iter().any(|it| it.module == module)
-        {
+        while !is_identifier(&module) || RESERVED.contains(&&*module) || is_taken(&module) {
             module += "_table";
         }
-        let row = row.ident.to_string();
-        let dao = identifier(&doudou_ddl::parse::snake_case(&row));
-        Ok(Self { name, module, dao, file: file.name.clone(), row, fields, key })
+        let parts = vec!["list", "get", "add", "delete", "update"];
+        Ok(Self { name, module, row, case: None, parts, fields, key })
     }
 
-    /// Returns the fields that responses omit.
-    pub(super) fn secrets(&self) -> impl Iterator<Item = &Field> {
-        self.fields.iter().filter(|field| field.is_secret)
+    /// Returns the name of the struct.
+    pub(super) fn ident(&self) -> &str {
+        self.row.rsplit("::").next().unwrap_or_default()
+    }
+
+    /// Returns the name by which callers sort by a field.
+    pub(super) fn order_name(&self, field: &Field) -> String {
+        match self.case.as_deref() {
+            Some("camelCase") => doudou_build::model::lower_camel(&field.wire_name()),
+            _ => field.wire_name(),
+        }
+    }
+
+    /// Whether a condition of the templates holds.
+    pub(super) fn has(&self, part: &str) -> bool {
+        match part {
+            _ if let Some(part) = part.strip_prefix('!') => !self.has(part),
+            "domain" => self.row.starts_with("crate::domain::"),
+            "update" if self.changeable().next().is_none() => false,
+            _ => self.parts.contains(&part),
+        }
     }
 
     /// Returns the fields that an insert can set.
     pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
-        self.fields.iter().filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
+        let ordinary = self.fields.iter().filter(|field| field.role == Role::Ordinary);
+        ordinary.filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
     }
 
     /// Returns the fields that an update sets.
@@ -121,11 +140,14 @@ impl Resource {
 }
 
 impl Field {
-    fn new(field: &syn::Field, column: &Column, table: &Table) -> Self {
-        let written = field.ty.to_token_stream().to_string().replace(' ', "");
-        // The innermost name of `Option<Vec<Mood>>`.
-        let of_enum = written.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
-        let ty = type_path(&column.ty, &format!("domain::{of_enum}"));
+    pub(super) fn new(ident: String, ty: &str, column: &Column, table: &Table) -> Self {
+        let inner =
+            |ty: &str, start: &str| Some(ty.strip_prefix(start)?.strip_suffix('>')?.to_owned());
+        let required = inner(ty, "Option<");
+        let column = &Column { nullable: required.is_some(), ..column.clone() };
+        let ty = required.as_deref().unwrap_or(ty);
+        let document = inner(ty, "db::Json<");
+        let ty = document.as_deref().unwrap_or(ty).trim_start_matches("::").replace("<::", "<");
         let scalar = match column.ty {
             Type::BigDecimal | Type::Duration | Type::Json | Type::List(_) => false,
             // Geometries and vectors are bytes too.
@@ -135,7 +157,6 @@ impl Field {
                 .is_none_or(|sql| ["binary", "blob"].iter().any(|word| sql.contains(word))),
             _ => true,
         };
-        let ident = field.ident.to_token_stream().to_string();
         let is_ordered = |index: &&Index| {
             index.kind != IndexKind::Fulltext
                 && index.method.as_deref().is_none_or(|method| ["btree", "hash"].contains(&method))
@@ -153,7 +174,24 @@ impl Field {
             && table.key_columns().all(|key| key != column.name);
         let searchable =
             indexed && scalar && !is_secret && !is_ambiguous && !LIST_PARAMETERS.contains(&&*ident);
-        Self { ident, ty, column: column.clone(), searchable, is_secret, scalar }
+        Self {
+            access: ident.clone(),
+            ident,
+            role: Role::Ordinary,
+            now: None,
+            is_wrapped: document.is_some(),
+            ty,
+            column: column.clone(),
+            searchable,
+            is_secret,
+            scalar,
+        }
+    }
+
+    /// Treats the field as a secret.
+    pub(super) fn hide(&mut self) {
+        self.is_secret = true;
+        self.searchable = false;
     }
 
     pub(super) fn wire_name(&self) -> String {
@@ -205,7 +243,11 @@ impl Field {
     /// Declares the field of a request body.
     pub(super) fn declaration(&self, optional: bool) -> String {
         let ty = if optional { format!("Option<{}>", self.ty) } else { self.ty.clone() };
-        let attribute = if self.is_binary() { base64_attribute(optional) } else { String::new() };
+        let attribute = if self.is_binary() {
+            format!("    {}\n", base64_attribute(optional))
+        } else {
+            String::new()
+        };
         format!("{attribute}    pub {}: {ty},\n", self.ident)
     }
 }

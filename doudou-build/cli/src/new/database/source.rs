@@ -3,11 +3,12 @@
 use std::path::Path;
 
 use doudou_ddl::model::Mapping;
-use doudou_schema::Kind;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::declared::{Described, Table};
+use doudou_schema::declared::{Column, Described, Table};
 use doudou_schema::target::Target;
+use doudou_schema::{Kind, reverse};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use tokio::runtime::Runtime;
 
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
@@ -17,18 +18,41 @@ const UNREADABLE: &str = "can't read the database";
 /// The characters that have a meaning in the path of a SQLite URL.
 const SPECIAL: &AsciiSet = &CONTROLS.add(b'%').add(b'?');
 
+/// A connection that only reads.
 pub(super) struct Source {
-    /// The value of `DATABASE_URL`. It is valid in any folder.
-    pub(super) url: String,
-    kind: Kind,
+    connection: Connection,
+    runtime: Runtime,
 }
 
 impl Source {
+    pub(super) fn open(target: &Target) -> Result<Self> {
+        let runtime = Runtime::new().context(UNREADABLE)?;
+        let connection = runtime.block_on(Connection::open(target, Waits::default()));
+        Ok(Self { connection: connection.context(UNREADABLE)?, runtime })
+    }
+
+    pub(super) fn describe(&mut self, prefix: &str, mapping: Mapping) -> Result<Described> {
+        let described = self.runtime.block_on(self.connection.describe(&[], prefix, mapping));
+        self.connection.take_warnings().into_iter().for_each(output::warning);
+        described.context(UNREADABLE)
+    }
+
+    /// Returns some distinct values of a column.
+    pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Result<Vec<Option<String>>> {
+        self.runtime
+            .block_on(reverse::sample(&mut self.connection, table, column))
+            .context(UNREADABLE)
+    }
+
+    pub(super) fn close(self) -> Result<()> {
+        self.runtime.block_on(self.connection.close()).context(UNREADABLE)
+    }
+
     /// Returns the features of doudou-rt for this database. `Db::test` uses SQLite, so that is among
     /// them if it can hold the tables.
     pub(super) fn features(&self, tables: &[Table]) -> Vec<&'static str> {
         let fits_sqlite = || Kind::Sqlite.check(tables).iter().all(|found| found.is_warning);
-        match self.kind {
+        match self.connection.kind() {
             Kind::MySql => vec!["db-mysql", "db-sqlite"],
             Kind::Postgres if fits_sqlite() => vec!["db-pipeline", "db-postgres", "db-sqlite"],
             Kind::Postgres => vec!["db-pipeline", "db-postgres"],
@@ -37,21 +61,16 @@ impl Source {
     }
 }
 
-/// Reads a URL or the path of a SQLite file. The database is neither changed nor created.
-pub(super) fn read(given: &str) -> Result<(Source, Described)> {
+/// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
+/// returns a value for `DATABASE_URL` that is valid in any folder.
+pub(super) fn open(given: &str) -> Result<(Source, String)> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
         None => (given.to_owned(), ""),
     };
     let (target, warnings) = Target::parse(&format!("{url}{options}")).context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
-    let described = tokio::runtime::Runtime::new().context(UNREADABLE)?.block_on(async {
-        let mut connection = Connection::open(&target, Waits::default()).await?;
-        let described = connection.describe(&[], "", Mapping::Wide).await;
-        connection.take_warnings().into_iter().for_each(output::warning);
-        connection.close().await.and(described)
-    });
-    Ok((Source { url, kind: target.kind() }, described.context(UNREADABLE)?))
+    Ok((Source::open(&target)?, url))
 }
 
 /// Returns the path, if the argument names a file.

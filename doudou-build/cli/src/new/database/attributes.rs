@@ -1,0 +1,93 @@
+//! Adds the attributes with which the types of a table can be sent to callers.
+
+use doudou_link::tooling::attributes::{arguments, find, string};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::{Attribute, Item};
+
+use super::resource::{Field, base64_attribute};
+use crate::link::tokens::mentions;
+use crate::output;
+
+/// Texts to insert, each with its byte offset.
+pub(super) type Insertions = Vec<(usize, String)>;
+
+/// Returns the insertion of an attribute on a line of its own, above a field or a variant.
+pub(super) fn above(start: &impl Spanned, attribute: &str) -> (usize, String) {
+    let span = start.span();
+    (span.byte_range().start, format!("{attribute}\n{}", " ".repeat(span.start().column)))
+}
+
+pub(super) fn is_skipped(attributes: &[Attribute]) -> bool {
+    find(&arguments(attributes, "serde"), &["skip", "skip_serializing"]).is_some()
+}
+
+/// Derives the missing traits for a struct or an enum. `fields` are the columns that it may hold,
+/// and `implements` tests for a handwritten implementation of a trait.
+///
+/// A struct gets `case` as its `rename_all`. A type that has one of serde's traits already
+/// keeps its JSON form.
+pub(super) fn serde(
+    item: &Item,
+    fields: &[Field],
+    case: Option<&str>,
+    implements: impl Fn(&str) -> bool,
+) -> Insertions {
+    let attributes = match item {
+        Item::Struct(item) => &item.attrs,
+        Item::Enum(item) => &item.attrs,
+        _ => return Vec::new(),
+    };
+    let lacks = |path: &&str| {
+        let name = path.trim_start_matches("serde::");
+        !implements(name) && !attributes.iter().any(|it| mentions(it.to_token_stream(), name))
+    };
+    let traits = ["Debug", "serde::Serialize", "serde::Deserialize"];
+    let missing = output::list(traits.into_iter().filter(lacks));
+    let mut insertions = match arguments(attributes, "derive").last() {
+        _ if missing.is_empty() => Vec::new(),
+        Some(last) => vec![(last.span().byte_range().start, format!("{missing}, "))],
+        None => vec![above(item, &format!("#[derive({missing})]"))],
+    };
+    match item {
+        _ if !traits[1..].iter().all(lacks) => {}
+        // Callers see the labels of an enum as the database spells them.
+        Item::Enum(item) => insertions.extend(item.variants.iter().filter_map(|variant| {
+            let label = string(find(&arguments(&variant.attrs, "sqlx"), &["rename"])?)?;
+            Some(above(&variant.ident, &format!("#[serde(rename = {label:?})]")))
+        })),
+        Item::Struct(item) => {
+            if let Some(case) = case
+                && matches!(item.fields, syn::Fields::Named(_))
+            {
+                let attribute = format!("#[serde(rename_all = {case:?})]");
+                insertions.push(match item.vis {
+                    syn::Visibility::Inherited => above(&item.struct_token, &attribute),
+                    _ => above(&item.vis, &attribute),
+                });
+            }
+            for written in &item.fields {
+                let ident = written.ident.to_token_stream().to_string();
+                let Some(field) = fields.iter().find(|field| field.ident == ident) else {
+                    continue;
+                };
+                let start = match written.vis {
+                    syn::Visibility::Inherited => written.ident.span(),
+                    _ => written.vis.span(),
+                };
+                if field.is_secret {
+                    insertions.push(above(&start, "#[serde(skip)]"));
+                    output::note(format!(
+                        "responses omit `{}.{ident}`: if it is no secret, replace its \
+                         `#[serde(skip)]` with `// doudou: keep`",
+                        doudou_ddl::parse::snake_case(&item.ident.to_string())
+                    ));
+                } else if field.is_binary() {
+                    insertions.push(above(&start, &base64_attribute(field.column.nullable)));
+                }
+            }
+        }
+        _ => {}
+    }
+    insertions
+}

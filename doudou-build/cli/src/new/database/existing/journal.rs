@@ -1,0 +1,91 @@
+//! Changes of files that are undone unless all of them succeed.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::files::{self, TextFile};
+use crate::link::formatted;
+use crate::new::database::attributes::Insertions;
+use crate::outcome::Result;
+use crate::output;
+use crate::project::Package;
+
+/// The changed files of a package. Dropping it restores them.
+pub(super) struct Journal<'a> {
+    pub(super) package: &'a Package,
+    /// The original text of each file; `None` if it is new.
+    originals: BTreeMap<PathBuf, Option<String>>,
+}
+
+impl<'a> Journal<'a> {
+    pub(super) fn new(package: &'a Package) -> Self {
+        Self { package, originals: BTreeMap::new() }
+    }
+
+    /// Edits or creates a file. Formatted code stays formatted.
+    pub(super) fn edit(
+        &mut self,
+        path: &Path,
+        change: impl FnOnce(&mut TextFile) -> Result<()>,
+    ) -> Result<()> {
+        if !path.exists() {
+            self.originals.insert(path.to_owned(), None);
+            files::write(path, "\n")?;
+        }
+        let mut file = TextFile::read(path)?;
+        change(&mut file)?;
+        if file.edited() == file.text {
+            return Ok(());
+        }
+        let original = fs::read_to_string(path).unwrap_or_else(|_| file.text.clone());
+        self.originals.entry(path.to_owned()).or_insert(Some(original));
+        if files::has_extension(path, &["rs"]) {
+            file = formatted(file, &self.package.edition);
+        }
+        file.save()
+    }
+
+    pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<()> {
+        self.edit(path, |file| {
+            file.set(text.trim_start_matches('\u{feff}'));
+            Ok(())
+        })
+    }
+
+    /// Inserts texts into files. A file may be listed several times.
+    pub(super) fn insert(&mut self, edits: Vec<(PathBuf, Insertions)>) -> Result<()> {
+        let mut by_file = BTreeMap::<_, Insertions>::new();
+        for (path, insertions) in edits {
+            by_file.entry(path).or_default().extend(insertions);
+        }
+        by_file.iter().try_for_each(|(path, insertions)| {
+            self.edit(path, |file| {
+                insertions.iter().for_each(|(at, text)| file.insert(*at, text));
+                Ok(())
+            })
+        })
+    }
+
+    /// Keeps the changes, and lists them.
+    pub(super) fn commit(mut self) {
+        for (path, original) in std::mem::take(&mut self.originals) {
+            let verb = if original.is_some() { "Changed" } else { "Wrote" };
+            output::line(format_args!("{verb} {}", files::shown(&path)));
+        }
+    }
+}
+
+impl Drop for Journal<'_> {
+    fn drop(&mut self) {
+        for (path, original) in &self.originals {
+            let is_restored = match original {
+                Some(text) => files::write(path, text).is_ok(),
+                None => fs::remove_file(path).is_ok(),
+            };
+            if !is_restored {
+                output::warning(format_args!("can't undo the change of {}", files::shown(path)));
+            }
+        }
+    }
+}

@@ -1,0 +1,395 @@
+//! Inserts the types, methods and tests of a table into a service.
+
+use std::path::PathBuf;
+
+use doudou_build::model::{Method, Segment, Service, Verb};
+use doudou_build::syntax::segments_of;
+use doudou_ddl::parse::bindings::TableBinding;
+use doudou_link::tooling::attributes::ends_with;
+use doudou_link::tooling::paths;
+use doudou_schema::declared::{Table, Type};
+use quote::ToTokens;
+use regex::{Captures, Regex};
+use syn::spanned::Spanned;
+use syn::{Item, ItemImpl, ItemTrait};
+
+use super::journal::Journal;
+use crate::files::TextFile;
+use crate::generate::methods::implementations;
+use crate::generate::tree::{Crates, Definition, Scope};
+use crate::new::database::code::{for_table, requests};
+use crate::new::database::resource::{Field, Resource, Role};
+use crate::outcome::{Result, failure};
+use crate::output;
+use crate::project::Package;
+use crate::template::{fill, template};
+
+/// Returns the name of a type or a trait.
+pub(super) fn ident(item: &Item) -> Option<String> {
+    let ident = match item {
+        Item::Struct(item) => &item.ident,
+        Item::Enum(item) => &item.ident,
+        Item::Type(item) => &item.ident,
+        Item::Trait(item) => &item.ident,
+        _ => return None,
+    };
+    Some(ident.to_string())
+}
+
+fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("the pattern is valid")
+}
+
+/// Returns code without its comments and spaces.
+fn compact(code: &impl ToTokens) -> String {
+    code.to_token_stream().to_string().replace(' ', "")
+}
+
+/// A service's trait and its implementation, as the files have them now.
+pub(super) struct Site<'a> {
+    service: &'a Service,
+    crates: Crates,
+    /// The module of the trait.
+    home: Scope,
+    declaration: ItemTrait,
+    /// The module of the implementation.
+    scope: Scope,
+    block: ItemImpl,
+    /// The field of the state that holds the database.
+    db: String,
+    /// Whether the state is `App { db }`, which a test can create.
+    is_plain: bool,
+}
+
+impl<'a> Site<'a> {
+    pub(super) fn read(package: &Package, service: &'a Service) -> Result<Self> {
+        let mut crates = Crates::read(package)?;
+        let (home, declaration) = crates.find_trait(service)?;
+        let mut found = Vec::new();
+        for (scope, block) in implementations(&mut crates, home, service) {
+            if let syn::Type::Path(ty) = &*block.self_ty
+                && scope.tree == home.tree
+                && block.generics.params.is_empty()
+                && let Definition::Item(module, index) =
+                    crates.resolve(scope, &segments_of(&ty.path))
+                && let Item::Struct(state) = &*crates.item(module, index)
+            {
+                let is_db = |it: &&syn::Field| matches!(&it.ty, syn::Type::Path(ty) if ends_with(&ty.path, &["Db"]));
+                let mut fields = Vec::from_iter(
+                    state.fields.iter().filter(is_db).filter_map(|it| it.ident.as_ref()),
+                );
+                let has_usual = fields.iter().any(|name| *name == "db");
+                fields.retain(|name| !has_usual || *name == "db");
+                let is_plain = state.fields.len() == 1 && compact(&state.fields).contains("pubdb:");
+                found.extend(
+                    fields.iter().map(|db| (scope, block.clone(), db.to_string(), is_plain)),
+                );
+            }
+        }
+        let Ok([(scope, block, db, is_plain)]) = <[_; 1]>::try_from(found) else {
+            return Err(failure!("can't tell which database the methods of `{}` use", service.name)
+                .help("implement the trait in its own crate, for one struct with a field `db: Db` and no generics"));
+        };
+        Ok(Self { service, crates, home, declaration, scope, block, db, is_plain })
+    }
+
+    /// Returns the path of the trait's module.
+    fn module(&self) -> &'a str {
+        self.service.rust.rsplit_once("::").map_or("crate", |(module, _)| module)
+    }
+
+    /// Returns the file for a child of the trait's module.
+    fn child(&self, name: &str) -> PathBuf {
+        let file = self.crates.file(self.home);
+        let owns_folder = file.ends_with("mod.rs") || self.module() == "crate";
+        let name = format!("{name}.rs");
+        if owns_folder { file.with_file_name(name) } else { file.with_extension("").join(name) }
+    }
+
+    pub(super) fn is_protected(&self) -> bool {
+        self.declaration.attrs.iter().any(|it| ends_with(it.path(), &["security", "callers"]))
+    }
+
+    /// Describes the methods that a table lacks. Returns `None` if an earlier run has added them.
+    pub(super) fn resource(&self, binding: &TableBinding) -> Result<Option<Resource>> {
+        let TableBinding { table, module, layout, .. } = binding;
+        let import = pattern(&format!("::(r#)?{}astable;$", regex::escape(module)));
+        let folder = self.child("mod").with_file_name("");
+        if self.crates.items().iter().any(|(scope, item)| {
+            matches!(&**item, Item::Use(item) if import.is_match(&compact(item)))
+                && self.crates.file(*scope).parent() == Some(&*folder)
+        }) {
+            return Ok(None);
+        } else if table.is_view {
+            return Err(failure!("it is a view"));
+        } else if table.tenant().is_some() {
+            return Err(failure!(
+                "it has tenants, and only your code knows the tenant of a caller"
+            ));
+        }
+        let fields = binding.fields.iter().zip(&table.columns).map(|(written, column)| {
+            let mut field = Field::new(written.ident.clone(), &written.ty, column, table);
+            field.access.clone_from(&written.access);
+            field.role = if written.deleted { Role::Deleted } else { Role::Ordinary };
+            field
+        });
+        let is_taken = |name: &str| self.child(name).exists() || self.is_in_scope(name);
+        let name = module.trim_end_matches('_');
+        let mut resource =
+            Resource::new(table, name.to_owned(), layout.path.clone(), fields.collect(), is_taken)?;
+        let keys = resource.key.len();
+        for (part, verb, keys) in [
+            ("list", Verb::Get, 0),
+            ("get", Verb::Get, keys),
+            ("add", Verb::Post, 0),
+            ("delete", Verb::Delete, keys),
+            ("update", Verb::Put, keys),
+        ] {
+            let has_route = |method: &Method| match &method.path.segments[..] {
+                [Segment::Literal(first), rest @ ..] if method.verb == verb && first == name => {
+                    rest.len() == keys && rest.iter().all(|it| matches!(it, Segment::Param(_)))
+                }
+                _ => false,
+            };
+            let mut methods = self.service.methods.iter();
+            if let Some(own) =
+                methods.find(|it| it.name == format!("{part}_{name}") || has_route(it))
+            {
+                output::line(format_args!("Kept your method `{}`", own.name));
+                resource.parts.retain(|other| *other != part);
+            }
+        }
+        Ok(Some(resource).filter(|it| it.parts.iter().any(|part| it.has(part))))
+    }
+
+    fn is_in_scope(&self, name: &str) -> bool {
+        self.crates.trees[self.home.tree].names_in_scope(self.home.module).any(|own| own == name)
+    }
+
+    /// Finds the generated method that reads a page. Returns its name, and the paths of its page
+    /// and its error.
+    fn paging(&mut self) -> Option<[String; 3]> {
+        let signature = pattern(
+            r"asyncfn(\w+)<T:[\w:]*Keyed>\(&self,query:[\w:]*Query<T>,token:Option<String>,size:Option<u32>,?\)->[\w:]*Result<([\w:]+)<T>,([\w:]+)>",
+        );
+        let items = self.crates.items().into_iter().filter(|(scope, _)| *scope == self.scope);
+        let code = String::from_iter(items.filter_map(|(_, item)| match &*item {
+            Item::Impl(block) if block.self_ty == self.block.self_ty => Some(compact(block)),
+            _ => None,
+        }));
+        let (_, [name, page, error]) = signature.captures(&code)?.extract();
+        let [page, error] = [page, error].map(|path| {
+            let definition = self.crates.resolve(self.scope, &paths::split(path));
+            self.crates.full_path(&definition, self.scope)
+        });
+        Some([name.to_owned(), page?, error?])
+    }
+
+    /// Completes code for a module, with the shortest paths that are valid there.
+    fn localise(&mut self, code: &str, scope: Scope) -> String {
+        let is_usual = matches!(
+            self.crates.resolve(scope, &["Result".to_owned()]),
+            Definition::Extern(path) if path == ["Result"] || path == ["doudou_rt", "Result"]
+        );
+        let result = if is_usual { "Result" } else { "std::result::Result" };
+        let code = fill(code, &[("Result", result), ("db", &self.db)]);
+        let shorten = |found: &Captures<'_>| {
+            let path = paths::split(&found[0]);
+            let meant = self.crates.resolve(scope, &path);
+            let start =
+                (0..path.len()).rfind(|at| self.crates.resolve(scope, &path[*at..]) == meant);
+            path[start.unwrap_or(0)..].join("::")
+        };
+        pattern(r"\bcrate(::\w+)+").replace_all(&code, shorten).into_owned()
+    }
+
+    /// Adds the module of a table's requests. Also adds the page and the error that all tables
+    /// share, unless they exist.
+    pub(super) fn add_types(
+        mut self,
+        resource: &Resource,
+        domain: &str,
+        journal: &mut Journal<'_>,
+    ) -> Result<()> {
+        let items = self.crates.items();
+        let home = self.crates.file(self.home);
+        let mut edits = Vec::new();
+        if ["list", "add", "update"].iter().any(|part| resource.has(part)) {
+            let call =
+                pattern(&format!(r#"include_tables!.*mod(\w+),"{}""#, regex::escape(domain)));
+            let root = self.crates.trees[self.home.tree]
+                .ids()
+                .next()
+                .map(|module| Scope { module, ..self.home });
+            let dao =
+                items.iter().filter(|(scope, _)| Some(*scope) == root).find_map(|(_, item)| {
+                    Some(format!("crate::{}", &call.captures(&compact(&**item))?[1]))
+                });
+            let dao = dao.ok_or_else(|| {
+                failure!("the crate's root has no `include_tables!`").help("move that line there")
+            })?;
+            journal.write(&self.child(&resource.module), &requests(resource, &dao))?;
+            let own = self.crates.trees[self.home.tree].items(self.home.module);
+            let module =
+                own.iter().find(|item| matches!(&***item, Item::Mod(it) if it.content.is_none()));
+            let start = module.or(own.first()).map_or(0, |item| item.span().byte_range().start);
+            let gap = if module.is_some() { "" } else { "\n" };
+            edits.push((
+                home.clone(),
+                vec![(start, format!("pub mod {};\n{gap}", resource.module))],
+            ));
+        }
+        if self.paging().is_none() {
+            // Equal names would change the schema names of the existing types.
+            let free = |name: &str| {
+                let mut name = name.to_owned();
+                while self.is_in_scope(&name)
+                    || items.iter().any(|it| ident(&it.1).is_some_and(|own| own.starts_with(&name)))
+                {
+                    name.insert_str(0, "Crud");
+                }
+                name
+            };
+            let [page, error] = ["Page", "ApiError"].map(free);
+            let case = String::from_iter(
+                resource.case.iter().map(|it| format!("\n#[serde(rename_all = {it:?})]")),
+            );
+            let types = fill(
+                template!("tables/shared.rs.in"),
+                &[("Page", &page), ("Error", &error), ("case", &case)],
+            );
+            edits.push((
+                home,
+                vec![(self.declaration.span().byte_range().end, format!("\n{}", types.trim_end()))],
+            ));
+            let [page, error] = [page, error].map(|name| format!("{}::{name}", self.module()));
+            let values = [
+                ("App", &*compact(&self.block.self_ty)),
+                ("page", "page_of_rows"),
+                ("Page", &page),
+                ("Error", &error),
+            ];
+            let mut paging =
+                self.localise(&fill(template!("tables/page.rs.in"), &values), self.scope);
+            if !resource.has("list") {
+                paging.insert_str(0, "#[allow(dead_code)] // Until a table gets a list.\n");
+            }
+            let end = self.block.span().byte_range().end;
+            edits.push((
+                self.crates.file(self.scope),
+                vec![(end, format!("\n\n{}", paging.trim_end()))],
+            ));
+        }
+        journal.insert(edits)
+    }
+
+    pub(super) fn add_methods(
+        mut self,
+        resource: &Resource,
+        journal: &mut Journal<'_>,
+    ) -> Result<()> {
+        let [method, page, error] =
+            self.paging().ok_or_else(|| failure!("can't find the types of a page and an error"))?;
+        let values =
+            [("svc", self.module()), ("page", &method), ("Page", &page), ("Error", &error)];
+        let places = [
+            (self.home, self.declaration.brace_token, template!("tables/declarations.rs.in")),
+            (self.scope, self.block.brace_token, template!("tables/methods.rs.in")),
+        ];
+        let edits = places.map(|(scope, braces, template)| {
+            let code = self.localise(&for_table(template, resource, &values), scope);
+            (self.crates.file(scope), vec![(braces.span.close().byte_range().start, code)])
+        });
+        journal.insert(edits.into())
+    }
+
+    /// Appends tests to tests/api.rs. They write only if its `connect` uses `Db::test`.
+    pub(super) fn add_test(
+        &self,
+        resource: &mut Resource,
+        table: &Table,
+        journal: &mut Journal<'_>,
+    ) -> Result<()> {
+        let path = journal.package.folder().join("tests/api.rs");
+        let library = journal.package.targets_of("lib").next().map(|it| it.name.replace('-', "_"));
+        let library = library.unwrap_or_default();
+        let root = journal
+            .package
+            .targets_of("lib")
+            .next()
+            .map(|it| TextFile::read(&it.src_path))
+            .transpose()?;
+        let is_public = |code: &str| root.as_ref().is_some_and(|root| root.text.contains(code));
+        let needs_auth = self.service.methods.iter().any(|method| !method.security.is_empty());
+        // An imported project has this authenticator.
+        let has_auth = is_public("pub mod auth;")
+            && TextFile::read(&journal.package.folder().join("src/auth.rs"))
+                .is_ok_and(|file| file.text.contains("pub struct Auth;"));
+        if !path.exists()
+            && (has_auth || !needs_auth)
+            && resource.has("list")
+            && self.is_plain
+            && is_public("::App;")
+            && is_public("pub mod api,")
+        {
+            let auth = if needs_auth { format!(", {library}::auth::Auth") } else { String::new() };
+            let values = [
+                ("module", &*library),
+                ("auth", &auth),
+                ("Service", &self.service.name),
+                ("tests", ""),
+            ];
+            journal.write(&path, &fill(template!("tables/tests.rs.in"), &values))?;
+        }
+        let client = format!("{}Client", self.service.name);
+        let found = TextFile::read(&path).ok().and_then(|file| {
+            file.parse_rust().ok()?.items.into_iter().find_map(|item| match item {
+                Item::Fn(it) if compact(&it.sig) == format!("asyncfnconnect()->{client}") => {
+                    Some((file.text.len(), it))
+                }
+                _ => None,
+            })
+        });
+        let Some((end, connect)) = found else {
+            output::warning(format!(
+                "no test was added: tests/api.rs has no `async fn connect() -> {client}`"
+            ));
+            return Ok(());
+        };
+        // The test inserts the default value of each type.
+        let takes_default = |Field { column, ty, .. }: &Field| {
+            let is_simple = matches!(
+                column.ty,
+                Type::Bool
+                    | Type::Int { .. }
+                    | Type::Double
+                    | Type::Decimal
+                    | Type::Text
+                    | Type::Uuid
+            );
+            let refers = table.foreign_keys.iter().any(|key| key.columns.contains(&column.name));
+            column.nullable
+                || !refers && (column.has_default() || is_simple && !ty.starts_with("crate::"))
+        };
+        if compact(&connect).contains("Db::test(")
+            && !compact(&connect).contains("from_env")
+            && is_public(&self.module().replacen("crate::", "pub mod ", 1))
+            && table.checks.is_empty()
+            && resource.insertable().all(takes_default)
+        {
+            resource.parts.push("writes");
+        }
+        let ignore = if self.is_protected() {
+            "\n#[ignore = \"give the client credentials first\"]"
+        } else {
+            ""
+        };
+        let module = self.module().replacen("crate", &library, 1);
+        let tests = for_table(
+            template!("tables/test.rs.in"),
+            resource,
+            &[("svc", &module), ("ignore", ignore)],
+        );
+        journal.insert(vec![(path, vec![(end, tests)])])
+    }
+}

@@ -1,0 +1,134 @@
+//! `doudou crud`: adds the methods for a table to an existing service.
+//!
+//! Code is only inserted, never replaced. Each step reads the files as the previous one left them,
+//! and the generator checks the result. After any failure, all files are restored.
+
+mod journal;
+mod methods;
+mod structs;
+
+use quote::ToTokens;
+use toml_edit::{Item, Value};
+
+use super::conventions::Recogniser;
+use super::resource::Resource;
+use super::{UNPROTECTED, code};
+use crate::arguments::crud::Crud;
+use crate::files::TextFile;
+use crate::link::tokens::mentions;
+use crate::outcome::{Context, Failure, Outcome, Result, failure};
+use crate::output;
+use crate::project::{Declared, Package, Workspace, enter_build_environment, manifest};
+use crate::template::quoted;
+use journal::Journal;
+use methods::Site;
+use structs::Domain;
+
+pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
+    let workspace = Workspace::load()?;
+    let package = workspace.select(&arguments.selection)?;
+    enter_build_environment(Some(package))?;
+    let services = Declared::read(package.folder(), arguments.service.as_deref())?;
+    let declared = Declared::only(&services)?;
+    let service = &declared.model;
+    let mut journal = Journal::new(package);
+    let mut domain = Domain::read(package)?;
+    let (names, source) = domain.complete(arguments, &mut journal)?;
+    let mut options = arguments.conventions.clone();
+    options.local_time |= domain.has_local_time();
+    let tables = Vec::from_iter(domain.tables.iter().map(|binding| binding.table.clone()));
+    let mut recogniser = Recogniser::new(options, source, &tables)?;
+    domain.mark_new_structs(&mut recogniser, &mut journal)?;
+
+    let mut is_snake = false;
+    for script in package.targets_of("custom-build") {
+        is_snake |=
+            mentions(TextFile::read(&script.src_path)?.parse_rust()?.to_token_stream(), "Snake");
+    }
+    let mut resources = Vec::new();
+    for binding in names.iter().filter_map(|name| domain.find(name)) {
+        let failed =
+            |reason: Failure| failure!("can't serve `{}`: {}", binding.table.name, reason.message);
+        let site = Site::read(package, service)?;
+        let Some(mut resource) = site.resource(binding).map_err(failed)? else {
+            output::line(format_args!("`{}` has its methods already", binding.table.name));
+            continue;
+        };
+        resource.case = (!is_snake).then(|| "camelCase".to_owned());
+        structs::check_soft_delete(binding, &mut recogniser).map_err(failed)?;
+        structs::add_serde(&mut resource, &mut journal).map_err(failed)?;
+        recogniser.stamp(&binding.table, &mut resource);
+        Site::read(package, service)?.add_types(&resource, &domain.name, &mut journal)?;
+        Site::read(package, service)?.add_methods(&resource, &mut journal)?;
+        site.add_test(&mut resource, &binding.table, &mut journal)?;
+        resources.push(resource);
+    }
+    recogniser.finish()?;
+    if !resources.is_empty() {
+        add_dependencies(&resources, domain.new_code(), &mut journal)?;
+        Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
+            failure.help("no file was changed; remove the cause, then try again")
+        })?;
+        if !Site::read(package, service)?.is_protected() {
+            output::note(UNPROTECTED);
+        }
+        if declared.proto.is_some() {
+            output::note("run `doudou generate` to add the methods to the .proto file");
+        }
+        journal.commit();
+    }
+    Ok(Outcome::Done)
+}
+
+/// Adds the crates, features and extern types that the resources and the new `code` need.
+fn add_dependencies(
+    resources: &[Resource],
+    mut code: String,
+    journal: &mut Journal<'_>,
+) -> Result<()> {
+    let package = journal.package;
+    for field in resources.iter().flat_map(|resource| &resource.fields) {
+        code.extend([" ", &field.ty, " ", field.now.as_deref().unwrap_or_default()]);
+    }
+    let mut crates = code::crates(&code);
+    if crates.iter().any(|(name, _)| *name == "bigdecimal") {
+        crates.push(("doudou-rt", r#"{ features = ["bigdecimal"] }"#.to_owned()));
+    }
+    crates.push(("serde", r#"{ version = "1", features = ["derive"] }"#.to_owned()));
+    crates.push(("thiserror", r#""2""#.to_owned()));
+    for (name, entry) in crates {
+        journal.edit(&package.manifest_path, |file| require(file, package, name, &entry))?;
+    }
+    for script in package.targets_of("custom-build") {
+        let text = TextFile::read(&script.src_path)?.text;
+        let ends = text.match_indices("configure()").map(|(at, call)| at + call.len());
+        let calls = ends.map(|at| (at, code::externs(resources, &text))).collect();
+        journal.insert(vec![(script.src_path.clone(), calls)])?;
+    }
+    Ok(())
+}
+
+/// Adds a dependency to Cargo.toml, or the features of `entry` that it lacks.
+fn require(file: &mut TextFile, package: &Package, name: &str, entry: &str) -> Result<()> {
+    let document = file.parse_toml()?;
+    let Some(own) = manifest::dependency(document.as_table(), name) else {
+        return manifest::add_lines(file, "dependencies", &format!("{name} = {entry}"));
+    };
+    let present = package.dependencies.iter().filter(|it| it.name == name && it.kind.is_none());
+    let present = Vec::from_iter(present.flat_map(|it| &it.features).map(String::as_str));
+    let wanted = Item::Value(entry.parse::<Value>().context(name)?);
+    let wanted = wanted.get("features").and_then(Item::as_array).into_iter().flatten();
+    let missing = wanted.filter_map(Value::as_str).filter(|feature| !present.contains(feature));
+    let missing = output::list(missing.map(quoted));
+    match (own.get("features").and_then(Item::span), own.as_value().and_then(Value::span)) {
+        _ if missing.is_empty() => {}
+        (Some(list), _) => file.insert(list.start + 1, &format!("{missing}, ")),
+        (_, Some(version)) if own.is_str() => {
+            file.insert(version.start, "{ version = ");
+            file.insert(version.end, &format!(", features = [{missing}] }}"));
+        }
+        (_, Some(table)) => file.insert(table.start + 1, &format!(" features = [{missing}],")),
+        _ => output::warning(format!("`{name}` needs the features {missing} in Cargo.toml")),
+    }
+    Ok(())
+}

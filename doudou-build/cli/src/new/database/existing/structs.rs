@@ -1,0 +1,316 @@
+//! Finds or generates the structs of the tables, and prepares them for an API.
+
+use std::path::PathBuf;
+
+use doudou_build::syntax::segments_of;
+use doudou_ddl::emit::update_for_rows;
+use doudou_ddl::model::Mapping;
+use doudou_ddl::parse::bindings::{self, PREFIX, TableBinding};
+use doudou_ddl::parse::{database, declare, has_wide_columns};
+use doudou_link::tooling::attributes::{arguments, ends_with, find, string};
+use doudou_link::tooling::paths;
+use doudou_schema::declared::names::same_name;
+use doudou_schema::declared::{Described, Table, Type};
+use doudou_schema::target::{Target, Variable};
+use doudou_text::dotenv::{Files, process};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::visit::Visit;
+use syn::{Item, ItemImpl};
+
+use super::journal::Journal;
+use crate::arguments::crud::Crud;
+use crate::generate::tree::{Crates, Definition, Scope};
+use crate::link::tokens::mentions;
+use crate::new::database::conventions::{
+    Recogniser, deletes_without_zone, is_timestamp, report_marker, warn_of_marker,
+};
+use crate::new::database::resource::{Resource, defaults_to_zero_date};
+use crate::new::database::source::Source;
+use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
+use crate::outcome::{Context, Failure, Result, failure};
+use crate::output;
+use crate::project::{Package, domains};
+
+/// The structs of a package's tables.
+pub(super) struct Domain {
+    /// The argument of `include_tables!`.
+    pub(super) name: String,
+    pub(super) tables: Vec<TableBinding>,
+    path: PathBuf,
+    settings: Files,
+    /// The names of the tables whose structs this run has generated.
+    added: Vec<String>,
+    /// The code of those structs.
+    code: String,
+}
+
+impl Domain {
+    pub(super) fn read(package: &Package) -> Result<Self> {
+        let [given] = &domains(package.folder())[..] else {
+            return Err(failure!(
+                "the build script of {} must call `doudou_ddl::compile` once",
+                package.name
+            )
+            .help("docs/guides/data-layer.md shows how to add the ORM"));
+        };
+        let path = package.folder().join("src").join(given);
+        let is_in_src = path.exists() || path.with_extension("rs").exists();
+        let mut domain = Self {
+            name: given.file_stem().unwrap_or_default().display().to_string(),
+            tables: Vec::new(),
+            path: if is_in_src { path } else { package.folder().join(given) },
+            settings: package.in_folder(Files::find)?.checked().context("invalid settings")?,
+            added: Vec::new(),
+            code: String::new(),
+        };
+        domain.parse().map(|()| domain)
+    }
+
+    fn prefix(&self) -> String {
+        self.settings.var("DB_PREFIX").unwrap_or_default()
+    }
+
+    fn parse(&mut self) -> Result<()> {
+        let parsed = bindings::read(&self.path).context("can't read the structs")?;
+        if parsed.diagnostics.has_errors() {
+            return Err(failure!("the structs have errors:\n{}", parsed.diagnostics));
+        }
+        let prefix = self.prefix();
+        self.tables = parsed.tables;
+        self.tables
+            .iter_mut()
+            .for_each(|it| it.table.name = it.table.name.replace(PREFIX, &prefix));
+        Ok(())
+    }
+
+    /// Finds a table by its name, or by that of its struct or its module.
+    pub(super) fn find(&self, wanted: &str) -> Option<&TableBinding> {
+        let is_alias = |it: &&TableBinding| {
+            it.layout.path.rsplit("::").next() == Some(wanted)
+                || it.module == wanted
+                || same_name(&name(&it.table), wanted)
+        };
+        self.tables
+            .iter()
+            .find(|it| name(&it.table) == wanted)
+            .or_else(|| self.tables.iter().find(is_alias))
+    }
+
+    pub(super) fn has_local_time(&self) -> bool {
+        self.tables.iter().flat_map(|it| &it.fields).any(|field| field.local_time)
+    }
+
+    pub(super) fn new_code(self) -> String {
+        self.code
+    }
+
+    fn connect(&self, package: &Package) -> Result<Source> {
+        let chosen =
+            Target::from_variables(&|name| Ok(Variable::find(name, &process, &self.settings)));
+        let target = chosen.context("can't find the database")?.target;
+        package.in_folder(|| Source::open(&target))?
+    }
+
+    /// Generates the missing structs from the database. Returns the names of all wanted tables, and
+    /// the connection if one is needed.
+    pub(super) fn complete(
+        &mut self,
+        arguments: &Crud,
+        journal: &mut Journal<'_>,
+    ) -> Result<(Vec<String>, Option<Source>)> {
+        let (mut names, missing): (Vec<_>, Vec<_>) =
+            arguments.tables.iter().cloned().partition(|it| self.find(it).is_some());
+        let Some(first) = missing.first() else {
+            // Only the rows show the form of a time in a number or a text.
+            let mut columns =
+                names.iter().filter_map(|it| self.find(it)).flat_map(|it| &it.table.columns);
+            let needs_rows = columns
+                .any(|it| is_timestamp(it) && matches!(it.ty, Type::Int { .. } | Type::Text));
+            let source = if needs_rows { self.connect(journal.package).ok() } else { None };
+            return Ok((names, source));
+        };
+        let no_struct = |failure: Failure| Failure {
+            message: format!("there is no struct `{first}`, and {}", failure.message),
+            ..failure
+        };
+        let mut source = self.connect(journal.package).map_err(no_struct)?;
+        let prefix = self.prefix();
+        let mapping = if has_wide_columns(&self.path) { Mapping::Wide } else { Mapping::Narrow };
+        let Described { mut tables, omitted, approximate } = source.describe(&prefix, mapping)?;
+        if let Some(kept) = omitted.iter().find(|kept| missing.contains(&kept.table)) {
+            return Err(failure!("can't serve `{}`: {}", kept.table, kept.reason));
+        }
+        let all = Vec::from_iter(tables.iter().map(name));
+        let known = Vec::from_iter(&all);
+        let wanted = missing.iter().map(|it| find_table(&known, it)).collect::<Result<Vec<_>>>()?;
+        // The existing structs show the prefix that the project omits.
+        let used = self
+            .tables
+            .iter()
+            .filter_map(|it| it.table.name.strip_prefix(&prefix)?.strip_suffix(&it.module));
+        let given = arguments.conventions.prefix.as_deref().or(used.max());
+        let omitted = omitted_prefix(given.map(str::to_owned), &tables);
+        keep_with_references(&mut tables, &wanted);
+        tables.retain(|table| self.tables.iter().all(|own| name(&own.table) != name(table)));
+        for table in tables.iter().filter(|table| approximate.contains(&table.name)) {
+            output::warning(format!(
+                "another tool made `{}`, and its struct only approximates it: set DB_SYNC=off, and \
+                 change tables with SQL, not with `doudou ddl sync`",
+                table.name
+            ));
+        }
+        let zero_dates = |table: &Table| {
+            let columns =
+                table.columns.iter().filter(|it| defaults_to_zero_date(it) && !it.nullable);
+            let columns = columns.filter(|it| table.key_columns().all(|key| key != it.name));
+            Vec::from_iter(columns.map(|column| (table.full_name(), column.name.clone())))
+        };
+        let optional = tables.iter().flat_map(zero_dates).collect();
+        let parsed =
+            declare(&self.path, &prefix, database(&self.path)).context("can't read the structs")?;
+        let edits =
+            update_for_rows(&self.path, &prefix, &parsed, &tables, None, optional, &omitted);
+        for edit in edits.context("can't generate the structs")? {
+            if edit.before.as_ref() != Some(&edit.after) {
+                journal.write(&edit.path, &edit.after)?;
+                self.code += &edit.after;
+            }
+        }
+        self.added = tables.iter().map(name).collect();
+        names.extend(wanted);
+        self.parse().map(|()| (names, Some(source)))
+    }
+
+    /// Adds `#[dd(deleted)]` to the generated structs.
+    pub(super) fn mark_new_structs(
+        &mut self,
+        recogniser: &mut Recogniser,
+        journal: &mut Journal<'_>,
+    ) -> Result<()> {
+        for binding in self.tables.iter().filter(|it| self.added.contains(&name(&it.table))) {
+            let marker = recogniser
+                .marker(&binding.table)
+                .inspect_err(|reason| warn_of_marker(&binding.table, reason));
+            let Ok(Some((at, attribute))) = marker else { continue };
+            let mut crates = Crates::read(journal.package)?;
+            let (scope, index) = locate(&mut crates, &binding.layout.path)?;
+            if let Item::Struct(item) = &*crates.item(scope, index)
+                && let Some(field) = item.fields.iter().nth(at)
+            {
+                journal.insert(vec![(
+                    crates.file(scope),
+                    vec![attributes::above(&field.vis, &attribute)],
+                )])?;
+                report_marker(&binding.table, at, &attribute);
+                self.code += &attribute;
+            }
+        }
+        self.parse()
+    }
+}
+
+/// Fails if a struct ignores its table's soft delete. Adding the attribute here would change the
+/// results of handwritten queries.
+pub(super) fn check_soft_delete(binding: &TableBinding, recogniser: &mut Recogniser) -> Result<()> {
+    if let Some(at) = binding.fields.iter().position(|field| field.deleted) {
+        if !binding.fields[at].local_time
+            && deletes_without_zone(&binding.table, at)
+            && recogniser.is_local()
+        {
+            return Err(failure!("its soft delete writes UTC; put `local_time` beside `deleted`"));
+        }
+    } else if let Some((at, attribute)) = recogniser.marker(&binding.table)? {
+        return Err(failure!(
+            "`{}` seems to mark soft-deleted rows; put `{attribute}` on that field, or pass `--deleted none`",
+            binding.fields[at].ident
+        ));
+    }
+    Ok(())
+}
+
+fn locate(crates: &mut Crates, path: &str) -> Result<(Scope, usize)> {
+    let mut found =
+        crates.items().into_iter().map(|(scope, _)| crates.resolve(scope, &paths::split(path)));
+    match found.find(|definition| matches!(definition, Definition::Item(..))) {
+        Some(Definition::Item(scope, index)) => Ok((scope, index)),
+        _ => Err(failure!("`{path}` is not in this package's module tree")),
+    }
+}
+
+/// The paths of the types that an item serializes.
+#[derive(Default)]
+struct Used(Vec<Vec<String>>);
+
+impl Visit<'_> for Used {
+    fn visit_field(&mut self, field: &syn::Field) {
+        if !attributes::is_skipped(&field.attrs) {
+            self.visit_type(&field.ty);
+        }
+    }
+
+    fn visit_type_path(&mut self, ty: &syn::TypePath) {
+        self.0.push(segments_of(&ty.path));
+        syn::visit::visit_type_path(self, ty);
+    }
+}
+
+/// Derives serde's traits for a struct and the types in it, and makes the requests follow the
+/// attributes that it has. Fails if a response would contain a secret.
+pub(super) fn add_serde(resource: &mut Resource, journal: &mut Journal<'_>) -> Result<()> {
+    let mut crates = Crates::read(journal.package)?;
+    let all = crates.items();
+    let mut found = vec![locate(&mut crates, &resource.row)?];
+    let mut edits = Vec::new();
+    while let Some(&(scope, index)) = found.get(edits.len()) {
+        let item = crates.item(scope, index);
+        let ident = super::methods::ident(&item).unwrap_or_default();
+        let insertions =
+            attributes::serde(&item, &resource.fields, resource.case.as_deref(), |name| {
+                all.iter().any(|(_, other)| match &**other {
+                    Item::Impl(ItemImpl { trait_: Some((path, _)), self_ty, .. }) => {
+                        ends_with(path, &[name]) && mentions(self_ty.to_token_stream(), &ident)
+                    }
+                    _ => false,
+                })
+            });
+        if let Item::Struct(item) = &*item {
+            if edits.is_empty()
+                && let Some(case) = find(&arguments(&item.attrs, "serde"), &["rename_all"])
+            {
+                resource.case = string(case);
+            }
+            let mut previous_end = item.ident.span().byte_range().end;
+            for written in &item.fields {
+                let lines = previous_end..written.span().byte_range().end;
+                previous_end = lines.end;
+                let name = written.ident.to_token_stream().to_string();
+                let Some(field) = resource.fields.iter_mut().find(|it| it.ident == name) else {
+                    continue;
+                };
+                if attributes::is_skipped(&written.attrs) {
+                    field.hide();
+                } else if field.is_secret && !insertions.iter().any(|(at, _)| lines.contains(at)) {
+                    if !crates.text(scope)[lines].contains("// doudou: keep") {
+                        return Err(failure!(
+                            "responses would contain `{name}`; put `#[serde(skip)]` on that field, or \
+                             `// doudou: keep` if it is no secret"
+                        ));
+                    }
+                    field.is_secret = false;
+                }
+            }
+        }
+        edits.push((crates.file(scope), insertions));
+        let mut used = Used::default();
+        used.visit_item(&item);
+        for path in used.0 {
+            if let Definition::Item(scope, index) = crates.resolve(scope, &path)
+                && !found.contains(&(scope, index))
+            {
+                found.push((scope, index));
+            }
+        }
+    }
+    journal.insert(edits)
+}

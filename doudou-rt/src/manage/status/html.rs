@@ -1,5 +1,8 @@
 //! Renders the findings and the routes.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use doudou_context::recording::INTERVALS;
 
 use super::report::Finding;
@@ -7,10 +10,14 @@ use super::routes::{Row, list_url};
 use super::{Status, map};
 use crate::manage::html::Html;
 use crate::manage::requests::url;
+use crate::manage::times::Span;
 use crate::recording::{Millis, cut};
 
 /// The height of a chart in its own units. Each interval is one unit wide.
 const HEIGHT: f32 = 20.0;
+
+/// The most symptoms that a card describes. It only names the others.
+const SYMPTOMS: usize = 5;
 
 impl Status {
     pub(in crate::manage) fn html(&self) -> Html {
@@ -20,7 +27,7 @@ impl Status {
             .filter(|finding| !finding.note)
             .map(|finding| &*finding.service)
             .collect();
-        let (class, verdict) = match problems.len() {
+        let (class, verdict) = match self.incidents().filter(|incident| !incident[0].note).count() {
             0 => ("verdict good", "No problem found".to_owned()),
             1 => ("verdict bad", "1 problem".to_owned()),
             count => ("verdict bad", format!("{count} problems")),
@@ -37,7 +44,7 @@ impl Status {
         html.push(&Html::element(
             "ul",
             [("class", &"findings")],
-            &Html::words(self.findings.iter().map(line)),
+            &Html::words(self.incidents().map(card)),
         ));
         if !self.routes.is_empty() {
             let bars = self.routes.iter().flat_map(|row| &row.intervals);
@@ -54,15 +61,25 @@ impl Status {
     }
 }
 
-fn line(finding: &Finding) -> Html {
+fn card(incident: &[Finding]) -> Html {
+    let finding = &incident[0];
     let subject = Html::element("b", [], &Html::text(&finding.subject));
-    let mut words = vec![subject, Html::text(&finding.text)];
+    let mut words = vec![subject, Html::text(finding.headline())];
     if !finding.service.is_empty() {
         words.insert(0, Html::badge(if finding.note { "warn" } else { "bad" }, &finding.service));
     }
     words.extend(finding.note.then(|| Html::faint("(note)")));
     let mut html = Html::element("div", [], &Html::words(words));
     html.push(&Html::code(cut(finding.cause.as_deref().unwrap_or_default(), 300)));
+    let mut facts = Vec::new();
+    facts.extend(finding.advice.iter().map(|advice| ("To do", Html::text(advice))));
+    facts.extend(finding.since.iter().map(|since| {
+        let time =
+            Html::faint(format_args!("(at least {})", Span(Duration::from_secs(finding.seconds))));
+        let since = Html::text(since.replace('T', " ").replace('Z', " UTC"));
+        ("Since", Html::words([since].into_iter().chain((finding.seconds > 0).then_some(time))))
+    }));
+    facts.extend((incident.len() > 1).then(|| ("Affects", symptoms(&incident[1..]))));
     let label = match finding.page.split('?').next().and_then(|path| path.rsplit('/').next()) {
         Some("requests") => "Requests",
         Some("jobs") => "Jobs",
@@ -78,7 +95,27 @@ fn line(finding: &Finding) -> Html {
         .then(|| Html::faint(cut(&format!("on {}", finding.nodes.join(", ")), 120)));
     let links = example.chain([Html::link(&finding.page, &Html::text(label))]).chain(nodes);
     html.push(&Html::element("div", [("class", &"evidence")], &Html::words(links)));
-    Html::element("li", [("data-kind", &finding.kind), ("data-note", &finding.note)], &html)
+    html.push(&Html::facts(facts));
+    item(finding, &html)
+}
+
+fn item(finding: &Finding, content: &Html) -> Html {
+    Html::element("li", [("data-kind", &finding.kind), ("data-note", &finding.note)], content)
+}
+
+/// Lists each affected subject once, with a link to its example.
+fn symptoms(findings: &[Finding]) -> Html {
+    let mut seen = BTreeSet::new();
+    let distinct =
+        findings.iter().filter(|finding| seen.insert((&finding.service, &finding.subject)));
+    let items = distinct.enumerate().map(|(index, finding)| {
+        let example = finding.request.as_ref().map(|id| url("requests", "show", id));
+        let link =
+            Html::link(example.as_ref().unwrap_or(&finding.page), &Html::text(&finding.subject));
+        let text = (index < SYMPTOMS).then(|| Html::text(&finding.text));
+        item(finding, &Html::words([Html::faint(&finding.service), link].into_iter().chain(text)))
+    });
+    Html::element("ul", [], &Html::words(items))
 }
 
 /// Renders a route. The charts of a column share one scale.

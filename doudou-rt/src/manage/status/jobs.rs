@@ -1,13 +1,14 @@
 //! Finds failed and late jobs, and subscriptions that lag.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use doudou_jobs::{Cause, State};
 use tokio::sync::Mutex;
 
 use super::MINUTE;
-use super::report::Finding;
+use super::report::{Finding, UNATTENDED};
+use crate::context::blame::Dependency;
 use crate::jobs::Queue;
 use crate::manage::jobs::duration;
 use crate::manage::requests::url;
@@ -63,6 +64,9 @@ fn unreadable(service: &str, error: &str) -> Finding {
 }
 
 async fn read(queue: &Queue, service: &str, found: &mut Vec<Finding>) -> doudou_db::Result<()> {
+    if !queue.exists().await? {
+        return Ok(());
+    }
     for count in queue.counts().await? {
         let finding = |kind, text: String, cause: Option<&Cause>| Finding {
             service: if queue.runs(&count.kind) { service.into() } else { String::new() },
@@ -78,25 +82,31 @@ async fn read(queue: &Queue, service: &str, found: &mut Vec<Finding>) -> doudou_
         if count.failed > 0 {
             let causes = queue.store.causes(&count.kind, State::Failed, SAMPLE).await?;
             let text = format!("has failed for good: {} to retry or cancel", count.failed);
-            found.push(finding("failed", text, causes.first()));
+            let first = causes.iter().map(|cause| UNIX_EPOCH + duration(cause.note.at)).min();
+            let age = first.and_then(|time| time.elapsed().ok()).unwrap_or_default();
+            found.push(finding("failed", text, causes.first()).lasting(age));
         }
         if count.oldest_retried > 0 {
             let causes = queue.store.causes(&count.kind, State::Waiting, SAMPLE).await?;
             let age = duration(count.oldest_retried);
             let note = age < MINUTE && causes.iter().all(|cause| cause.note.attempt < ATTEMPTS);
-            let text = format!("fails and is retried: the oldest was stored {} ago", Span(age));
-            found.push(Finding { note, ..finding("retried", text, causes.first()) });
+            let text = format!("fails and is retried: the first error was {} ago", Span(age));
+            found.push(Finding { note, ..finding("retried", text, causes.first()).lasting(age) });
         }
         if count.is_paused {
             let text = format!("is paused: {} due", count.due);
             found.push(Finding { note: true, ..finding("paused", text, None) });
         } else if count.due > 0 && duration(count.oldest) >= MINUTE {
-            let text = format!(
-                "is late: {} due, the oldest for {}",
-                count.due,
-                Span(duration(count.oldest))
-            );
-            found.push(finding("late", text, None));
+            let age = duration(count.oldest);
+            let text = format!("is late: {} due, the oldest for {}", count.due, Span(age));
+            let mut late = finding("late", text, None).lasting(age);
+            if count.running == 0 && !queue.runs(&count.kind) {
+                late.text += ", and no worker is running it";
+                // By default, the name of a job begins with that of its service.
+                let owner = count.kind.split('.').next().map(Dependency::service);
+                late = late.variant(Some(UNATTENDED)).blaming(owner);
+            }
+            found.push(late);
         }
     }
     #[cfg(feature = "topics")]
@@ -106,8 +116,11 @@ async fn read(queue: &Queue, service: &str, found: &mut Vec<Finding>) -> doudou_
             let text = format!("lags by {}", Span(duration(standing.lag)));
             let finding =
                 Finding::new("lag", &format!("Subscription {}", standing.name), text, "jobs");
+            let finding = finding
+                .variant((!queue.has_worker()).then_some(UNATTENDED))
+                .lasting(duration(standing.lag));
             found.push(Finding {
-                service: service.into(),
+                service: if queue.has_worker() { service.into() } else { String::new() },
                 note,
                 cause: standing.problem,
                 ..finding

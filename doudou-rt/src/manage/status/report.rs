@@ -2,9 +2,12 @@
 //! as JSON, so every field has a default.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use doudou_context::recording::Tally;
 use serde::{Deserialize, Serialize};
+
+use crate::context::blame::Dependency;
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -13,6 +16,8 @@ pub(super) struct Report {
     pub(super) node: String,
     pub(super) version: String,
     pub(super) findings: Vec<Finding>,
+    /// Counts that are too small for a finding. They are added to those of other nodes.
+    pub(super) minor: Vec<Finding>,
     pub(super) routes: BTreeMap<String, Traffic>,
     pub(super) edges: BTreeSet<(String, String)>,
 }
@@ -27,7 +32,7 @@ pub(super) struct Finding {
     pub(super) kind: String,
     /// The route, job, callee or member.
     pub(super) subject: String,
-    /// The rest of the sentence that begins with the subject.
+    /// The rest of the sentence that begins with the subject. Advice follows a semicolon.
     pub(super) text: String,
     /// Whether it is only worth knowing. A note doesn't count as a problem.
     pub(super) note: bool,
@@ -39,6 +44,42 @@ pub(super) struct Finding {
     pub(super) page: String,
     /// The nodes that report it, unless it concerns the whole service.
     pub(super) nodes: Vec<String>,
+    /// The time for which it is known to have lasted.
+    pub(super) seconds: u64,
+    /// The known start of an incident, in RFC 3339. Only its root cause has it.
+    pub(super) since: Option<String>,
+    /// The next step. Only a root cause has it.
+    pub(super) advice: Option<String>,
+    /// The service, the kind and the subject of the root cause, if this is a symptom.
+    pub(super) caused_by: Option<[String; 3]>,
+    #[serde(skip_serializing_if = "Clues::is_empty")]
+    pub(super) clues: Clues,
+}
+
+/// The facts by which findings are merged and grouped. Only nodes see them.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Clues {
+    /// The dependencies that failed, or that took most of the time.
+    pub(super) blames: BTreeSet<Dependency>,
+    /// A subdivision of the kind: one of the constants below, or the resource of an overload.
+    pub(super) variant: String,
+    /// The text with `{}` for each of the counts.
+    pub(super) pattern: String,
+    pub(super) counts: [u64; 2],
+}
+
+/// The variant of `stuck` work that hangs in a statement.
+pub(super) const LOCKED: &str = "locked";
+/// The variant of a `late` job or a `lag` that a node without its worker reports.
+pub(super) const UNATTENDED: &str = "unattended";
+/// The variant of a route that is `failing` in only one version, or `slower` on only some nodes.
+pub(super) const PARTLY: &str = "partly";
+
+impl Clues {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl Finding {
@@ -53,8 +94,77 @@ impl Finding {
     }
 
     pub(super) fn with(self, example: Option<Example>) -> Self {
-        let Some(Example { request, cause }) = example else { return self };
-        Self { request: Some(request), cause, ..self }
+        let Some(Example { request, cause, blames }) = example else { return self };
+        Self { request: Some(request), cause, ..self }.blaming(blames)
+    }
+
+    pub(super) fn blaming(mut self, dependencies: impl IntoIterator<Item = Dependency>) -> Self {
+        self.clues.blames.extend(dependencies);
+        self
+    }
+
+    pub(super) fn variant(mut self, variant: Option<&str>) -> Self {
+        self.clues.variant = variant.unwrap_or_default().into();
+        self
+    }
+
+    pub(super) fn lasting(self, time: Duration) -> Self {
+        Self { seconds: time.as_secs(), ..self }
+    }
+
+    /// Fills the two `{}` of the text with counts, to which those of other nodes can be added.
+    pub(super) fn counting(mut self, counts: [u64; 2]) -> Self {
+        self.clues.pattern.clone_from(&self.text);
+        self.add_counts(counts);
+        self
+    }
+
+    fn add_counts(&mut self, more: [u64; 2]) {
+        self.text.clone_from(&self.clues.pattern);
+        for (count, more) in self.clues.counts.iter_mut().zip(more) {
+            *count = count.saturating_add(more);
+            self.text = self.text.replacen("{}", &count.to_string(), 1);
+        }
+    }
+
+    pub(super) fn key(&self) -> [&str; 3] {
+        [&self.service, &self.kind, &self.subject]
+    }
+
+    /// Whether both say the same. The counts of an older release can't be added, so they stay apart.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        self.key() == other.key()
+            && self.clues.variant == other.clues.variant
+            && self.clues.pattern == other.clues.pattern
+    }
+
+    /// Adds a finding that [`is_like`](Self::is_like) this one.
+    pub(super) fn absorb(&mut self, mut other: Self) {
+        if self.note && !other.note {
+            std::mem::swap(self, &mut other);
+        }
+        if !self.clues.pattern.is_empty() {
+            self.add_counts(other.clues.counts);
+        } else if self.note != other.note {
+            return;
+        }
+        self.seconds = self.seconds.max(other.seconds);
+        self.clues.blames.extend(other.clues.blames);
+        self.nodes.extend(other.nodes);
+        self.nodes.sort();
+        self.nodes.dedup();
+    }
+
+    /// Returns the text without its advice.
+    pub(super) fn headline(&self) -> &str {
+        self.text.split_once("; ").map_or(&self.text, |(headline, _)| headline)
+    }
+}
+
+impl Report {
+    /// Adds a finding with counts, as a minor one unless they are large enough.
+    pub(super) fn count(&mut self, finding: Finding, is_enough: bool) {
+        if is_enough { &mut self.findings } else { &mut self.minor }.push(finding);
     }
 }
 
@@ -91,5 +201,6 @@ struct TallyJson {
 #[serde(default)]
 pub(super) struct Example {
     pub(super) request: String,
+    pub(super) blames: BTreeSet<Dependency>,
     pub(super) cause: Option<String>,
 }

@@ -39,16 +39,16 @@ impl Restarts {
     }
 
     pub(super) fn findings(&self) -> Vec<Finding> {
-        let mut counts = BTreeMap::<_, usize>::new();
-        for (_, service, name) in self.seen.iter().filter(|(time, ..)| time.elapsed() < MEMORY) {
-            *counts.entry((service, name)).or_default() += 1;
+        let mut counts = BTreeMap::<_, (usize, Instant)>::new();
+        for (time, service, name) in self.seen.iter().filter(|(time, ..)| time.elapsed() < MEMORY) {
+            counts.entry((service, name)).or_insert((0, *time)).0 += 1;
         }
-        let findings = counts.into_iter().map(|((service, name), count)| {
+        let findings = counts.into_iter().map(|((service, name), (count, first))| {
             let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
             let text = format!("has restarted without a shutdown, {times} in five minutes");
             Finding {
                 service: service.clone(),
-                ..Finding::new("restarted", name, text, "registry")
+                ..Finding::new("restarted", name, text, "registry").lasting(first.elapsed())
             }
         });
         findings.collect()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use doudou_context::recording::{History, INTERVAL, INTERVALS, Tally};
 use serde::Serialize;
 
-use super::report::{Example, Finding, Report, Traffic};
+use super::report::{Example, Finding, PARTLY, Report, Traffic};
 use super::{MEMORY, MINUTE, is_frequent};
 use crate::manage::requests::url;
 use crate::recording::Millis;
@@ -80,6 +80,15 @@ fn sum(replicas: &[Replica<'_>], window: fn(&Traffic) -> &Tally) -> Tally {
     Tally::sum(replicas.iter().map(|(_, traffic)| window(traffic)))
 }
 
+/// Returns the longest time for which all intervals with requests have been bad on a replica.
+fn streak(replicas: &[Replica<'_>], is_bad: impl Fn([f32; 3]) -> bool) -> Duration {
+    let ages = replicas.iter().flat_map(|(_, traffic)| {
+        let used = traffic.intervals.iter().zip(0_u32..).filter(|(bar, _)| bar[0] > 0.0);
+        used.take_while(|(bar, _)| is_bad(**bar)).map(|(_, index)| index)
+    });
+    INTERVAL * ages.max().unwrap_or(0).saturating_sub(1)
+}
+
 pub(super) fn list_url(service: &str, route: &str) -> String {
     url(&url("requests", "service", service), "route", route)
 }
@@ -125,20 +134,21 @@ impl<'a> Route<'a> {
             self.replicas.iter().partition(|(_, traffic)| traffic.recent.failures > 0);
         let [here, elsewhere] =
             [&bad, &good].map(|replicas| sum(replicas, |traffic| &traffic.recent));
-        let mut text = format!(
-            "fails{}: {} of {} requests",
-            self.version(&bad)?,
-            here.failures,
-            here.requests()
-        );
+        let version = self.version(&bad)?;
+        let mut text = format!("fails{version}: {} of {} requests", here.failures, here.requests());
         if elsewhere.requests() > 0 {
             text += &format!(", and none of {} elsewhere", elsewhere.requests());
         }
+        let is_release = !version.is_empty()
+            && good.iter().any(|(report, traffic)| {
+                report.version != bad[0].0.version && traffic.recent.requests() > 0
+            });
         let mut finding = self.finding("failing", text, &bad, |traffic| &traffic.failed);
         finding.page += "&status=failed";
         finding.note =
             !bad.iter().any(|(_, own)| is_frequent(own.recent.failures, own.recent.requests()));
-        Some(finding)
+        let time = streak(&bad, |[all, failed, _]| is_frequent(failed as u64, all as u64));
+        Some(finding.variant(is_release.then_some(PARTLY)).lasting(time))
     }
 
     fn slowness(&self) -> Option<Finding> {
@@ -155,7 +165,11 @@ impl<'a> Route<'a> {
                 "has become slower{}: the median is {now}, and was {before}",
                 self.version(&bad)?
             );
-            return Some(self.finding("slower", text, &bad, |traffic| &traffic.slow));
+            let finding = self.finding("slower", text, &bad, |traffic| &traffic.slow);
+            let time = streak(&bad, |[.., median]| Some(f64::from(median)) > limit);
+            return Some(
+                finding.variant((bad.len() < self.replicas.len()).then_some(PARTLY)).lasting(time),
+            );
         }
         let median = latest(&self.replicas).percentile(50);
         let text = format!("is slow: the median is {}", Millis(median));
@@ -183,6 +197,12 @@ impl<'a> Route<'a> {
             nodes: replicas.iter().map(|(report, _)| report.node.clone()).collect(),
             ..finding.with(replicas.iter().find_map(|(_, traffic)| example(traffic).clone()))
         }
+        .blaming(
+            replicas
+                .iter()
+                .filter_map(|(_, traffic)| example(traffic).clone())
+                .flat_map(|example| example.blames),
+        )
     }
 
     fn row(&self, replicas: &[Replica<'_>]) -> Row {

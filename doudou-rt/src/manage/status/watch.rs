@@ -2,16 +2,19 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::time::Instant;
 
 use doudou_cluster::Members;
 use doudou_context::boxed;
 use doudou_context::recording::INTERVAL;
 use tokio::sync::watch::Receiver;
 
+use super::onsets::Onsets;
 use super::report::{Finding, Report};
 use super::restarts::Restarts;
-use super::{MINUTE, counters, recorded};
+use super::{Failures, MINUTE, counters, recorded};
 use crate::config::host_name;
+use crate::context::blame::Dependency;
 use crate::manage::Health;
 use crate::metrics::{Metrics, Reading};
 use crate::recording::{Peers, Question, Records};
@@ -25,8 +28,17 @@ pub(crate) struct Sources {
     pub(crate) export_error: Option<Arc<Mutex<Option<String>>>>,
     pub(crate) metrics: Option<Arc<Metrics>>,
     pub(crate) health: Arc<Health>,
+    pub(crate) failures: Arc<Failures>,
+    /// Whether the databases of the process are this server's.
+    pub(crate) owns_process: bool,
     #[cfg(feature = "jobs")]
     pub(crate) queues: Vec<crate::jobs::Queue>,
+}
+
+impl Sources {
+    fn reading(&self) -> Reading {
+        Reading::take(self.metrics.as_deref(), &self.failures.counter)
+    }
 }
 
 pub(crate) struct Watch {
@@ -34,6 +46,7 @@ pub(crate) struct Watch {
     /// The metrics at each interval of the last minute, from the newest.
     readings: Mutex<VecDeque<Reading>>,
     restarts: Mutex<Restarts>,
+    onsets: Mutex<Onsets>,
     #[cfg(feature = "jobs")]
     jobs: super::jobs::Cache,
 }
@@ -42,9 +55,10 @@ impl Watch {
     /// Reads the metrics regularly and answers other members, until the result is dropped.
     pub(crate) fn start(sources: Sources) -> Arc<Self> {
         let watch = Arc::new(Self {
-            readings: Mutex::new([Reading::take(sources.metrics.as_deref())].into()),
+            readings: Mutex::new([sources.reading()].into()),
             sources,
             restarts: Mutex::default(),
+            onsets: Mutex::default(),
             #[cfg(feature = "jobs")]
             jobs: super::jobs::Cache::default(),
         });
@@ -72,9 +86,11 @@ impl Watch {
         loop {
             tokio::time::sleep(INTERVAL).await;
             let Some(watch) = watch.upgrade() else { return };
+            let now = watch.sources.reading();
+            watch.date(&mut watch.judge(&now).findings);
             let mut readings = watch.readings();
             readings.truncate((MINUTE.as_secs() / INTERVAL.as_secs()) as usize);
-            readings.push_front(Reading::take(watch.sources.metrics.as_deref()));
+            readings.push_front(now);
         }
     }
 
@@ -91,10 +107,29 @@ impl Watch {
         self.readings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn judge(&self, now: &Reading) -> Report {
+        let Sources { failures, records, .. } = &self.sources;
+        counters::judge(now, self.readings().make_contiguous(), failures, records.is_some())
+    }
+
+    fn date(&self, findings: &mut Vec<Finding>) {
+        self.onsets.lock().unwrap_or_else(PoisonError::into_inner).update(findings, Instant::now());
+    }
+
     pub(super) async fn report(&self) -> Report {
-        let Sources { service, peers, records, export_error, metrics, health, .. } = &self.sources;
-        let mut report =
-            Report { service: service.clone(), node: host_name(), ..Report::default() };
+        let Sources { service, peers, records, export_error, failures, health, .. } = &self.sources;
+        // The pool is read before this report uses it.
+        let counted = self.judge(&self.sources.reading());
+        let mut report = Report { service: service.clone(), node: host_name(), ..counted };
+        #[cfg(feature = "jobs")]
+        let jobs = self.jobs.findings(&self.sources.queues, service);
+        #[cfg(not(feature = "jobs"))]
+        let jobs = std::future::ready(Vec::<Finding>::new());
+        let outages =
+            async { if self.sources.owns_process { outages().await } else { Vec::new() } };
+        // In an outage, each of these takes seconds, and the asking node waits only for four.
+        let (mut jobs, outages, checks) = tokio::join!(jobs, outages, health.failures());
+        report.findings.extend(outages);
         if let Some(members) = peers.as_ref().map(|peers| peers.registry.members()) {
             report.node = members.this.to_string();
             if let Some(record) = members.get(&members.this).and_then(|own| own.record.as_ref()) {
@@ -105,16 +140,12 @@ impl Watch {
             }
         }
         if let Some(records) = records {
-            recorded::add(records, &mut report);
+            recorded::add(records, failures, &mut report);
+            recorded::blame_jobs(records, &mut jobs);
         }
-        let now = Reading::take(metrics.as_deref());
-        report.findings.extend(counters::findings(
-            &now,
-            self.readings().make_contiguous(),
-            records.is_some(),
-        ));
-        for (name, error) in health.failures().await {
+        for (name, error, may_be_database) in checks {
             let finding = Finding::new("check", name, "fails as a readiness check", "health/ready");
+            let finding = finding.blaming(may_be_database.then_some(Dependency::Database));
             report.findings.push(Finding { cause: Some(error), ..finding });
         }
         if let cause @ Some(_) = export_error.as_ref().and_then(|error| error.lock().ok()?.clone())
@@ -122,15 +153,40 @@ impl Watch {
             let finding = Finding::new("export", "The OTLP export", "loses spans", "");
             report.findings.push(Finding { cause, ..finding });
         }
-        for finding in &mut report.findings {
+        self.date(&mut report.findings);
+        for finding in report.findings.iter_mut().chain(&mut report.minor) {
             finding.service.clone_from(service);
             finding.nodes.push(report.node.clone());
         }
         report
             .findings
             .extend(self.restarts.lock().unwrap_or_else(PoisonError::into_inner).findings());
-        #[cfg(feature = "jobs")]
-        report.findings.extend(self.jobs.findings(&self.sources.queues, service).await);
+        report.findings.extend(jobs);
         report
     }
+}
+
+/// Probes the database servers of the process.
+async fn outages() -> Vec<Finding> {
+    let mut probes = tokio::task::JoinSet::<Option<Finding>>::new();
+    #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+    for db in doudou_db::Db::watched() {
+        probes.spawn(async move {
+            let subject = format!("The database at {}", db.server()?);
+            let error = db.probe().await.err()?;
+            let text = match error {
+                doudou_db::Error::ReadOnly => {
+                    "is read-only; finish the failover, or let it accept writes again"
+                }
+                _ => "is unavailable; check its server, the network, and its limit of connections",
+            };
+            let cause = Some(doudou_text::secret::hide(&error.to_string()));
+            Some(Finding { cause, ..Finding::new("outage", &subject, text, "config") })
+        });
+    }
+    let mut found = Vec::new();
+    while let Some(result) = probes.join_next().await {
+        found.extend(result.ok().flatten());
+    }
+    found
 }

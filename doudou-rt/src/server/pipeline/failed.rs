@@ -1,0 +1,42 @@
+//! Passes the reason for a failed or rejected request to its recording and to the overview.
+
+use doudou_context::overload::{Ticket, Verdict};
+use doudou_context::recording::Root;
+use http::StatusCode;
+
+use super::Pipeline;
+use crate::context::blame::Dependency;
+use crate::context::input::Input;
+
+impl Pipeline {
+    #[cold]
+    pub(in crate::server) fn observe_failure(
+        &self,
+        route: Option<usize>,
+        status: StatusCode,
+        ticket: Ticket,
+        input: &mut Input,
+        recording: Option<&mut Root>,
+    ) {
+        let Some(failures) = &self.failures else { return };
+        let mut blame = input.blame().map(std::mem::take).unwrap_or_default();
+        if let Some((resource, Verdict::Shed)) = ticket.overload {
+            blame.error = Some(format!("the request was shed: its method {}", resource.texts()[1]));
+            blame.dependencies.extend(Dependency::of(resource));
+        } else {
+            blame.error = blame.error.map(|error| input.loggable(&error));
+        }
+        match (recording, &blame.error) {
+            (Some(recording), Some(error)) if !recording.has_error() => recording.add_error(error),
+            // A cancelled call names its service, but a cancelled statement leaves no error.
+            (None, _) if status == StatusCode::GATEWAY_TIMEOUT && blame.dependencies.is_empty() => {
+                blame.dependencies.insert(Dependency::Database);
+            }
+            _ => {}
+        }
+        match self.route(route) {
+            Some(route) => failures.add(route.method, &self.root.join(route.path), status, blame),
+            None => failures.add("any", "unmatched", status, blame),
+        }
+    }
+}

@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Write};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
+use doudou_text::dotenv::is_development;
 use tracing::Level;
 
 use super::banner;
@@ -47,7 +48,7 @@ impl Announcement<'_> {
                 target: TARGET,
                 "set GDD_MANAGE_ENABLE=on for the documentation page {root}{PREFIX}doc and metrics"
             ),
-            Some(pages) if pages.is_open() => tracing::warn!(
+            Some(pages) if pages.is_open() && !is_development(&config.env) => tracing::warn!(
                 target: TARGET,
                 "{root}{PREFIX} answers this machine only, but a proxy on this machine can open it \
                  to everyone; set GDD_MANAGE_USER and GDD_MANAGE_PASS"

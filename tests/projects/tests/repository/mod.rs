@@ -7,6 +7,7 @@ mod databases;
 mod dependencies;
 mod docs;
 mod modules;
+mod profiles;
 mod source;
 mod suite;
 

@@ -103,7 +103,6 @@ fn below_a_root_path_the_start_shows_where_everything_is() {
     expected.extend(PAGES.map(|(_, path)| format!("/api{path}")));
     assert_eq!(paths, expected);
     assert!(log.contains(&format!("listening on http://{}/api\n", example.address)), "{log}");
-    assert!(log.contains("/api/go-doudou/ answers this machine only"), "{log}");
 
     let mut wire = Wire::connect(&example.address);
     assert_eq!(wire.get("/api/user?id=1").status, 200);
@@ -111,6 +110,16 @@ fn below_a_root_path_the_start_shows_where_everything_is() {
     wire.get("/go-doudou/openapi.json").problem(404);
     let document = wire.get("/api/go-doudou/openapi.json").json();
     assert_eq!(document["servers"], serde_json::json!([{ "url": ".." }, { "url": "/api" }]));
+}
+
+#[test]
+fn pages_without_a_password_cause_a_warning_only_outside_development() {
+    for (profile, password, warns) in [("", "", false), ("prod", "", true), ("prod", "x", false)] {
+        let variables =
+            [("GDD_ROUTE_ROOT_PATH", "/api"), ("GDD_ENV", profile), ("GDD_MANAGE_PASS", password)];
+        let log = Example::start_with(&variables).log();
+        assert_eq!(log.contains("/api/go-doudou/ answers this machine only"), warns, "{log}");
+    }
 }
 
 #[test]

@@ -1,0 +1,19 @@
+//! Checks that release builds warn and refuse as debug builds do, which are all that the suite runs.
+
+use super::source::{code, crates};
+
+/// The modules that choose the default profile, which `GDD_ENV` overrides.
+const DEFAULTS: [&str; 3] = ["doudou-db backend/sqlite", "doudou-db options", "doudou-text dotenv"];
+
+#[test]
+fn only_the_default_profile_depends_on_the_kind_of_build() {
+    let mut found = Vec::new();
+    for (name, sources) in crates() {
+        for (module, tokens) in code(&sources) {
+            if tokens.windows(4).any(|it| it[0] == "debug_assertions" && it[3] != "inline") {
+                found.push(format!("{name} {module}"));
+            }
+        }
+    }
+    assert_eq!(found, DEFAULTS);
+}

@@ -43,8 +43,11 @@ pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
         for (column, spans) in table.columns.iter().zip(&spans.columns) {
             report(spans, of_column(table, column));
         }
-        for (spans, _) in spans.keys.iter().filter(|_| table.tenant().is_some()) {
-            let help = "add the tenant to its columns, or keep the unique values in a shared table";
+        // The primary key comes first.
+        let keys = spans.keys.iter().skip(table.has_uuid_key().into());
+        for (spans, _) in keys.filter(|_| table.tenant().is_some()) {
+            let help = "add the tenant to its columns; to keep the values unique, also list them in a \
+                        shared table, as the manual's \"Sharding with Citus\" shows";
             report(spans, crosses(spans).then_some(("a key can't be unique across tenants", help)));
         }
         for (key, spans) in table.foreign_keys.iter().zip(&spans.foreign_keys) {

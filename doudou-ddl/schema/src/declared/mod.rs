@@ -146,6 +146,19 @@ impl Table {
         self.primary_key.iter().flat_map(Index::columns)
     }
 
+    /// Whether the primary key is one UUID, which is new or names a row of the same tenant. No two
+    /// tenants get the same such key by chance.
+    #[must_use]
+    pub fn has_uuid_key(&self) -> bool {
+        let [name] = Vec::from_iter(self.key_columns())[..] else { return false };
+        let keys = &self.foreign_keys;
+        self.column(name).is_some_and(|column| column.ty == Type::Uuid)
+            && keys
+                .iter()
+                .filter(|key| key.columns == [name])
+                .all(|key| keys.iter().any(|wider| self.is_key_with_tenant(wider, key)))
+    }
+
     /// Returns the name with its namespace.
     #[must_use]
     pub fn full_name(&self) -> TableName {

@@ -15,10 +15,12 @@ impl Survey {
     /// Returns a message that says whether it is safe to add a second tenant yet, and if not, why.
     ///
     /// Returns `None` unless a table is being migrated to multi-tenancy, or its tenant field still
-    /// has the `fill` of that migration.
+    /// has the `fill` of that migration. If only a key gains the tenant, the application may have
+    /// many tenants already, and the message is about that key.
     #[must_use]
     pub fn second_tenant(&self) -> Option<String> {
         let mut has_fill = false;
+        let mut gains_column = false;
         let mut open = Vec::new();
         let mut spanning = None;
         for own in &self.facts.wanted {
@@ -31,8 +33,16 @@ impl Survey {
                 !key.uses(&tenant.name)
                     && Rule::all(own).all(|rule| !may_be(&key.text(), &rule.text()))
             }));
-            let is_adopting = tenant.fill.is_some()
-                || actual.column(&tenant.name).is_none_or(|column| column.nullable)
+            let is_new = tenant.fill.is_some()
+                || actual.column(&tenant.name).is_none_or(|column| column.nullable);
+            gains_column |= is_new
+                || self
+                    .facts
+                    .records
+                    .declarations(own)
+                    .any(|used| used.column(&tenant.name).is_none())
+                    && !old_keys.is_empty();
+            let is_adopting = is_new
                 || old_keys.iter().any(|old| Rule::all(own).any(|new| adds_tenant(own, *old, new)));
             if !is_adopting {
                 continue;
@@ -57,7 +67,12 @@ impl Survey {
             }
             _ => return has_fill.then(|| "a second tenant may be admitted now".to_owned()),
         };
-        Some(format!("don't admit a second tenant yet: {reason}"))
+        Some(match gains_column {
+            true => format!("don't admit a second tenant yet: {reason}"),
+            false => {
+                format!("two tenants can't have the same value in a widened key yet: {reason}")
+            }
+        })
     }
 }
 

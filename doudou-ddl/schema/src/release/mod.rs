@@ -75,6 +75,7 @@ mod handmade;
 pub mod history;
 mod kept;
 mod link;
+mod logins;
 mod meaning;
 mod operations;
 mod pass;

@@ -11,7 +11,7 @@ use super::rule::Rule;
 use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
 use super::unmanaged::TableStatements;
-use super::{Mode, Release, handmade};
+use super::{Mode, Release, handmade, logins};
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
@@ -110,6 +110,7 @@ impl Release {
             self.permit_drops(&mut pass);
             let subjects = TableStatements::all(&pass);
             Box::pin(handmade::review(self, connection, &mut pass, &subjects)).await?;
+            Box::pin(logins::review(self, connection, &mut pass, &subjects)).await?;
             // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {
                 refuse_zeros(connection, &mut pass, &self.options).await?;

@@ -11,6 +11,7 @@ mod cluster;
 mod hazards;
 mod keys;
 pub(super) mod sql;
+pub(super) mod views;
 
 pub(super) use cluster::Cluster;
 

@@ -4,14 +4,16 @@
 //! Existing tables lose their foreign keys and move in one transaction. A second one restores the
 //! keys, so neither the order of the tables nor a cycle matters.
 
+use std::collections::BTreeMap;
+
 use super::Diff;
 use super::step::{Slot, Step};
 use crate::lexer;
 use crate::plan::{Change, Conflict, Edit, Object, Work};
 use crate::postgres::catalog::list;
-use crate::postgres::citus::sql;
+use crate::postgres::citus::{sql, views};
 use crate::postgres::lex::SYNTAX;
-use crate::postgres::model::{Name, Placement, Role, Table};
+use crate::postgres::model::{Name, Part, PartKey, Placement, Role, Shape, Table};
 use crate::postgres::names::string;
 use crate::postgres::session::Row;
 
@@ -60,6 +62,24 @@ fn check_new_columns(new: &Table, old: &Table) -> Result<(), String> {
     Ok(())
 }
 
+/// Fails if an exclusion constraint of a sharded table compares the rows of different tenants.
+fn check_exclusions(table: &Table) -> Result<(), String> {
+    let Some(Placement::Sharded(tenant)) = &table.placement else { return Ok(()) };
+    let equates = |part: &Part| {
+        part.key == PartKey::Column(tenant.clone()) && part.operator.as_deref() == Some("=")
+    };
+    let spanning = table
+        .indexes
+        .iter()
+        .filter(|index| index.role == Role::Exclusion && !index.shape.parts.iter().any(equates));
+    match &*Vec::from_iter(spanning.map(|index| &*index.name)).join("`, `") {
+        "" => Ok(()),
+        names => Err(format!(
+            "Citus enforces an exclusion constraint only within a tenant; add `{tenant} WITH =` to `{names}`"
+        )),
+    }
+}
+
 impl<'a> Diff<'a> {
     pub(super) fn place_tables(&mut self) {
         let compared = self.compared;
@@ -78,6 +98,9 @@ impl<'a> Diff<'a> {
         }
         if !cluster.is_managed {
             return;
+        }
+        if !self.moved.is_empty() {
+            self.check_views();
         }
         for name in cluster.unregistered(&compared.home, &self.options.prefix) {
             let added =
@@ -114,6 +137,7 @@ impl<'a> Diff<'a> {
 
     fn place(&mut self, at: usize, wanted: &Placement) -> Result<(), String> {
         let (new, old) = self.pair(at);
+        check_exclusions(new)?;
         let name = literal(&new.name);
         let sql = match wanted {
             Placement::Sharded(column) => format!(
@@ -151,6 +175,7 @@ impl<'a> Diff<'a> {
             }
         }
         self.moved.insert(at);
+        self.check_rules(old, wanted);
         // The coordinator's copy of the rows would go stale, and fail later constraints.
         let sql = format!(
             "{PARALLEL};\n{sql};\nSELECT truncate_local_data_after_distributing_table({name})"
@@ -214,7 +239,82 @@ impl<'a> Diff<'a> {
         }
     }
 
-    /// Fails if a table on the workers would refer to one that stays on the coordinator.
+    /// Warns of the constraints and rules of a moved table that hold less, or may fail, on the workers.
+    fn check_rules(&mut self, old: &Table, wanted: &Placement) {
+        let label = self.label(&old.name);
+        if let Placement::Sharded(tenant) = wanted {
+            // A generated id, and a reference within the tenant, occur in only one tenant anyway.
+            let is_apart = |shape: &Shape| {
+                let mut links =
+                    old.foreign_keys.iter().filter_map(|key| key.link.columns.split_first());
+                shape.uses(tenant)
+                    || old
+                        .columns
+                        .iter()
+                        .any(|column| column.counter.is_some() && shape.uses(&column.name))
+                    || links.any(|(first, rest)| {
+                        first == tenant && matches!(rest, [id] if shape.uses(id))
+                    })
+            };
+            let keys = old
+                .indexes
+                .iter()
+                .filter(|index| index.role.is_unique() && !is_apart(&index.shape));
+            let names = Vec::from_iter(keys.map(|index| &*index.name)).join("`, `");
+            self.warnings.extend((!names.is_empty()).then(|| {
+                format!("{label}: Citus can enforce `{names}` only within each `{tenant}`")
+            }));
+        }
+        // A function on a shard can't read the shards of other tables.
+        let query = format!(
+            "SELECT 'the check `' || conname || '`, which calls `' || proname || '`,' FROM pg_constraint k
+             JOIN pg_depend ON (classid, objid) = (k.tableoid, k.oid)
+             JOIN pg_proc p ON (refclassid, refobjid) = (p.tableoid, p.oid)
+             WHERE conrelid = {0} AND pg_get_functiondef(p.oid) ~* '[^a-z_]from[^a-z_]'
+             UNION SELECT 'the rule `' || rulename || '`' FROM pg_rewrite WHERE ev_class = {0} ORDER BY 1",
+            old.oid
+        );
+        for row in self.facts.ask(&query).into_iter().flatten().flatten() {
+            self.warnings.push(format!(
+                "{label}: {} may fail on the workers of Citus; move its work to your code",
+                row.value()
+            ));
+        }
+    }
+
+    /// Warns of each view that may stop working when its tables have moved.
+    fn check_views(&mut self) {
+        let compared = self.compared;
+        let tenants = BTreeMap::from_iter(compared.pairs.iter().filter_map(|pair| {
+            let Some(Placement::Sharded(column)) = &pair.new.placement else { return None };
+            Some((&pair.old.as_ref()?.stored, &**column))
+        }));
+        let moved = (0..compared.pairs.len()).filter(|at| self.moved.contains(at));
+        let query = views::reading(&list(moved.filter_map(|at| Some(self.pair(at).1?.oid))));
+        let rows = self.facts.ask(&query).into_iter().flatten().flatten();
+        let writable = rows.clone().filter(|row| row.flag("is_writable"));
+        let names = Vec::from_iter(writable.map(|row| row.text("name"))).join("`, `");
+        if !names.is_empty() {
+            self.warnings.push(format!("on Citus, these views become read-only: `{names}`"));
+        }
+        for [name, sql] in Vec::from_iter(
+            rows.map(|row| ["name", "sql"].map(|column| row.text(column).to_owned())),
+        ) {
+            let obstacle = match self.facts.ask(&format!("EXPLAIN (VERBOSE, FORMAT JSON) {sql}")) {
+                Some(Ok(rows)) => {
+                    rows.first().and_then(|plan| views::obstacle(&sql, plan.value(), &tenants))
+                }
+                Some(Err(fault)) => Some(format!("it can't be checked: {}", fault.message)),
+                None => None,
+            };
+            self.warnings.extend(obstacle.map(|reason| {
+                format!("on Citus, the view `{name}` may fail or need all workers: {reason}")
+            }));
+        }
+    }
+
+    /// Fails if a table on the workers would refer to one that stays on the coordinator, or whose
+    /// shards are elsewhere.
     fn check_parents(&self, at: usize) -> Result<(), String> {
         let cluster = &self.compared.catalog.cluster;
         let stays = |name: &&Name| match cluster.tables.get(*name) {
@@ -222,6 +322,18 @@ impl<'a> Diff<'a> {
             found => found == Some(&Placement::Local),
         };
         let (new, _) = self.pair(at);
+        for key in &new.foreign_keys {
+            let theirs = self
+                .positions
+                .get(&key.link.parent)
+                .and_then(|parent| tenant_type(self.pair(*parent).0));
+            if tenant_type(new).zip(theirs).is_some_and(|(own, theirs)| own != theirs) {
+                return Err(format!(
+                    "Citus can't keep the foreign key `{}`; give both tenant columns the same type",
+                    key.name
+                ));
+            }
+        }
         let parent = new.foreign_keys.iter().map(|key| &key.link.parent).find(stays);
         parent.filter(|_| !stays(&&new.name)).map_or(Ok(()), |parent| {
             Err(format!(

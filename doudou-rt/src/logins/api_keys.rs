@@ -45,6 +45,11 @@ pub(super) fn read(row: &Row) -> Result<ApiKey> {
     Ok(ApiKey { id, name, scopes, created_at: now - row.age, expires_at: now + row.remaining })
 }
 
+/// Returns the account's tenant at the creation of a key. Other tokens have none.
+pub(super) fn tenant(row: &Row) -> Option<String> {
+    serde_json::from_str::<Detail>(&row.detail).ok()?.tenant
+}
+
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns a new key for `#[security(api_key(header = …))]`. Only its digest is stored, so it
     /// can't be shown again. It has the account's roles and these scopes.
@@ -58,8 +63,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        let mut tenant = None;
-        if T::HAS_TENANT {
+        let mut tenant = self.nearby(&key).await?.as_ref().and_then(Db::tenant_of);
+        if T::HAS_TENANT && tenant.is_none() {
             tenant = match self.table.0.all_tenants().get::<T>(account).await {
                 Err(db::Error::NotFound { .. }) => None,
                 found => Db::tenant_of(&found?),
@@ -67,8 +72,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
         let account = &key;
         let scopes = scopes.iter().copied().map(str::to_owned).collect();
-        let detail = &serde_json::to_string(&Detail { name: name.to_owned(), scopes, tenant })?;
-        self.issue(New { kind: KIND, account, detail, lifetime, ..New::default() }).await
+        let content = Detail { name: name.to_owned(), scopes, tenant };
+        let detail = &serde_json::to_string(&content)?;
+        let new = New { kind: KIND, account, detail, lifetime, ..New::default() };
+        self.issue(new, content.tenant.as_deref()).await
     }
 
     /// Returns the valid keys of an account, the newest first.
@@ -89,6 +96,6 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(Error::not_found("there is no such key"));
         }
         self.table.delete(id).await?;
-        Ok(())
+        self.delete_note(id).await
     }
 }

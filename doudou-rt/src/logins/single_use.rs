@@ -9,7 +9,7 @@ use super::sessions::{Sessions, invalid};
 use super::table::{New, Row, Table, digest};
 use super::throttle::too_many;
 use crate::Result;
-use crate::db::Keyed;
+use crate::db::{Db, Keyed};
 
 pub(super) const KIND: &str = "single-use";
 
@@ -33,12 +33,17 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        let stamp = self.stamp(&self.table.0.checked_later().get::<T>(account).await?);
+        let row = match self.nearby(&key).await? {
+            Some(row) => row,
+            None => self.table.0.checked_later().get::<T>(account).await?,
+        };
+        let stamp = self.stamp(&row);
+        let tenant = Db::tenant_of(&row);
         let account = &key;
         let detail = &digest(&[purpose, &stamp]);
         self.check_count(account, detail, MOST_TOKENS - 1).await?;
-        let token =
-            self.issue(New { kind: KIND, account, detail, lifetime, ..New::default() }).await?;
+        let new = New { kind: KIND, account, detail, lifetime, ..New::default() };
+        let token = self.issue(new, tenant.as_deref()).await?;
         // Concurrent calls may all have passed the first check.
         if let Err(error) = self.check_count(account, detail, MOST_TOKENS).await {
             self.table.delete(&self.id(KIND, &token)).await?;
@@ -55,7 +60,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// 401 `InvalidToken` if the token is unknown, used, expired or for another purpose.
     pub async fn redeem(&self, token: &str, purpose: &str) -> Result<T> {
         let row = self.find(KIND, token.trim()).await?;
-        let account = self.account(&row).await?;
+        let account = self.account(KIND, &row).await?;
         if row.detail != digest(&[purpose, &self.stamp(&account)]) {
             return Err(invalid());
         }

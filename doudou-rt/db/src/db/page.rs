@@ -114,6 +114,7 @@ impl Db {
         width: usize,
     ) -> Result<(Fetched, u64)> {
         check_pageable(&select, size)?;
+        self.break_ties_by_tenant(&mut select);
         let before =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
         (select.limit, select.offset) = (Some(size.into()), u64::from(before) * u64::from(size));
@@ -129,11 +130,13 @@ impl Db {
     pub(super) async fn slice<T: Keyed>(
         &self,
         operation: &'static str,
-        select: Select,
+        mut select: Select,
         cursor: Option<&str>,
         size: u32,
     ) -> Result<Slice<T>> {
-        let (select, ranges) = continue_at(select, cursor, size)?;
+        let required = select.sorts.len();
+        self.break_ties_by_tenant(&mut select);
+        let (select, ranges) = continue_at(select, required, cursor, size)?;
         let rows =
             self.read(operation, &|builder| builder.select_ranges(&select, ranges.clone())).await?;
         let sorted_bytes = self.0.shared.pool.source.builder().can.sorted_bytes;
@@ -152,7 +155,10 @@ impl Db {
             select.sorts.iter().map(value).collect::<Result<Vec<_>>>()
         };
         let values = sort_values(last, items.len() - 1)?;
-        let next = Some(write_cursor(&select, &values));
+        // A cursor has the tenant only between two rows with one key, so other versions can read it.
+        let is_repeated = |at: &usize| last.bind_column(*at) == following.bind_column(*at);
+        let has_tenant = values.len() > required && T::shape().key().iter().all(is_repeated);
+        let next = Some(write_cursor(&select, &values[..required + usize::from(has_tenant)]));
         let mut pairs = values.into_iter().zip(sort_values(&following, items.len())?);
         let is_tied =
             |(one, other)| sorted_bytes.is_some_and(|bytes| share_prefix(one, other, bytes));
@@ -210,8 +216,8 @@ fn write_cursor(select: &Select, values: &[Bound]) -> String {
 }
 
 /// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
-/// range of an index.
-fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
+/// range of an index. The cursor must have the first `required` sort keys.
+fn read_cursor(select: &Select, required: usize, cursor: &str) -> Option<Vec<Node>> {
     let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
     let (mut tied, mut ranges) = (Node::Absent, Vec::new());
     for (&sort, part) in select.sorts.iter().zip(&parts) {
@@ -230,16 +236,21 @@ fn read_cursor(select: &Select, cursor: &str) -> Option<Vec<Node>> {
         tied = tied.combine(And, equal);
     }
     ranges.reverse();
-    (parts.len() == select.sorts.len()).then_some(ranges)
+    (required..=select.sorts.len()).contains(&parts.len()).then_some(ranges)
 }
 
 /// Returns the ranges of the rows after the one with these sort values.
 pub(super) fn ranges_after(select: &Select, values: &[Bound]) -> Option<Vec<Node>> {
-    read_cursor(select, &write_cursor(select, values))
+    read_cursor(select, select.sorts.len(), &write_cursor(select, values))
 }
 
 /// Returns the query for a page plus one row that shows whether more follow, and its ranges.
-fn continue_at(mut select: Select, cursor: Option<&str>, size: u32) -> Result<(Select, Vec<Node>)> {
+fn continue_at(
+    mut select: Select,
+    required: usize,
+    cursor: Option<&str>,
+    size: u32,
+) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;
     if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
         return Err(Error::Unsupported(
@@ -253,7 +264,7 @@ fn continue_at(mut select: Select, cursor: Option<&str>, size: u32) -> Result<(S
     }
     let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");
     let ranges = match cursor.filter(|cursor| !cursor.is_empty()) {
-        Some(cursor) => read_cursor(&select, cursor).ok_or_else(invalid)?,
+        Some(cursor) => read_cursor(&select, required, cursor).ok_or_else(invalid)?,
         None => vec![Node::Absent],
     };
     Ok((Select { limit: Some(u64::from(size) + 1), ..select }, ranges))

@@ -1,17 +1,20 @@
 //! Guards the primary key of a sharded table when a handle reaches all tenants.
 //!
 //! No index spans the shards, so the database would let two tenants have a row with the same id. A
-//! typed write that repeats an id is undone. Raw SQL can still repeat one, so an operation that
-//! finds several rows for one key is undone too.
+//! typed write that repeats an id is undone. Raw SQL and a tenant's own UUID can still repeat one, so
+//! an operation that finds several rows for one key is undone too.
 
+use doudou_schema::declared::Type;
+use doudou_schema::declared::names::LOGINS;
 use sea_query::BinOper;
 
+use super::handle::Db;
 use super::session::Session;
-use crate::driver::Outcome;
+use crate::driver::{Outcome, Script};
 use crate::error::{Error, Index, Result};
-use crate::sql::Statement;
-use crate::sql::tree::{Changes, Function, Node, Projection, Right, Rows, Select, Term};
-use crate::table::{PRIMARY, Shape};
+use crate::sql::tree::{Changes, Function, Node, Projection, Right, Rows, Select, Sort, Term};
+use crate::sql::{Reach, Statement};
+use crate::table::{PRIMARY, Shape, Table};
 use crate::value::Bound;
 
 /// Returns the error for a key that the rows of several tenants have.
@@ -22,8 +25,60 @@ pub(super) fn ambiguous(shape: &Shape) -> Error {
     ))
 }
 
+impl Db {
+    /// Whether `T` is sharded by a column that its declared primary key lacks.
+    #[doc(hidden)]
+    pub fn key_omits_shard<T: Table>(&self) -> bool {
+        self.0.shared.pool.source.builder().key_omits_shard(T::shape())
+    }
+
+    /// Limits a handle to a tenant of `T`, which is spelled as by [`tenant_of`](Self::tenant_of).
+    /// Returns `None` if the handle is another tenant's, or `T` can't have this tenant.
+    #[doc(hidden)]
+    pub fn narrowed<T: Table>(&self, tenant: &str) -> Option<Self> {
+        if !self.has_all_tenants() {
+            return self.tenant_id().is_none_or(|own| own == tenant).then(|| self.clone());
+        }
+        let id = match T::shape().table().tenant()?.ty {
+            Type::Int { .. } => Bound::Integer(tenant.parse().ok()?),
+            Type::Uuid => Bound::Uuid(tenant.parse().ok()?),
+            _ => Bound::Text(tenant.to_owned()),
+        };
+        Some((*self.tenant(id)).clone())
+    }
+
+    /// Appends the tenant to the order of a query that may find one key in several tenants.
+    pub(super) fn break_ties_by_tenant(&self, select: &mut Select) {
+        let shape = select.rows.shape;
+        if let Some(tenant) = shape.tenant().filter(|_| self.spans_shards(shape))
+            && !shape.key().contains(&tenant)
+            && select.groups().is_none()
+            && let Some(&Sort { descending, .. }) = select.sorts.last()
+        {
+            select
+                .sorts
+                .push(Sort { breaks_ties: true, ..Sort::new(Term::column(tenant), descending) });
+        }
+    }
+}
+
 impl Session<'_> {
-    /// Runs a statement that sets the `auto` column `id`, and fails with [`Error::Duplicate`] if
+    /// Keeps a deletion of logins from those of another tenant's account with the same key. A row
+    /// of the kind `tenant` names the tenant of its parent.
+    pub(super) fn spare_other_tenants(&self, accounts: &Shape, deletion: &mut Script) {
+        if let Reach::One(_, tenant) = self.builder.reach()
+            && self.builder.key_omits_shard(accounts)
+        {
+            let table = self.builder.own_table(LOGINS);
+            deletion.text += &format!(
+                " AND NOT EXISTS (SELECT 1 FROM {table} note WHERE note.holder = {table}.holder AND \
+                 note.kind = 'tenant' AND note.detail <> ? AND {table}.id IN (note.id, note.parent))"
+            );
+            deletion.arguments.push(Bound::from(&**tenant));
+        }
+    }
+
+    /// Runs a statement that sets the key column `id`, and fails with [`Error::Duplicate`] if
     /// that repeats a primary key. It leaves a transaction for [`Self::end`].
     pub(super) async fn write_ids(
         &mut self,

@@ -136,10 +136,11 @@ impl Scope<'_> {
         (at, sort): (usize, &Sort),
         with_deleted: bool,
     ) -> Result<Expr> {
-        let relations = sort.path.relations().ok_or_else(|| {
+        let mut relations = sort.path.relations().ok_or_else(|| {
             let most = Path::MAX_STEPS;
             Error::Unsupported(format!("a sort key can follow at most {most} references"))
         })?;
+        relations[0] = self.builder.exact(self.shape, relations[0]);
         let alias = |step: usize| format!("step{step}");
         let scopes: Vec<_> = (relations.iter().enumerate())
             .map(|(step, it)| self.builder.scope(it.target, Some(alias(step).into())))

@@ -23,6 +23,8 @@ pub(super) struct Scope<'a> {
     pub(super) qualifier: Option<DynIden>,
     /// The values of the columns that `layout` has after those of the table.
     pub(super) computed: Vec<Expr>,
+    /// Whether the statement updates or deletes rows of this table on other servers.
+    pub(super) writes_shards: bool,
 }
 
 impl Builder {
@@ -34,6 +36,7 @@ impl Builder {
             layout: self.layout(shape),
             qualifier,
             computed: Vec::new(),
+            writes_shards: false,
         }
     }
 
@@ -153,7 +156,7 @@ impl Scope<'_> {
         let call = |function: &'static str, argument| Func::cust(function).arg(argument).into();
         let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
         let extreme = |name| self.dialect.extreme(name, self.by_value(column), definition, form);
-        let date = || call("date", self.view(column));
+        let date = || self.stable(call("date", self.view(column)));
         let [week, month, year] = self.builder.can.period_starts;
         self.check_order(term)?;
         if function != Function::Count {

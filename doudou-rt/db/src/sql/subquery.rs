@@ -13,6 +13,7 @@ use crate::error::{Error, Result};
 impl Scope<'_> {
     /// Tests whether a related row is among `rows`. The result is never `NULL`.
     pub(super) fn has(&self, relation: Relation, rows: &Rows) -> Result<Expr> {
+        let relation = self.builder.exact(self.shape, relation);
         let (key, mut keys) = self.related(relation, rows)?;
         for column in &key {
             keys.and_where(column.clone().is_not_null());

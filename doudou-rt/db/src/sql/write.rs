@@ -57,7 +57,10 @@ impl Builder {
         let references = || shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
         let is_reference =
             |(at, _): &(usize, _)| references().any(|it| shape.position(it) == Some(*at));
-        let is_kept = |it: &(usize, _)| scope.layout.columns[it.0].is_auto || is_reference(it);
+        let imported = self.imported_id(shape, rows);
+        let is_kept = |it: &(usize, _)| {
+            scope.layout.columns[it.0].is_auto || is_reference(it) || imported == Some(it.0)
+        };
         let columns: Vec<_> =
             template.iter().map(|it| (is_kept(it), scope.layout.shortcuts[it.0], &it.1)).collect();
         let mut values = Vec::with_capacity(template.len() * rows.len());
@@ -186,7 +189,7 @@ impl Builder {
         self.keep_ids(rows.shape, changes)?;
         // A shard's column can't be set to an argument, even if that is its present value.
         let fixed = self.shard_column(rows.shape).filter(|_| !self.spans_shards(rows.shape));
-        let scope = self.scope(rows.shape, None);
+        let scope = self.scope(rows.shape, None).written();
         let (mut values, mut given) =
             (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());
         let mut keeps_times = false;
@@ -252,7 +255,7 @@ impl Builder {
     }
 
     pub(crate) fn delete(&self, rows: &Rows) -> Result<Statement> {
-        let scope = self.scope(rows.shape, None);
+        let scope = self.scope(rows.shape, None).written();
         self.cached(Outline::delete(&scope, rows), || {
             let mut query = Query::delete();
             query.from_table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);

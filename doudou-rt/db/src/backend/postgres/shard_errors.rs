@@ -32,8 +32,8 @@ pub(super) fn recognize(
         }
         "0A000" if statement.is_some_and(|shape| builder.is_spread(shape)) => {
             Some(Error::Unsupported(format!(
-                "Citus can't run this statement: {message}; run it for each tenant with `db.tenant(id)`, \
-             or read the rows first and write them by their keys"
+                "Citus can't run this statement: {message}; read the rows first and write them by \
+                 their keys, through the handle of their tenant"
             )))
         }
         _ => None,

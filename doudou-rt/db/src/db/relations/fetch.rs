@@ -96,6 +96,17 @@ impl Found {
 }
 
 impl Fetch {
+    /// Makes the tenant a part of each key, if the handle reaches the shards of all tenants.
+    pub(super) fn keep_tenants_apart(&mut self, db: &Db) {
+        let mut source = self.owner;
+        for relation in &mut self.path {
+            if db.spans_shards(source) {
+                *relation = relation.with_tenant(source);
+            }
+            source = relation.target;
+        }
+    }
+
     /// Returns the rows of each key. Owners that share a row each get a copy.
     pub(super) async fn run<R: Read, V: Gather<R>>(
         mut self,

@@ -61,8 +61,10 @@ impl List {
     /// Like [`new`](Self::new). On shards, each relation gets a statement of its own, because a
     /// join with the list would reach all workers.
     pub(super) fn on(db: &Db, select: Select) -> Self {
+        let shape = select.rows.shape;
         let mut list = Self::new(select);
-        list.may_fold &= !db.0.shared.pool.source.builder().is_spread(list.select.rows.shape);
+        list.may_fold &= !db.0.shared.pool.source.builder().is_spread(shape);
+        list.add_keys(shape.tenant().filter(|_| db.spans_shards(shape)).as_slice());
         list
     }
 

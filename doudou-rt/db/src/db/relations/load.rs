@@ -81,8 +81,10 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     }
 
     fn start(mut self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<V> {
-        if let Source::Statement(_, keys) = &mut self.source {
-            let of_row = |row| self.columns.iter().map(move |column| key_of(row, *column));
+        if let Source::Statement(fetch, keys) = &mut self.source {
+            fetch.keep_tenants_apart(db);
+            let columns = fetch.path[0].columns;
+            let of_row = |row| columns.iter().map(move |column| key_of(row, *column));
             match (0..rows).flat_map(of_row).collect() {
                 Ok(all) => *keys = all,
                 Err(error) => return Box::pin(async { Err(error) }),

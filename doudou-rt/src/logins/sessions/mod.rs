@@ -10,6 +10,8 @@
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
 //! effect at once on all replicas.
 
+mod tenants;
+
 use std::fmt;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::num::NonZeroU64;
@@ -188,13 +190,14 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// returned. It checks no password itself.
     pub async fn start(&self, account: &T) -> Result<Tokens> {
         let stamp = &self.stamp(account);
+        let tenant = Db::tenant_of(account);
         let account = serde_json::to_string(&(self.identify)(account).0)?;
         let secret = new_secret()?;
         let lifetime = self.lifetime(Duration::ZERO);
         let detail = &digest(&[&secret, stamp]);
         let new = New { kind: SESSION, account: &account, detail, lifetime, ..New::default() };
-        let session = self.issue(new).await?;
-        self.tokens(&session, &secret, &account, stamp, lifetime).await
+        let session = self.issue(new, tenant.as_deref()).await?;
+        self.tokens(&session, &secret, &account, tenant.as_deref(), stamp, lifetime).await
     }
 
     /// Exchanges a refresh token for new tokens.
@@ -209,7 +212,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub async fn renew(&self, refresh_token: &str) -> Result<Tokens> {
         let (session, old) = refresh_token.split_once('.').ok_or_else(invalid)?;
         let row = self.find(SESSION, session).await?;
-        let stamp = self.stamp(&self.account(&row).await?);
+        let account = self.account(SESSION, &row).await?;
+        let stamp = self.stamp(&account);
+        let tenant = Db::tenant_of(&account);
         let lifetime = self.lifetime(row.age);
         if lifetime.is_zero() {
             return Err(invalid());
@@ -217,7 +222,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         // The rotation comes last, so that the old token survives a failure of the database.
         let salt = new_secret()?;
         let new = digest(&[old, &salt]);
-        let tokens = self.tokens(session, &new, &row.account, &stamp, lifetime).await?;
+        let tokens =
+            self.tokens(session, &new, &row.account, tenant.as_deref(), &stamp, lifetime).await?;
         let [before, after] = [old, &new].map(|secret| digest(&[secret, &stamp]));
         let grace = New {
             id: &self.id(GRACE, &after),
@@ -291,13 +297,14 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         session: &str,
         secret: &str,
         account: &str,
+        tenant: Option<&str>,
         stamp: &str,
         refresh_expires_in: Duration,
     ) -> Result<Tokens> {
         let lifetime = self.settings.session_access_lifetime.min(refresh_expires_in);
         let parent = &self.id(SESSION, session);
         let new = New { kind: ACCESS, parent, account, detail: stamp, lifetime, ..New::default() };
-        let access_token = self.issue(new).await?;
+        let access_token = self.issue(new, tenant).await?;
         let refresh_token = format!("{session}.{secret}");
         Ok(Tokens { access_token, refresh_token, expires_in: lifetime, refresh_expires_in })
     }
@@ -308,11 +315,24 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     }
 
     /// Inserts the row of a new token, and returns the token.
-    pub(super) async fn issue(&self, new: New<'_>) -> Result<String> {
+    pub(super) async fn issue(&self, new: New<'_>, tenant: Option<&str>) -> Result<String> {
         let token = new_secret()?;
-        let holder = &digest(&[&self.name, new.account]);
-        self.table.insert(New { id: &self.id(new.kind, &token), holder, ..new }).await?;
+        let id = &self.id(new.kind, &token);
+        self.table.insert(New { id, holder: &self.holder(new.account), ..new }).await?;
+        if let Some(tenant) = tenant.filter(|_| self.is_sharded()) {
+            Box::pin(self.note(id, new.account, tenant, self.longest(new.kind, new.lifetime)))
+                .await?;
+        }
         Ok(token)
+    }
+
+    /// Returns the longest time for which a row can live, with all renewals.
+    fn longest(&self, kind: &str, remaining: Duration) -> Duration {
+        if kind == SESSION { self.settings.session_lifetime } else { remaining }
+    }
+
+    fn holder(&self, account: &str) -> String {
+        digest(&[&self.name, account])
     }
 
     pub(super) async fn find(&self, kind: &str, token: &str) -> Result<Row> {
@@ -321,22 +341,35 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns the rows of an account, in the order of their ids.
     pub(super) async fn list(&self, kind: &str, account: &str) -> Result<Vec<Row>> {
-        let mut rows = self.table.list(&digest(&[&self.name, account]), kind).await?;
+        let mut rows = self.table.list(&self.holder(account), kind).await?;
+        self.omit_foreign(account, &mut rows).await?;
         rows.sort_by(|one, other| one.id.cmp(&other.id));
         Ok(rows)
     }
 
-    pub(super) async fn account(&self, row: &Row) -> Result<T> {
-        let key = serde_json::from_str(&row.account).map_err(|_| invalid())?;
-        match self.table.0.checked_later().get::<T>(key).await {
-            Err(db::Error::NotFound { .. }) => Err(invalid()),
-            result => Ok(result?),
+    pub(super) async fn account(&self, kind: &str, row: &Row) -> Result<T> {
+        if self.is_sharded() {
+            return Box::pin(self.sharded_account(row, self.longest(kind, row.remaining))).await;
+        }
+        self.read(&row.account, None).await?.ok_or_else(invalid)
+    }
+
+    /// Returns the account whose key has this JSON. With a `tenant`, it looks only there.
+    async fn read(&self, account: &str, tenant: Option<&str>) -> Result<Option<T>> {
+        let db = match tenant {
+            Some(tenant) => self.table.0.narrowed::<T>(tenant),
+            None => Some(self.table.0.clone()),
+        };
+        let (Some(db), Ok(key)) = (db, serde_json::from_str(account)) else { return Ok(None) };
+        match db.checked_later().get::<T>(key).await {
+            Err(db::Error::NotFound { .. }) => Ok(None),
+            result => Ok(Some(result?)),
         }
     }
 
     async fn admit(&self, kind: &str, token: &str, caller: &Caller<'_>) -> Result<T> {
         let row = self.find(kind, token).await?;
-        let account = self.account(&row).await?;
+        let account = self.account(kind, &row).await?;
         if kind == ACCESS && row.detail != self.stamp(&account) {
             return Err(invalid());
         }

@@ -1,14 +1,19 @@
 //! Adapts statements to tables that `distribute-tenants` has spread over several servers.
 
-use doudou_schema::declared::TableName;
+mod widen;
+
+use std::sync::{Mutex, PoisonError};
+
+use doudou_schema::declared::{ForeignKey, TableName};
 use sea_query::{Expr, ExprTrait as _};
 use sqlx::SqlSafeStr as _;
 
 use super::builder::{Builder, Effect, Statement};
+use super::dialect::fill;
 use super::scope::Scope;
 use super::tenant::Reach;
 use super::tokens::{Token, is_at};
-use super::tree::Changes;
+use super::tree::{Changes, Relation};
 use crate::error::{Error, Result};
 use crate::table::Shape;
 
@@ -33,14 +38,28 @@ impl Builder {
     /// Whether a statement may find one primary key in the shards of several tenants.
     #[inline]
     pub(crate) fn may_repeat_keys(&self, shape: &Shape) -> bool {
-        self.spans_shards(shape) && shape.tenant().is_some_and(|at| !shape.key().contains(&at))
+        self.spans_shards(shape) && self.key_omits_shard(shape)
     }
 
-    /// Returns the `auto` column of such a key, if `rows` set it. They all set the same columns.
+    /// Whether a table is sharded by a column that its declared primary key lacks.
+    #[inline]
+    pub(crate) fn key_omits_shard(&self, shape: &Shape) -> bool {
+        self.shard_column(shape).is_some_and(|at| !shape.key().contains(&at))
+    }
+
+    /// Adds the tenant to a relation of `source`, if the statement reaches the shards of all tenants.
+    pub(super) fn exact(&self, source: &Shape, relation: Relation) -> Relation {
+        if self.spans_shards(source) { relation.with_tenant(source) } else { relation }
+    }
+
+    /// Returns the `auto` or UUID column of such a key, if `rows` set it. They all set the same columns.
     #[inline]
     pub(crate) fn imported_id(&self, shape: &Shape, rows: &[Changes]) -> Option<usize> {
         let row = rows.first().filter(|_| self.may_repeat_keys(shape))?;
-        let is_set_id = |at: &usize| shape.columns()[*at].auto.is_some() && row.get(*at).is_some();
+        let is_set_id = |at: &usize| {
+            (shape.columns()[*at].auto.is_some() || shape.table().has_uuid_key())
+                && row.get(*at).is_some()
+        };
         shape.key().iter().copied().find(is_set_id)
     }
 
@@ -110,7 +129,64 @@ fn may_assign(tokens: &[Token<'_>], column: &str) -> bool {
     })
 }
 
+impl Relation {
+    /// Adds the tenant to both sides, if the foreign key stays within a tenant. That tells apart the
+    /// rows of several tenants that have the same id.
+    pub(crate) fn with_tenant(self, source: &Shape) -> Self {
+        let Self { columns, target, target_columns } = self;
+        let refers = |child: &Shape, columns: &[usize], parent: &Shape| {
+            let names = || {
+                child
+                    .tenant()
+                    .into_iter()
+                    .chain(columns.iter().copied())
+                    .map(|at| &child.columns()[at].name)
+            };
+            let is_wider =
+                |key: &ForeignKey| parent.is_parent_of(key) && key.columns.iter().eq(names());
+            child.table().foreign_keys.iter().any(is_wider)
+        };
+        match (source.tenant(), target.tenant()) {
+            (Some(own), Some(theirs))
+                if refers(source, columns, target) || refers(target, target_columns, source) =>
+            {
+                Self {
+                    columns: prefixed(own, columns),
+                    target,
+                    target_columns: prefixed(theirs, target_columns),
+                }
+            }
+            _ => self,
+        }
+    }
+}
+
+/// Returns `first` followed by `rest`. Each distinct list is allocated once.
+fn prefixed(first: usize, rest: &[usize]) -> &'static [usize] {
+    static LISTS: Mutex<Vec<&[usize]>> = Mutex::new(Vec::new());
+    let mut lists = LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = lists.iter().copied().find(|list| list.split_first() == Some((&first, rest)));
+    known.unwrap_or_else(|| {
+        let list = &*[&[first][..], rest].concat().leak();
+        lists.push(list);
+        list
+    })
+}
+
 impl Scope<'_> {
+    /// Marks the table as the target of an update or a delete.
+    pub(super) fn written(self) -> Self {
+        Self { writes_shards: self.builder.is_spread(self.shape), ..self }
+    }
+
+    /// Adapts a value that depends on a setting. A write on shards accepts it only in a subquery.
+    pub(super) fn stable(&self, value: Expr) -> Expr {
+        match self.writes_shards {
+            true => fill("(SELECT ? FROM (VALUES (1)) AS doudou_one (doudou_one))", value),
+            false => value,
+        }
+    }
+
     /// Returns the condition that lets each shard join two tables for all of its tenants.
     pub(super) fn in_shard_of(&self, other: &Self) -> Option<Expr> {
         self.builder.spans_shards(self.shape).then_some(())?;

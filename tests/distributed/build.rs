@@ -10,6 +10,7 @@ fn main() {
     doudou_build::compile("busy.rs");
     doudou_build::configure().mock(true).compile("desk.rs");
     doudou_build::compile("ledger.rs");
+    doudou_build::compile("portal.rs");
     doudou_build::compile("press.rs");
     doudou_build::compile("vault.rs");
     doudou_ddl::compile("domain");

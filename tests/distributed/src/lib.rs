@@ -8,6 +8,7 @@ pub mod desk;
 pub mod domain;
 pub mod ledger;
 pub mod owned;
+pub mod portal;
 pub mod press;
 pub mod spread;
 pub mod tree;

@@ -69,7 +69,7 @@ pub struct Comment {
     pub ticket_id: i64,
     pub text: String,
     #[dd(type = "timestamptz", on_update = "CURRENT_TIMESTAMP")]
-    pub edited_at: Option<String>,
+    pub edited_at: Option<chrono::DateTime<chrono::Utc>>,
 }
 
 #[derive(Debug, Table)]
@@ -80,4 +80,23 @@ pub struct Offer {
     pub ticket_id: i64,
     #[dd(pk, references(Plan.id))]
     pub plan_id: i64,
+}
+
+#[derive(Debug, Table)]
+#[dd(shared, unique(columns(org, email)))]
+pub struct Address {
+    #[dd(pk)]
+    pub email: String,
+    pub org: i64,
+}
+
+#[derive(Debug, Table)]
+#[dd(unique(columns(org, email)))]
+#[dd(foreign_key(columns(org, email), references(Address(org, email))))]
+pub struct Member {
+    #[dd(pk(across_tenants))]
+    pub id: uuid::Uuid,
+    #[dd(tenant)]
+    pub org: i64,
+    pub email: String,
 }

@@ -5,6 +5,7 @@ use doudou_rt::db::{Db, Error};
 use doudou_rt::jobs::Job;
 use doudou_rt::topics::Topic;
 
+use super::logins::Tokens;
 use super::operations::{fill, new_ticket};
 use super::{MANIFEST, STRUCTS, Schema, connect, edited, project};
 
@@ -15,7 +16,7 @@ const UNPLACED: &str = "
       AND relname !~ '\\d$|versions|history' AND oid NOT IN (SELECT logicalrelid FROM pg_dist_partition)";
 
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
+pub(super) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "no `{part}` in {text}");
 }
 
@@ -33,6 +34,7 @@ async fn an_existing_database_is_converted(schema: &Schema) {
     let old = connect(&schema.url, &[]).await.unwrap();
     fill(&old).await;
     publish_and_enqueue(&old).await;
+    let tokens = Tokens::of_earlier_version(&old, 1, 6).await;
     let rows = "SELECT ticket::text FROM ticket ORDER BY id";
     let stored = schema.run(rows).await;
 
@@ -45,11 +47,15 @@ async fn an_existing_database_is_converted(schema: &Schema) {
     schema.run("DROP POLICY own ON ticket; DROP TABLE outsider").await;
     assert_has(&schema.ddl(&after, "check", 1).await, "distributed by `org`");
     assert_has(&schema.ddl(&after, "plan", 0).await, "maintenance window");
-    schema.ddl(&after, "sync --ignore-versions", 0).await;
+    let synced = schema.ddl(&after, "sync --ignore-versions", 0).await;
+    assert_has(&synced, "`member_pkey` only within each `org`");
+    assert_eq!(synced.matches("only within each").count(), 1, "{synced}");
+    assert!(!synced.contains("API keys"), "{synced}");
     assert_eq!(schema.run(rows).await, stored);
     assert_eq!(schema.run(UNPLACED).await, [""; 0]);
 
     let db = schema.release().await.unwrap();
+    assert_eq!(tokens.tenants(&db).await, [Ok(1); 3]);
     assert_eq!(db.tenant(1).insert(new_ticket(9)).await.unwrap().id, 21);
     assert_eq!(db.insert(plan::New { code: "max".into() }).await.unwrap().id, 3);
     let foreign = db.tenant(1).insert(comment::New { ticket_id: 2, text: String::new() }).await;
@@ -60,6 +66,11 @@ async fn an_existing_database_is_converted(schema: &Schema) {
         ["0"]
     );
     schema.ddl(&after, "check", 0).await;
+    let stated = edited(&[(
+        "pk(across_tenants))]\n    pub id: uuid::Uuid,\n    #[dd(",
+        "pk)] pub id: uuid::Uuid, #[dd(pk, ",
+    )]);
+    assert_has(&schema.ddl(&project(&stated), "plan", 0).await, "member: the primary key changes");
     // The schemas of other tests add modules.
     let reversed = project(STRUCTS);
     schema.ddl(&reversed, "sync --reverse", 0).await;
@@ -183,6 +194,7 @@ fn the_build_refuses_what_shards_cannot_enforce() {
             r#"references(Ticket.id, on_delete = "set null")"#,
             "assign a value",
         ),
+        ("pub id: uuid::Uuid", "pub id: String", "unique across tenants"),
         ("pub id: i64", "pub id: i32", "64 bits"),
         ("pub score", r#"#[dd(fill = "(SELECT 1)")] pub score"#, "subquery"),
         (

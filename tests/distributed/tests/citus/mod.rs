@@ -4,9 +4,11 @@
 //! the URL of a superuser for a database on the coordinator. They move shards, and crash the coordinator.
 
 mod imports;
+mod logins;
 mod migrations;
 mod operations;
 mod refusals;
+mod views;
 
 use doudou_distributed_tests::{dao, spread_dao};
 use doudou_rt::db::{Db, Options, Result, Tables};

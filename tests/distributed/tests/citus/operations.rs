@@ -11,6 +11,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 
+use super::logins::Tokens;
 use super::{Schema, edited, project};
 
 const TENANTS: i64 = 4;
@@ -98,6 +99,10 @@ async fn operate(db: &Db, org: i64, seed: u64) -> String {
         16 => shown!(async { db.update(&Ticket { score: number, ..db.get(id).await? }).await }),
         17 => shown!(db.delete::<Ticket>(id)),
         18 => shown!(db.purge_where(rows.and(ticket::NUMBER.gt(5)))),
+        19 if number < 4 => shown!(db.update_where(
+            comment::EDITED_AT.date().is_null().and(comment::TICKET_ID.eq(id)),
+            comment::TEXT.set("a")
+        )),
         19 => shown!(db.update_where(comment::TICKET_ID.eq(id), comment::TEXT.set("a"))),
         20 => shown!(db.list(children(ticket::PLAN_ID).any(rows).not())),
         21 => shown!(db.transaction(async |db| db.list(rows.for_update()).await)),
@@ -159,6 +164,9 @@ async fn filled(name: &str) -> Option<(Schema, Db, Db)> {
 #[ignore = "it needs a cluster"]
 async fn a_tenant_needs_only_its_own_worker() {
     let Some((schema, citus, plain)) = filled("one_worker").await else { return };
+    let earlier = Tokens::of_earlier_version(&citus, 1, 6).await;
+    let used = Tokens::of_earlier_version(&citus, 1, 6).await;
+    assert_eq!(used.tenants(&citus).await, [Ok(1); 3]);
     let mut other =
         PgConnection::connect(&schema.url_of(&Schema::workers("ticket", 1)).await).await.unwrap();
     let shards = format!(
@@ -170,6 +178,12 @@ async fn a_tenant_needs_only_its_own_worker() {
     other.execute("BEGIN; SET citus.enable_manual_changes_to_shards = on").await.unwrap();
     other.execute(AssertSqlSafe(lock)).await.unwrap();
     // A statement that needs the other worker now hangs.
+    let logins = async {
+        earlier.post_key(&citus).await;
+        assert_eq!(used.tenants(&citus).await, [Ok(1); 3]);
+        assert_eq!(Tokens::new(&citus, 1, 7).await.tenants(&citus).await, [Ok(1); 3]);
+    };
+    tokio::time::timeout(Duration::from_mins(1), Box::pin(logins)).await.unwrap();
     compare([&citus, &plain], Some(1), 0..12).await;
     let all = citus.all_tenants();
     assert!(tokio::time::timeout(Duration::from_secs(1), all.count(ticket::all())).await.is_err());
@@ -182,7 +196,9 @@ async fn all_tenants_get_the_results_of_one_server() {
     compare([&citus, &plain], None, 0..12).await;
     let all = citus.all_tenants();
     let locked = all.transaction(async |db| db.list(ticket::all().for_update()).await).await;
-    assert!(matches!(locked, Err(Error::Unsupported(text)) if text.contains("db.tenant(id)")));
+    assert!(
+        matches!(locked, Err(Error::Unsupported(text)) if text.contains("handle of their tenant"))
+    );
     let taken = citus.insert(plan::New { code: "pro".into() }).await;
     assert!(matches!(taken, Err(Error::Duplicate(plan::unique::CODE_IDX))), "{taken:?}");
 }

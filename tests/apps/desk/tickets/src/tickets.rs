@@ -6,7 +6,7 @@ use doudou_rt::{logins::Passwords, topics::Topic};
 use notify_client::{NotifyClient, svc::Notice};
 
 use crate::auth::Me;
-use crate::dao::{attachment, comment, member, org, ticket};
+use crate::dao::{attachment, comment, member, org, slug, ticket};
 use crate::domain::{Happened, Member, Org, Role, Status, Ticket};
 use crate::svc::*;
 use crate::views::{summaries, summary};
@@ -31,14 +31,17 @@ impl Tickets for App {
     async fn sign_up(&self, form: SignUp) -> Result<Session, DeskError> {
         let owner = self.new_member(Role::Owner, form.owner).await?;
         let found = async |db: Db| {
-            let org = db.all_tenants().insert(org::New { slug: form.org }).await?;
+            let org = db.all_tenants().insert(org::New { name: form.org }).await?;
+            db.insert(slug::New { name: org.name, org_id: org.id }).await?;
             db.tenant(org.id).insert(owner).await
         };
         self.session(self.db.transaction(found).await?)
     }
 
     async fn log_in(&self, call: Context, form: LogIn) -> Result<Session, DeskError> {
-        let of_org = member::ORG_ID.has(org::SLUG.eq(form.org));
+        // No organisation has the id 0, so an unknown one fails like a wrong password.
+        let org = self.db.find(slug::NAME.eq(form.org).select(slug::ORG_ID)).await?;
+        let of_org = member::ORG_ID.eq(org.unwrap_or(0));
         let account = of_org.and(member::EMAIL.eq(form.email.to_lowercase()));
         self.session(self.passwords.verify(&call, account, &form.password).await?)
     }

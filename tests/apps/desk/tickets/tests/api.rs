@@ -11,7 +11,7 @@ use notify_client::svc::Notice;
 use tickets::App;
 use tickets::api::TicketsClient;
 use tickets::auth::Me;
-use tickets::dao::{self, member, org};
+use tickets::dao::{self, member, org, slug};
 use tickets::domain::{Happened, Priority, Role, Status};
 use tickets::svc::*;
 
@@ -46,8 +46,11 @@ impl Desk {
     /// Skips the slow password hash.
     async fn user(&self, org: &str, name: &str, role: Role) -> User {
         let all = self.app.db.all_tenants();
-        let org =
-            all.upsert(org::New { slug: org.into() }, org::unique::SLUG_IDX).await.unwrap().id;
+        if !all.exists(slug::NAME.eq(org)).await.unwrap() {
+            let new = all.insert(org::New { name: org.into() }).await.unwrap();
+            all.insert(slug::New { name: new.name, org_id: new.id }).await.unwrap();
+        }
+        let org = all.one(slug::NAME.eq(org)).await.unwrap().org_id;
         let email = format!("{name}@example.com");
         let row = member::New { email, name: name.into(), role, password_hash: String::new() };
         let member = self.app.db.tenant(org).insert(row).await.unwrap();

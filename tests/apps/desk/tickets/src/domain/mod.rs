@@ -1,4 +1,4 @@
-//! The tables. Each row belongs to an organisation.
+//! The tables. Except for the slugs, each row belongs to an organisation.
 
 use chrono::{DateTime, Utc};
 use doudou_rt::Table;
@@ -42,11 +42,19 @@ pub enum Priority {
 pub struct Org {
     #[dd(pk, auto, tenant)]
     pub id: u64,
-    #[dd(unique(across_tenants))]
-    pub slug: String,
+    pub name: String,
     /// The number of the latest ticket.
     #[dd(default = 0)]
     pub last_ticket: u32,
+}
+
+/// The name by which a login finds an organisation. On shards, only a shared table keeps it unique.
+#[derive(Debug, Table)]
+#[dd(shared)]
+pub struct Slug {
+    #[dd(pk)]
+    pub name: String,
+    pub org_id: u64,
 }
 
 #[derive(Debug, Clone, Table)]

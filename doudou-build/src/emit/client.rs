@@ -206,7 +206,7 @@ fn push_argument(service: &Service, param: &Param, code: &mut Code) {
             }
             // Other servers would keep the quotes of a JSON string.
             ty if ty.without_option().is_built_in("Decimal") => {
-                lines!(code, ".part_text({wire:?}, &{ident})");
+                lines!(code, ".part_decimal({wire:?}, &{ident})");
             }
             ty @ Type::Option(_) if service.is_json_part(ty) => {
                 lines!(code, ".part_optional_json({wire:?}, {ident}.as_ref())");

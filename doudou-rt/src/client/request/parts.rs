@@ -52,6 +52,21 @@ impl Request {
         request
     }
 
+    /// Adds a decimal as a text part. For generated code.
+    ///
+    /// Released servers read `1.50` as a JSON number, which loses its scale, but keep that of `01.50`.
+    #[doc(hidden)]
+    pub fn part_decimal<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
+        let mut number: Option<String> = None;
+        let result = text::write(value, &mut |text, _| number = Some(text.to_owned()));
+        self.note(Place::Part, name, result);
+        if let Some(text) = number.as_mut().filter(|text| text.contains('.') && text.ends_with('0'))
+        {
+            text.insert(usize::from(text.starts_with('-')), '0');
+        }
+        self.part_text(name, &number)
+    }
+
     /// Adds a value as JSON to the form.
     pub fn part_json<T: Serialize + ?Sized>(self, name: &str, value: &T) -> Self {
         let mut request = self.with_parts();

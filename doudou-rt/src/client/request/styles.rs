@@ -43,11 +43,18 @@ impl Request {
         self
     }
 
-    /// Makes the call fail if its path leads to another of the `routes` than `own`. For generated code.
+    /// Makes a write fail if its path leads to another of the `routes` than `own`. A read is sent with
+    /// a warning, because a caller may rely on `me` for `/users/{name}`. For generated code.
     #[doc(hidden)]
     pub fn check_route(mut self, routes: &'static Lookup, own: &str) -> Self {
         let found = routes.name(&self.inner.method, &self.inner.url[self.inner.path_at..]);
         if let Some(other) = found.filter(|name| *name != own) {
+            if self.inner.method.is_safe() {
+                tracing::warn!(
+                    "with these path parameters, the server runs `{other}` instead of `{own}`"
+                );
+                return self;
+            }
             self.refuse(&format_args!(
                 "with these path parameters, the server would run `{other}` instead of `{own}`"
             ));

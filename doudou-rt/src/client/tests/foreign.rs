@@ -5,7 +5,8 @@ use http_body_util::BodyExt;
 
 use super::{answer, get, response};
 use crate::client::{Expected, Request, Variant};
-use crate::{Error, Upload};
+use crate::codec::Lookup;
+use crate::{Error, Route, Upload};
 
 const NO_CONTENT: &str = "HTTP/1.1 204 No Content\r\n\r\n";
 
@@ -82,4 +83,29 @@ async fn an_undocumented_201_is_the_documented_200_if_its_body_fits() {
         });
         assert_eq!(call.expecting(&EXPECTED).ok_or_created().await.unwrap(), expected, "{status}");
     }
+}
+
+#[tokio::test]
+async fn a_decimal_part_is_a_number_whose_scale_released_servers_keep() {
+    for (value, sent) in [("1.5", "1.5"), ("100", "100"), ("1.50", "01.50"), ("-0.10", "-00.10")] {
+        let mut request = get().part_decimal("a", value).finish().unwrap();
+        let body = request.body_mut().take().unwrap().collect().await.unwrap().to_bytes();
+        assert_eq!(str::from_utf8(&body).unwrap().lines().nth(3), Some(sent));
+    }
+}
+
+#[tokio::test]
+async fn a_write_that_would_run_another_method_is_refused() {
+    static ROUTES: Lookup = Lookup::new(&[
+        Route::new("one", "DELETE", "/users/{name}"),
+        Route::new("all", "DELETE", "/users/all"),
+    ]);
+    let (client, _server) = answer(NO_CONTENT);
+    let delete = |name: &str| {
+        let request = client.request(Method::DELETE).literal("/users/").path("name", name);
+        request.check_route(&ROUTES, "one").send_empty::<Error>()
+    };
+    let error = delete("all").await.unwrap_err().to_string();
+    assert!(error.ends_with("would run `all` instead of `one`"), "{error}");
+    delete("ada").await.unwrap();
 }

@@ -70,6 +70,10 @@ impl Walk<'_> {
         let tokens = self.tokens;
         match (shape.unrestricted(), tokens.raw(at)[0]) {
             _ if self.reading.is_trial && self.reading.is_unfit => {}
+            // Go writes an empty slice or map as `null`.
+            (_, b'n') if at > 0 && empty(shape).is_some() => {
+                self.reading.edits.extend(empty(shape).map(|json| (at, json.to_owned())));
+            }
             (_, b'n') | (Shape::Any, _) => self.keep(shape, at),
             (Shape::Optional(inner) | Shape::Newtype(inner), _) => self.visit(inner, at, left)?,
             (Shape::Untagged(variants), _) => self.untagged(variants, at, left)?,
@@ -250,6 +254,19 @@ fn has_name(names: &[&str], key: &[u8]) -> bool {
         text.chars().flat_map(char::to_lowercase)
     }
     str::from_utf8(key).is_ok_and(|key| names.iter().any(|name| lower(name).eq(lower(key))))
+}
+
+/// Returns the JSON of an empty list or map, if the shape is one.
+fn empty(shape: &Shape) -> Option<&'static str> {
+    let shape = match shape.unrestricted() {
+        Shape::Newtype(inner) => inner.unrestricted(),
+        shape => shape,
+    };
+    match shape {
+        Shape::List(_) => Some("[]"),
+        Shape::Map(_) => Some("{}"),
+        _ => None,
+    }
 }
 
 fn quoted(text: &str) -> String {

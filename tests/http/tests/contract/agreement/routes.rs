@@ -101,8 +101,7 @@ async fn the_client_takes_the_same_paths() {
     );
     assert_eq!(client.any_word("grüße".into()).await.unwrap(), "any_word anything=grüße");
     assert_eq!(client.odd_letters().await.unwrap(), "odd_letters");
-    let error = client.any_word("users".into()).await.unwrap_err().to_string();
-    assert!(error.ends_with("would run `get_users` instead of `any_word`"), "{error}");
+    assert_eq!(client.any_word("users".into()).await.unwrap(), "get_users");
     let mut dice = Dice::new(5);
     for _ in 0..100 {
         let (id, post_id) = (u64::random(&mut dice), String::random(&mut dice));
@@ -127,8 +126,7 @@ async fn clients_find_their_service_among_several_below_a_root() {
     assert_eq!(routes.get().await.unwrap(), "get");
     let answer = routes.one_post("a/b?c".into(), 7).await.unwrap();
     assert_eq!(answer, "one_post post_id=a/b?c id=7");
-    let error = routes.one_post("latest".into(), 7).await.unwrap_err().to_string();
-    assert!(error.ends_with("would run `latest_post` instead of `one_post`"), "{error}");
+    assert_eq!(routes.one_post("latest".into(), 7).await.unwrap(), "latest_post id=7");
     let answer = server.raw("PUT", "/api/v1/ping").send().await.unwrap();
     assert_eq!(answer.status(), 405);
     assert_eq!(answer.headers()["allow"], "GET, HEAD, OPTIONS");

@@ -135,3 +135,12 @@ async fn the_work_limit_covers_other_spellings() {
     assert_eq!(post("/tree", &tree(2)).await, Ok(json!({"next": {"next": 1}})));
     assert!(post("/tree", &tree(30)).await.unwrap_err().contains("work limit"));
 }
+
+#[tokio::test]
+async fn null_for_a_required_collection_is_an_empty_one() {
+    let [mut sent, mut expected] = [pet(), pet()];
+    sent["événements"][0]["doses"] = Value::Null;
+    expected["événements"][0]["doses"] = json!({});
+    assert_eq!(post("/body", &sent.to_string()).await, Ok(expected));
+    assert!(post("/wide", "null").await.is_err(), "a whole body is never invented");
+}

@@ -246,7 +246,10 @@ fn real_clients_deliver_their_values_or_get_a_refusal() {
 #[tokio::test]
 async fn a_decimal_part_is_plain_text_and_keeps_its_scale() {
     let code = include_str!(concat!(env!("OUT_DIR"), "/language/senders_svc.rs"));
-    assert!(code.contains(r#".part_text("price", &price)"#));
+    assert!(code.contains(r#".part_decimal("price", &price)"#));
+    for (sent, price) in [("price=01.50", "1.50"), ("price=-00.10", "-0.10")] {
+        assert_eq!(send("POST /parts", PARTS, &parts(sent)).await.unwrap()["price"], price);
+    }
     for price in ["1.50", "-0.10", "0", "100", "0.1234567890123456789012345678"] {
         let body = format!(
             "--b\r\ncontent-disposition: form-data; name=price\r\n\r\n{price}\r\n--b--\r\n"

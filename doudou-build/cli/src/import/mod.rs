@@ -159,9 +159,10 @@ fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
         lines.push(format!("garde = {{ version = \"0.23\", features = {features:?} }}"));
     }
     // Of two lines for one crate, the later one stays: its features include those of the given one.
+    // The exception is chrono's `clock`, which local times need, and which includes `now`.
     let name = |line: &str| line.split(' ').next().map(str::to_owned);
     lines.reverse();
-    lines.sort_by_key(|line| name(line));
+    lines.sort_by_key(|line| (name(line), !line.contains("\"clock\"")));
     lines.dedup_by_key(|line| name(line));
     lines.join("\n")
 }

@@ -395,3 +395,12 @@ fn equal_errors_share_an_enum_with_a_readable_name() {
     folder.run(0, "doudou client api.yaml");
     assert_code(&folder, "api-client/src/types.rs", &["pub type GetPetError = ApiError;"]);
 }
+
+#[test]
+fn the_manifest_keeps_the_clock_that_the_tables_need() {
+    let table = "CREATE TABLE pet (id INTEGER PRIMARY KEY, deleted_at DATETIME)";
+    let folder = crate::database::with_sqlite_file(table);
+    folder.write("library.yaml", include_str!("../data/library.yaml"));
+    folder.run(0, "doudou new pets --from library.yaml --database *.db --local-time");
+    folder.expect(0, "grep chrono pets/Cargo.toml", &["\"clock\""]);
+}

@@ -1,17 +1,19 @@
 //! The shared buckets of one quota, and the health of their database.
 
 use std::pin::pin;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use doudou_jobs::Store;
 use tokio::sync::{OnceCell, Semaphore};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::lock;
 use super::share::{Grant, Order};
 use crate::db::{self, Db};
-use crate::logins::table::{New, Table};
+use crate::logins::table::{New, Table, digest};
+
+const KIND: &str = "quota";
 
 const CONNECTIONS: u32 = 3;
 
@@ -24,6 +26,9 @@ const GRACE: Duration = Duration::from_secs(10);
 
 /// Time after an error or a timeout before the next refill.
 const BACKOFF: Duration = Duration::from_secs(1);
+
+/// Time that a probe adds to the row which all probes share.
+const PROBE_LIFETIME: Duration = Duration::from_mins(5);
 
 /// Minimum time between two warnings.
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
@@ -45,6 +50,7 @@ struct Health {
     /// The time at which requests stop waiting, unless a refill succeeds in time before.
     give_up_at: Option<Instant>,
     warned_at: Option<Instant>,
+    is_probing: bool,
 }
 
 impl Health {
@@ -96,14 +102,47 @@ impl Buckets {
         result.ok()
     }
 
+    /// Tries a write until one succeeds within `limit`, unless another task does so. Otherwise the
+    /// first burst after an outage would pass before any refill could show the recovery.
+    pub(super) async fn probe(self: Arc<Self>, limit: Duration) {
+        if std::mem::replace(&mut lock(&self.health).is_probing, true) {
+            return;
+        }
+        // The last reference means that the quota has been dropped.
+        while Arc::strong_count(&self) > 1 && self.keeps_probing() {
+            let start = Instant::now();
+            let id = digest(&["probe"]);
+            let write = async { self.table().await?.extend(&id, KIND, PROBE_LIFETIME).await };
+            match timeout(GRACE, write).await {
+                Ok(Ok(())) if start.elapsed() <= limit => lock(&self.health).give_up_at = None,
+                _ => sleep(BACKOFF).await,
+            }
+        }
+    }
+
+    fn keeps_probing(&self) -> bool {
+        let mut health = lock(&self.health);
+        health.is_probing = health.give_up_at.is_some();
+        health.is_probing
+    }
+
+    /// Opens the pool before the first request needs it. After a failure, that request tries again.
+    pub(super) async fn connect(self: Arc<Self>) {
+        let _ = timeout(GRACE, self.table()).await;
+    }
+
+    async fn table(&self) -> db::Result<&Table> {
+        let open = || async { self.db.side_pool(CONNECTIONS).await.map(Table) };
+        self.table.get_or_try_init(open).await
+    }
+
     async fn take(&self, id: &str, order: Order) -> db::Result<Grant> {
         let _permit = self.permits.acquire().await;
-        let open = || async { self.db.side_pool(CONNECTIONS).await.map(Table) };
-        let table = self.table.get_or_try_init(open).await?;
+        let table = self.table().await?;
         loop {
             let level = table.remaining(id).await?;
             let grant = order.grant(level.unwrap_or_default());
-            let new = New { id, kind: "quota", lifetime: grant.amount, ..New::default() };
+            let new = New { id, kind: KIND, lifetime: grant.amount, ..New::default() };
             let written = match level {
                 _ if grant.amount.is_zero() => Ok(true),
                 Some(_) => table.extend_if(id, grant.amount, grant.max_level).await,

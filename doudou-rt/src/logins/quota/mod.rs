@@ -81,11 +81,15 @@ impl Entries {
 impl Quota {
     /// Allows each key this rate. Quotas with the same database, name and rate count together.
     pub fn new(db: &Db, name: &str, rate: Rate) -> Self {
+        let buckets = Arc::new(Buckets::new(db, name));
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn(buckets.clone().connect());
+        }
         Self {
             rate,
             timeout: Duration::from_millis(500),
             start: Instant::now(),
-            buckets: Arc::new(Buckets::new(db, name)),
+            buckets,
             entries: Arc::default(),
         }
     }
@@ -162,6 +166,9 @@ impl Quota {
         let grant = self.buckets.refill(&id, order, self.timeout).await;
         lock(&entry.share).receive(grant.as_ref(), self.now());
         entry.refilled.notify_waiters();
+        // A reference would count as a waiting request.
+        drop(entry);
+        self.buckets.probe(self.timeout).await;
     }
 }
 

@@ -17,16 +17,16 @@ async fn admitted(quota: &Quota, key: &str, requests: usize) -> usize {
     count
 }
 
+async fn kinds(db: &Db) -> Vec<String> {
+    db.query("SELECT kind FROM doudou_logins", ()).await.unwrap()
+}
+
 async fn expired_rows_are_deleted(db: &Db) {
     let old =
         "INSERT INTO doudou_logins (id, kind, created_at, expires_at) VALUES ('a', 'b', 0, 0)";
     db.execute(old, ()).await.unwrap();
     assert_eq!(admitted(&daily(db, 9), "new", 9).await, 9);
-    until(async || {
-        let kinds: Vec<String> = db.query("SELECT kind FROM doudou_logins", ()).await.unwrap();
-        kinds == ["quota"]
-    })
-    .await;
+    until(async || kinds(db).await == ["quota"]).await;
 }
 
 async fn replicas_count_together(db: &Db) {
@@ -60,7 +60,10 @@ async fn a_local_limit_applies_until_the_table_is_back(db: &Db) {
     let [one, other] = [(); 2].map(|()| daily(db, 3));
     db.execute("ALTER TABLE doudou_logins RENAME TO absent", ()).await.unwrap();
     assert_eq!(admitted(&one, "outage", 50).await, 3);
+    db.execute("DELETE FROM absent", ()).await.unwrap();
     db.execute("ALTER TABLE absent RENAME TO doudou_logins", ()).await.unwrap();
+    // The replica probes the table without any request.
+    until(async || !kinds(db).await.is_empty()).await;
     let mut attempt = 0;
     until(async || {
         attempt += 1;

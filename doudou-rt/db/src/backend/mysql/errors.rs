@@ -77,6 +77,10 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
                 .and_then(|(_, rest)| rest.split(['`', '"']).nth(1));
             Error::ForeignKey { constraint: name.map(str::to_owned) }
         }
+        // `sql::confine` stops a raw upsert with an overflow, whose message quotes this literal.
+        1690 if message.contains("duplicate of another tenant") => {
+            Error::invalid("a unique value is already in use by another tenant")
+        }
         // NULL, out of range, truncated, malformed, too long, or against a check.
         1048 | 1264 | 1265 | 1292 | 1366 | 1406 | 1416 | 1525 | 1690 | 3819 | 4025
         // Malformed or too deep JSON, and too many arguments.

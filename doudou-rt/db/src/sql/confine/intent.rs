@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use super::conditions::{Clause, Test};
 use super::landmarks::Role;
-use super::names::{Column, Names, Operand};
+use super::names::{Column, Names, Operand, RESPELLING};
 use crate::sql::tokens::Kind;
 use crate::table::Shape;
 use crate::value::Bound;
@@ -24,8 +24,16 @@ pub(super) enum Tenants {
     All,
 }
 
-/// The results for the columns that a search has reached. It ends the cycles of equalities.
-type Reached = HashMap<Column, Tenants>;
+/// The state of one search.
+#[derive(Default)]
+struct Reached {
+    /// The results so far. They end the cycles of equalities.
+    columns: HashMap<Column, Tenants>,
+    /// The tokens of each value that stands for another tenant.
+    others: Vec<Range<usize>>,
+    /// Whether a join by a primary or foreign key proves nothing.
+    ignores_keys: bool,
+}
 
 pub(super) struct Intent<'a> {
     pub(super) names: &'a Names<'a>,
@@ -44,12 +52,37 @@ impl<'a> Intent<'a> {
 
     /// Returns the tenants to which the statement's own conditions limit a column.
     pub(super) fn tenants(&self, column: &Column) -> Tenants {
-        self.of_column(column, &mut Reached::new())
+        self.of_column(column, &mut Reached::default())
+    }
+
+    /// Whether only a join by a key limits a column. That is no proof: the database may lack the
+    /// foreign key, shards may repeat an id, and `<=>` matches the `NULL` of every tenant.
+    pub(super) fn relies_on_keys(&self, column: &Column) -> bool {
+        let mut reached = Reached { ignores_keys: true, ..Reached::default() };
+        self.of_column(column, &mut reached) > Tenants::Named
+    }
+
+    /// Returns the other tenants that `sql` names for a column, if they can be written as literals.
+    pub(super) fn others(&self, column: &Column, sql: &str) -> Option<Vec<String>> {
+        let tokens = self.names.marks.0;
+        if !matches!(self.id, Bound::Integer(_)) && tokens.iter().any(|it| it.is(RESPELLING)) {
+            return None;
+        }
+        let mut reached = Reached::default();
+        self.of_column(column, &mut reached);
+        let literal = |range: &Range<usize>| match self.arguments.get(&range.start).copied() {
+            Some(Bound::Integer(id)) => Some(id.to_string()),
+            Some(_) => None,
+            None => {
+                Some(sql[tokens[range.start].start..tokens[range.end - 1].range().end].to_owned())
+            }
+        };
+        reached.others.iter().map(literal).collect()
     }
 
     fn of_column(&self, column: &Column, reached: &mut Reached) -> Tenants {
         let source = &self.names.sources[column.source];
-        if let Some(known) = reached.get(column) {
+        if let Some(known) = reached.columns.get(column) {
             return *known;
         }
         if matches!(source.role, Role::Inserted | Role::Other)
@@ -57,7 +90,7 @@ impl<'a> Intent<'a> {
         {
             return Tenants::All;
         }
-        reached.insert(column.clone(), Tenants::All);
+        reached.columns.insert(column.clone(), Tenants::All);
         let mut least = Tenants::All;
         if source.role == Role::Outer && self.names.is_tenant(column) {
             least = Tenants::Own;
@@ -70,7 +103,7 @@ impl<'a> Intent<'a> {
                 least = least.min(self.of_test(&clause.test, column, reached));
             }
         }
-        reached.insert(column.clone(), least);
+        reached.columns.insert(column.clone(), least);
         least
     }
 
@@ -92,7 +125,9 @@ impl<'a> Intent<'a> {
                 Some(self.of_operands(operands, reached))
             }
             Test::Equal { column, is_bare: true, operands, .. }
-                if column.source == wanted.source && self.names.is_tenant(wanted) =>
+                if !reached.ignores_keys
+                    && column.source == wanted.source
+                    && self.names.is_tenant(wanted) =>
             {
                 self.partners(column, operands).map(|tenants| self.of_operands(&tenants, reached))
             }
@@ -104,7 +139,13 @@ impl<'a> Intent<'a> {
     fn of_operands(&self, operands: &[Operand], reached: &mut Reached) -> Tenants {
         let all = Vec::from_iter(operands.iter().map(|operand| match operand {
             Operand::Column(column, _) => self.of_column(column, reached).max(Tenants::Own),
-            Operand::Other(tokens) => self.of_value(tokens),
+            Operand::Other(tokens) => {
+                let tenants = self.of_value(tokens);
+                if matches!(tenants, Tenants::Named | Tenants::Argument) {
+                    reached.others.push(tokens.clone());
+                }
+                tenants
+            }
         }));
         let is_own = |it: &Operand| matches!(it, Operand::Other(tokens) if self.names.marks.is_placeholder(tokens.start));
         union(&all, operands.iter().any(is_own))
@@ -121,7 +162,8 @@ impl<'a> Intent<'a> {
             (3, _) if marks.is_placeholder(range.start) => Tenants::Stated,
             (1, Some(Bound::Null)) => Tenants::Own,
             (1, Some(id)) if id.to_tagged()[1..] == self.id.to_tagged()[1..] => Tenants::Own,
-            (1, Some(_)) => Tenants::Argument,
+            (1, Some(Bound::Text(_) | Bound::Uuid(_) | Bound::Bytes(_))) => Tenants::Argument,
+            (1, Some(_)) if matches!(self.id, Bound::Integer(_)) => Tenants::Argument,
             (1, _) if marks.is(range.start, "NULL") => Tenants::Own,
             (1, _) if is_literal(range.start) => Tenants::Named,
             (2, _) if marks.is(range.start, "- X UUID") && is_literal(range.start + 1) => {
@@ -164,8 +206,9 @@ impl<'a> Intent<'a> {
 
     /// Whether the operands are the handle's tenant once the statement is confined.
     fn become_own(&self, operands: &[Operand]) -> bool {
-        let is_own =
-            |operands: &[Operand]| self.of_operands(operands, &mut Reached::new()) <= Tenants::Own;
+        let is_own = |operands: &[Operand]| {
+            self.of_operands(operands, &mut Reached::default()) <= Tenants::Own
+        };
         is_own(operands)
             || self.names.origins(operands).into_iter().all(|origin| match &origin {
                 Operand::Column(column, _) if self.names.is_tenant(column) => {

@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | limit it to the tenant | `org = {tenant}` | the added condition changes nothing |
 //! | name its tenants | `org IN ({tenant}, 0)` | it is left as written |
+//! | join it by a key to such a table | `c.ticket_id = t.id` | it is limited to the same tenants |
 //! | test its tenant in another way | `org <> {tenant}` | the statement is refused |
 //! | don't limit its tenant | | it gets the condition, with a warning |
 //!
@@ -73,6 +74,11 @@ pub(super) fn confine(
     for &(source, shape, tenants, ref tenant) in &used {
         let table = shape.name();
         let column = &tenant.name;
+        let unnamed = || {
+            format!(
+                "it names other tenants, but not those of `{table}`; give that table a condition on `{column}`"
+            )
+        };
         if tenants > Tenants::Named && intent.would_override(tenant) {
             return Err(format!(
                 "its condition on `{column}` of `{table}` may ask for the rows of any tenant; name \
@@ -81,9 +87,7 @@ pub(super) fn confine(
         }
         if tenants > Tenants::Named && source.role != Role::Inserted {
             if used.iter().any(|(_, _, tenants, _)| *tenants == Tenants::Named) {
-                return Err(format!(
-                    "it names other tenants, but not those of `{table}`; give that table a condition on `{column}`"
-                ));
+                return Err(unnamed());
             }
             warnings.push(format!(
                 "doesn't limit `{table}` to its tenant, so `{column} = {PLACEHOLDER}` was added; \
@@ -97,7 +101,13 @@ pub(super) fn confine(
                  or use `db.all_tenants()`"
             ));
         }
-        edits.limit(shape, source, tenants, gives_away)?;
+        let others = match tenants {
+            Tenants::Named if intent.relies_on_keys(tenant) => {
+                intent.others(tenant, sql).ok_or_else(unnamed)?
+            }
+            _ => Vec::new(),
+        };
+        edits.limit(shape, source, tenants, &others, gives_away)?;
     }
     let used = used.iter().map(|(source, shape, tenants, _)| (source.first, *shape, *tenants));
     refuse_crossing(marks, &Vec::from_iter(used))?;
@@ -213,12 +223,14 @@ struct Edits<'a> {
 }
 
 impl Edits<'_> {
-    /// Limits one use of a table. The statement's own conditions limit it to `tenants`.
+    /// Limits one use of a table to the tenant and `others`. The statement's own conditions limit it
+    /// to `tenants`.
     fn limit(
         &mut self,
         shape: &Shape,
         source: &Source,
         tenants: Tenants,
+        others: &[String],
         gives_away: bool,
     ) -> Result<(), String> {
         let Self { builder, sql, marks, .. } = *self;
@@ -233,7 +245,10 @@ impl Edits<'_> {
         let alias = marks.alias(last);
         let end = alias.unwrap_or(last);
         let stored = format!("{}.{column}", alias.map_or(name, |at| tokens[at].text));
-        let condition = format!("{stored} = {PLACEHOLDER}");
+        let condition = match others {
+            [] => format!("{stored} = {PLACEHOLDER}"),
+            _ => format!("{stored} IN ({PLACEHOLDER}, {})", others.join(", ")),
+        };
         let may_meet = |is_checked| {
             may_meet_others(shape, marks.column_list(end + 1, role).as_deref(), is_checked)
         };
@@ -246,7 +261,7 @@ impl Edits<'_> {
         let renames_columns = alias.is_some() && marks.is(end + 1, "(");
         let clause = match role {
             Role::Other => return Err(format!("name `{table}` after `FROM` or `JOIN`")),
-            _ if tenants == Tenants::Named => return Ok(()),
+            _ if tenants == Tenants::Named && others.is_empty() => return Ok(()),
             Role::Inserted => {
                 let update = marks.siblings(end).find(|at| marks.is_duplicate_update(*at));
                 if let Some(update) = update.filter(|_| may_meet(false)) {

@@ -5,9 +5,10 @@ use std::ops::Range;
 use super::landmarks::{Landmarks, Role};
 use crate::table::Shape;
 
-/// The functions that return one of their arguments, at most in another spelling.
-const TRANSPARENT: &str =
-    "ANY ARRAY CAST COALESCE IFNULL MIN MAX VALUES LOWER UPPER HEX UNHEX UUID_TO_BIN BIN_TO_UUID";
+/// The functions that return one of their arguments.
+const TRANSPARENT: &str = "ANY ARRAY CAST COALESCE IFNULL MIN MAX VALUES";
+/// The functions that return their argument in another spelling.
+pub(super) const RESPELLING: &str = "LOWER UPPER HEX UNHEX UUID_TO_BIN BIN_TO_UUID";
 
 /// The deepest nesting that is followed, so that generated SQL can't overflow the stack.
 pub(super) const MAX_DEPTH: usize = 64;
@@ -161,7 +162,8 @@ impl<'a> Names<'a> {
         while let Some((range, part)) = pending.pop() {
             let Range { start, end } = range;
             let item = |row: Vec<_>| (row.get(part.unwrap_or(0)).cloned().unwrap_or(0..0), None);
-            let inside = marks.inside(start + usize::from(marks.is(start, TRANSPARENT)));
+            let is_call = marks.is(start, TRANSPARENT) || marks.is(start, RESPELLING);
+            let inside = marks.inside(start + usize::from(is_call));
             if range.is_empty() {
                 found.push(UNKNOWN);
             } else if marks.is(start, "SELECT WITH") || part.is_some() && marks.is(start, "VALUES")

@@ -131,6 +131,7 @@ spm SELECT c.id FROM ticket t JOIN comment c ON c.text = t.text WHERE t.org_id I
 spm SELECT t.id FROM ticket t LEFT JOIN comment c ON t.org_id = 3 AND c.org_id = {tenant}
 spm SELECT c.id FROM ticket t RIGHT JOIN comment c ON c.org_id = 3 AND t.org_id = {tenant}
 spm SELECT id FROM ticket t WHERE NOT EXISTS (SELECT 1 FROM org WHERE id = {tenant} AND t.org_id = 3)
+spm SELECT t.id FROM ticket t LEFT JOIN (comment c JOIN tally s ON org_id IN ({tenant}, 3)) ON c.org_id = t.org_id
 spm DELETE s FROM tally s LEFT JOIN ticket t ON t.id = s.n WHERE s.org = {tenant} AND t.id IS NULL
 m SELECT id FROM ticket WHERE org_id IN ({tenant}, 3) AND id > 0 || true
 m SELECT id FROM ticket WHERE org_id IN ({tenant}, 3) AND id > 0 XOR true";
@@ -197,6 +198,14 @@ pub(super) async fn check(db: &Db) {
         db.query::<i64>(&format!("SELECT count(*) FROM ticket WHERE {test}"), (id,)).await
     };
     assert_eq!(count("org_id IN ({tenant}, ?)", 3).await.unwrap(), [6]);
+    // This join by a foreign key also matches the neighbour's comments.
+    let is_mysql = !matches!(backend, Backend::Sqlite | Backend::Postgres);
+    let siblings = format!(
+        "SELECT DISTINCT b.org_id FROM comment a JOIN comment b ON b.reply_to {} a.reply_to \
+         WHERE a.org_id IN ({{tenant}}, ?) ORDER BY 1",
+        if is_mysql { "<=>" } else { "IS NOT DISTINCT FROM" }
+    );
+    assert_eq!(db.query::<i64>(&siblings, (3_i64,)).await.unwrap(), [1, 3], "{db:?}");
     assert_eq!(count("0 < {tenant} AND org_id = ?", 1).await.unwrap(), [3]);
     fails!(count("0 < {tenant} AND org_id = ?", 2), Error::Unsupported(_));
     for sql in [
@@ -206,12 +215,12 @@ pub(super) async fn check(db: &Db) {
         let log = logged(async { Ok(effect(db, sql).await) }).await;
         assert!(log.contains("may give a row of `label`"), "{sql}");
     }
-    if !matches!(backend, Backend::Sqlite | Backend::Postgres) {
+    if is_mysql {
         for verb in ["INSERT", "INSERT IGNORE"] {
             let sql = format!(
                 "{verb} INTO ticket (id, org_id, text) VALUES (11, {{tenant}}, 'x') ON DUPLICATE KEY UPDATE text = 'x'"
             );
-            fails!(db.execute(&sql, ()), Error::Invalid { .. }, "another tenant");
+            fails!(db.execute(&sql, ()), Error::Invalid { .. }, "in use by another tenant");
         }
     }
 }

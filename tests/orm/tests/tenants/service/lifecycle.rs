@@ -322,6 +322,10 @@ async fn uuids_and_a_prefix_work_and_a_large_table_needs_a_key() {
         assert_eq!(line, json!({"table": "hit", "row": {"org": gone.to_string(), "page": 1}}));
         let sql = "SELECT count(*) FROM app_hit a, app_hit b WHERE a.org = {tenant}";
         assert_eq!(pool.tenant(gone).query::<i64>(sql, ()).await.unwrap(), [1]);
+        // MySQL may take any text for the number 0.
+        let sql = "SELECT page FROM app_hit WHERE org IN ({tenant}, ?)";
+        let result = pool.tenant(gone).execute(sql, (0_i64,)).await;
+        assert!(matches!(result, Err(Error::Unsupported(_))), "{result:?}");
         Box::pin(unlimited_sql_is_reported(&pool, gone)).await;
         pool.delete_tenant(TABLES, gone).await.unwrap();
         let db = pool.all_tenants();

@@ -24,6 +24,7 @@ fn conventions_are_honoured_or_their_tables_are_refused() {
         ],
     );
     assert_eq!(folder.run(0, "cd all/src/svc && echo *"), "flag.rs letter.rs plain.rs unix.rs\n");
+    assert_eq!(folder.read("all/src/domain/plain.rs").matches("serde(skip").count(), 1);
     let requests = folder.read("all/src/svc/flag.rs");
     assert_has(&requests, &["CREATE_TIME.set(chrono::Utc::now().timestamp_millis())"]);
     assert_has(&folder.read("all/src/svc/letter.rs"), &["%F %T%.3f"]);

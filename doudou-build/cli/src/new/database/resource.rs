@@ -24,6 +24,13 @@ pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
         && matches!(&column.default, Some(DefaultValue::Sql(it)) if it.starts_with("'0000-00-00"))
 }
 
+/// Whether a name suggests a secret. Short words count only alone, unlike in `boarding_pass`.
+fn holds_secret(name: &str) -> bool {
+    let stem = ["encrypted_", "hashed_", "login_"].iter().find_map(|word| name.strip_prefix(word));
+    is_stored_secret(name)
+        || matches!(stem.unwrap_or(name), "pass" | "psw" | "pw" | "pwd_salt" | "salt")
+}
+
 pub(super) struct Resource {
     /// The table's name in routes and method names.
     pub(super) name: String,
@@ -166,7 +173,7 @@ impl Field {
         // A page token can't tell a zero date from null.
         let is_ambiguous = column.nullable && defaults_to_zero_date(column);
         // `#[serde(skip)]` needs a type with a default value, and callers need a row's key.
-        let is_secret = is_stored_secret(&ident_text(&ident))
+        let is_secret = holds_secret(&ident_text(&ident))
             && matches!(
                 column.ty,
                 Type::Text | Type::Native | Type::Bytes | Type::Uuid | Type::Json | Type::List(_)

@@ -5,6 +5,7 @@
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
+use doudou_context::recording::{self, Kind};
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{
@@ -16,6 +17,7 @@ use tokio::time::Instant;
 use super::ClientError;
 use super::failure::Failure;
 use super::nodes::Nodes;
+use crate::context::blame::{self, Dependency};
 use crate::{Problem, metrics};
 
 /// Maximum number of distinct `service` labels, in case a program generates names.
@@ -234,6 +236,7 @@ impl From<Failure> for AttemptResult {
 /// The cached series of one service.
 #[derive(Debug)]
 pub(super) struct Metrics {
+    service: String,
     requests: [IntCounter; CallResult::ALL.len()],
     attempts: [IntCounter; AttemptResult::ALL.len()],
     pub(super) retries: IntCounter,
@@ -257,6 +260,7 @@ impl Metrics {
         };
         let labels = &[service];
         Some(Self {
+            service: service.to_owned(),
             requests: CallResult::ALL.map(request),
             attempts: AttemptResult::ALL.map(attempt),
             retries: families.retries.with_label_values(labels),
@@ -265,6 +269,17 @@ impl Metrics {
             in_flight: families.in_flight.with_label_values(labels),
             seconds: families.seconds.with_label_values(labels),
         })
+    }
+
+    /// Tells the calling request or job that the service has failed it.
+    #[cold]
+    fn blame(&self, outcome: CallResult, start: Instant) {
+        blame::dependency(Dependency::service(&self.service));
+        // Such a call has no attempt, and so no span yet.
+        if outcome == CallResult::NoNode {
+            let text = format!("CALL {}", self.service);
+            recording::add(Kind::Call, &text, start.into_std(), start.elapsed(), false);
+        }
     }
 
     pub(super) fn attempt(&self, outcome: AttemptResult) {
@@ -295,6 +310,9 @@ impl<'a> InFlight<'a> {
 impl Drop for InFlight<'_> {
     fn drop(&mut self) {
         if let Some(metrics) = self.metrics {
+            if !matches!(self.outcome, CallResult::Success | CallResult::Refused) {
+                metrics.blame(self.outcome, self.start);
+            }
             metrics.in_flight.dec();
             metrics.requests[self.outcome as usize].inc();
             metrics.seconds.observe(self.start.elapsed().as_secs_f64());

@@ -31,20 +31,25 @@ pub(super) fn of_boxed(error: &BoxError) -> Option<Problem> {
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 fn of_database(error: &DbError) -> Option<Problem> {
     let words = |name: &str| name.replace('_', " ");
+    // A plural has no reliable singular: compare `movies` with `cities`.
+    let row_of = |table: &str| match table.strip_suffix('s') {
+        Some(stem) if !stem.ends_with(['s', 'u', 'i']) => format!("entry in {}", words(table)),
+        _ => words(table),
+    };
     let problem =
         |status, code, detail: String| Problem::new(status).with_code(code).with_detail(detail);
     Some(match error {
         DbError::NotFound { table, .. } => {
-            problem(404, "NotFound", format!("there is no such {}", words(table)))
+            problem(404, "NotFound", format!("there is no such {}", row_of(table)))
                 .with("table", table)
         }
         DbError::Duplicate(index) => {
             // Only a generated name tells the columns.
             let detail = match index.name.strip_suffix("_idx") {
                 Some(columns) => {
-                    format!("another {} has the same {}", words(index.table), words(columns))
+                    format!("another {} has the same {}", row_of(index.table), words(columns))
                 }
-                None => format!("this {} exists already", words(index.table)),
+                None => format!("this {} exists already", row_of(index.table)),
             };
             problem(409, "Duplicate", detail).with("table", index.table).with("index", index.name)
         }
@@ -59,6 +64,15 @@ fn of_database(error: &DbError) -> Option<Problem> {
         }
         DbError::Denied { .. } => {
             problem(403, "Denied", "a policy of the database forbids this change".to_owned())
+        }
+        DbError::Connection(_)
+        | DbError::PoolTimeout
+        | DbError::ReadOnly
+        | DbError::LockTimeout
+        | DbError::Timeout
+        | DbError::Unconfirmed => {
+            crate::context::blame::dependency(crate::context::blame::Dependency::Database);
+            return None;
         }
         _ => return None,
     })
@@ -85,6 +99,15 @@ fn of_database(never: &std::convert::Infallible) -> Option<Problem> {
 #[cfg(all(test, any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_plural_table_name_is_not_used_as_a_singular() {
+        for (table, row) in [("owners", "entry in owners"), ("home_address", "home address")] {
+            let error = DbError::Duplicate(doudou_db::Index { table, name: "PRIMARY" });
+            let detail = of_database(&error).unwrap().detail.unwrap();
+            assert_eq!(detail, format!("this {row} exists already"));
+        }
+    }
 
     #[test]
     fn a_value_in_the_message_of_a_database_is_not_sent() {

@@ -5,7 +5,8 @@ use std::time::Duration;
 use doudou_jobs::Count;
 use prometheus::core::Collector as _;
 use prometheus::proto::MetricFamily;
-use prometheus::{GaugeVec, Opts};
+use prometheus::{GaugeVec, IntGauge, Opts};
+use tokio::time::{Instant, timeout_at};
 
 use super::queue::Queue;
 
@@ -22,8 +23,11 @@ pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFam
     let retried =
         Opts::new("job_oldest_retried_seconds", "Age of the oldest job that is being retried.");
     let retried = GaugeVec::new(retried, &["kind"])?;
+    let workers = IntGauge::new("job_workers", "Workers that this process runs.")?;
+    workers.set(queues.iter().filter(|queue| queue.has_worker()).count() as i64);
+    let deadline = Instant::now() + PATIENCE;
     for queue in queues {
-        let counts = tokio::time::timeout(PATIENCE, queue.counts()).await;
+        let counts = timeout_at(deadline, counts(queue)).await;
         let Ok(Ok(counts)) = counts else {
             tracing::warn!("the metrics lack the stored jobs, which can't be counted now");
             continue;
@@ -44,19 +48,31 @@ pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFam
     }
     let mut families =
         [doudou_jobs::gather(), stored.collect(), oldest.collect(), retried.collect()].concat();
+    if workers.get() > 0 {
+        families.extend(workers.collect());
+    }
     #[cfg(feature = "topics")]
-    families.extend(lags(queues).await?);
+    families.extend(lags(queues, deadline).await?);
     families.retain(|family| !family.get_metric().is_empty());
     Ok(families)
 }
 
+/// Counts an empty table as a kind without a name, because alerts take absent series for an error.
+async fn counts(queue: &Queue) -> doudou_db::Result<Vec<Count>> {
+    if !queue.exists().await? {
+        return Ok(Vec::new());
+    }
+    let counts = queue.counts().await?;
+    Ok(if counts.is_empty() { vec![Count::default()] } else { counts })
+}
+
 /// Returns the metric of the subscriptions.
 #[cfg(feature = "topics")]
-async fn lags(queues: &[Queue]) -> prometheus::Result<Vec<MetricFamily>> {
+async fn lags(queues: &[Queue], deadline: Instant) -> prometheus::Result<Vec<MetricFamily>> {
     let help = "Time since the moment up to which a subscription has all events.";
     let lags = GaugeVec::new(Opts::new("subscription_lag_seconds", help), &["name"])?;
     for queue in queues {
-        let Ok(Ok(standings)) = tokio::time::timeout(PATIENCE, queue.subscriptions()).await else {
+        let Ok(Ok(standings)) = timeout_at(deadline, queue.subscriptions()).await else {
             tracing::warn!("the metrics lack the subscriptions, which can't be read now");
             continue;
         };

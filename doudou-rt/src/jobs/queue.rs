@@ -7,7 +7,7 @@ use doudou_jobs::{Count, Store, Worker};
 use crate::context::redact::Redactor;
 use crate::context::secrets::SecretNames;
 
-/// A database with the worker that this server runs on it.
+/// A database with the worker that this server runs on it, which may be empty.
 #[derive(Clone)]
 pub(crate) struct Queue {
     pub(crate) worker: Worker,
@@ -28,6 +28,15 @@ impl Queue {
         Self { worker, store, names: Arc::clone(names) }
     }
 
+    /// Whether this server runs any job of the queue. If not, the tables may be missing.
+    pub(crate) fn has_worker(&self) -> bool {
+        self.worker.kinds().next().is_some()
+    }
+
+    pub(crate) async fn exists(&self) -> doudou_db::Result<bool> {
+        Ok(self.has_worker() || self.store.exists().await?)
+    }
+
     pub(crate) fn runs(&self, kind: &str) -> bool {
         self.worker.kinds().any(|own| own == kind)
     }
@@ -39,13 +48,17 @@ impl Queue {
         self.runs(kind).then(|| redactor.text(&without_encoded_body(payload)))
     }
 
-    /// Returns the state of each subscription that this server follows.
+    /// Returns the state of each subscription that this server follows, or without a worker of all.
     #[cfg(feature = "topics")]
     pub(crate) async fn subscriptions(
         &self,
     ) -> doudou_db::Result<Vec<doudou_jobs::topics::SubscriptionStatus>> {
         let mut standings = Vec::new();
-        for name in Vec::from_iter(self.worker.subscriptions()) {
+        let mut names = Vec::from_iter(self.worker.subscriptions().map(str::to_owned));
+        if names.is_empty() && !self.has_worker() {
+            names = self.store.recent_subscriptions().await?;
+        }
+        for name in &names {
             standings.extend(self.store.standing(name).await?);
         }
         Ok(standings)

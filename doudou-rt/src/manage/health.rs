@@ -103,9 +103,11 @@ struct Round {
     outcomes: Arc<[Outcome]>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Outcome {
     error: Option<String>,
+    /// Whether an outage of a database would explain the error.
+    may_be_database: bool,
     took: Duration,
 }
 
@@ -164,11 +166,15 @@ impl Health {
         }
     }
 
-    /// Returns the name and the error of each failing check.
-    pub(super) async fn failures(&self) -> Vec<(&str, String)> {
+    /// Returns the name and the error of each failing check, and whether a database may be why.
+    pub(super) async fn failures(&self) -> Vec<(&str, String, bool)> {
         let outcomes = self.verdict().await.outcomes;
         let pairs = self.checks.iter().zip(&*outcomes);
-        pairs.filter_map(|(check, outcome)| Some((&*check.name, outcome.error.clone()?))).collect()
+        pairs
+            .filter_map(|(check, outcome)| {
+                Some((&*check.name, outcome.error.clone()?, outcome.may_be_database))
+            })
+            .collect()
     }
 
     /// Answers a readiness probe. Errors and durations are included only with `details`.
@@ -243,18 +249,18 @@ impl Health {
             })
             .collect();
         let mut outcomes: Vec<Outcome> = Vec::new();
-        outcomes.resize_with(ids.len(), || Outcome { error: None, took: Duration::ZERO });
+        outcomes.resize_with(ids.len(), Outcome::default);
         while let Some(end) = tasks.join_next_with_id().await {
-            let (id, error) = match end {
-                Ok((id, error)) => (id, error),
+            let (id, (error, may_be_database)) = match end {
+                Ok(result) => result,
                 Err(error) => {
                     tracing::error!(error = error.to_string(), "a readiness check panicked");
-                    (error.id(), Some("the check panicked".to_owned()))
+                    (error.id(), (Some("the check panicked".to_owned()), false))
                 }
             };
             let place = ids.iter().position(|it| *it == id);
             if let Some(outcome) = place.and_then(|place| outcomes.get_mut(place)) {
-                *outcome = Outcome { error, took: start.elapsed() };
+                *outcome = Outcome { error, may_be_database, took: start.elapsed() };
             }
         }
         outcomes.into()
@@ -280,15 +286,21 @@ impl Health {
     }
 }
 
-/// Runs a check with a timeout, and returns its error text if it fails.
+/// Runs a check with a timeout, and returns the first two fields of its [`Outcome`].
 async fn within(
     limit: Duration,
     run: Arc<dyn Fn() -> BoxFuture<Result<(), BoxError>> + Send + Sync>,
-) -> Option<String> {
-    let Ok(result) = timeout(limit, run()).await else {
-        return Some(format!("no answer within {limit:?}"));
+) -> (Option<String>, bool) {
+    let error = match timeout(limit, run()).await {
+        Ok(Ok(())) => return (None, false),
+        Ok(Err(error)) => error,
+        Err(_) => return (Some(format!("no answer within {limit:?}")), true),
     };
-    result.err().map(|error| doudou_text::secret::hide(&Chain(&*error).to_string()))
+    #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+    let is_database = error.is::<doudou_db::Error>();
+    #[cfg(not(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
+    let is_database = false;
+    (Some(doudou_text::secret::hide(&Chain(&*error).to_string())), is_database)
 }
 
 impl Check {

@@ -44,7 +44,7 @@ use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use node::Node;
 use serde_json::Value;
-pub(crate) use status::{Sources, Watch};
+pub(crate) use status::{Failures, Sources, Watch};
 
 use crate::config::Setting;
 use crate::metrics::Metrics;
@@ -170,7 +170,7 @@ impl Manage {
     /// Adds the page and the metrics of jobs, if there are any.
     #[cfg(feature = "jobs")]
     pub(crate) fn with_jobs(mut self, queues: Vec<crate::jobs::Queue>) -> Self {
-        self.frame.has_jobs = !queues.is_empty();
+        self.frame.has_jobs = queues.iter().any(crate::jobs::Queue::has_worker);
         Self { queues, ..self }
     }
 
@@ -286,8 +286,11 @@ impl Manage {
                 self.page(name, tables::INTRO, &tables::Tables::read().await.html())
             }
             #[cfg(feature = "jobs")]
-            ("jobs", as_json) if self.frame.has_jobs => {
+            ("jobs", as_json) => {
                 let views = jobs::read(&self.queues, head).await;
+                if views.is_empty() {
+                    return None;
+                }
                 if as_json {
                     json_response(&jobs::json(&views))
                 } else {

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use prometheus::TextEncoder;
 use prometheus::core::Collector as _;
+use prometheus::{IntCounterVec, TextEncoder};
 
 use super::{Metrics, shared};
 
@@ -19,12 +19,14 @@ pub(crate) struct Reading(BTreeMap<String, u64>);
 
 impl Reading {
     /// Reads the metrics of the process, and those of a server.
-    pub(crate) fn take(server: Option<&Metrics>) -> Self {
+    pub(crate) fn take(server: Option<&Metrics>, failures: &IntCounterVec) -> Self {
         let mut families = shared().gather();
         #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
         families.extend(doudou_db::gather());
         families.retain(|family| FAMILIES.contains(&family.name()));
-        families.extend(server.iter().flat_map(|metrics| metrics.by_status.collect()));
+        families.extend(failures.collect());
+        let routes = server.iter().flat_map(|metrics| &metrics.routes);
+        families.extend(routes.flat_map(|(requests, _)| requests.collect()));
         families.extend(server.iter().flat_map(|metrics| metrics.overloaded.collect()));
         families.retain(|family| !family.get_metric().is_empty());
         Self::parse(&TextEncoder::new().encode_to_string(&families).unwrap_or_default())

@@ -65,6 +65,23 @@ impl Method {
         self.throttle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Times a poll without its waits for a core, which on a starved host would look like computing.
+    /// Reading them takes system calls, so that begins only after a long poll.
+    fn time<T>(
+        &self,
+        delay: impl Fn() -> Option<Duration>,
+        poll: impl FnOnce() -> T,
+    ) -> (T, Duration) {
+        let is_suspect = self.costs().iter().sum::<Duration>() >= LONG_POLL / 16;
+        let before = is_suspect.then(&delay).flatten();
+        let start = Instant::now();
+        let result = poll();
+        let time = start.elapsed();
+        let before = before.filter(|_| time >= LONG_POLL);
+        let waited = before.and_then(|before| delay()?.checked_sub(before));
+        (result, time.saturating_sub(waited.unwrap_or_default()))
+    }
+
     fn note(&self, phase: usize, time: Duration) {
         let average = self.costs()[phase];
         // A single long poll may only show that the system has preempted the thread.
@@ -76,6 +93,12 @@ impl Method {
             self.is_light.store(is_light && !self.throttle().is_active(), Relaxed);
         }
     }
+}
+
+/// Returns the total time for which this thread has waited for a core. Only Linux tells it.
+fn run_delay() -> Option<Duration> {
+    let numbers = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    numbers.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)
 }
 
 impl Entrance {
@@ -157,9 +180,8 @@ impl Entrance {
             }
             let mut later = None;
             let response = poll_fn(|context| {
-                let start = Instant::now();
-                let poll = work.as_mut().poll(context);
-                let time = Some(start.elapsed()).filter(|time| *time >= LONG_POLL);
+                let (poll, time) = method.time(run_delay, || work.as_mut().poll(context));
+                let time = Some(time).filter(|time| *time >= LONG_POLL);
                 match &mut later {
                     Some(later) => *later += time.unwrap_or_default(),
                     None => method.note(0, time.unwrap_or_default()),
@@ -208,5 +230,23 @@ impl Entrance {
         let new = || Queue::new(Resource::Cpu, runtime.metrics().num_workers());
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(queues.entry(runtime.id()).or_insert_with(new))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_for_a_core_is_not_computing() {
+        for is_starved in [true, false] {
+            let method = Method::default();
+            let start = Instant::now();
+            let delay = || Some(start.elapsed() * u32::from(is_starved));
+            for _ in 0..4 {
+                method.note(0, method.time(delay, || std::thread::sleep(LONG_POLL * 10)).1);
+            }
+            assert_eq!(method.costs()[0] < LONG_POLL, is_starved);
+        }
     }
 }

@@ -88,9 +88,26 @@ fn folded(tree: &[Row]) -> Vec<Row> {
     [tree[0].clone()].into_iter().chain(children.into_iter().flatten()).collect()
 }
 
+/// Extends each failed call up to its retry, because the pause isn't time in the caller's code.
+fn with_backoffs(tree: &[Row]) -> Vec<Row> {
+    let mut rows = tree.to_vec();
+    for (index, row) in rows.iter_mut().enumerate() {
+        if row.kind == "call"
+            && (row.failed || row.status == Some(429))
+            && let Some(next) =
+                tree[index + 1..].iter().find(|next| next.depth <= row.depth && next.kind != "log")
+            && (next.depth, next.label()) == (row.depth, row.label())
+        {
+            row.end_ms = row.end_ms.max(next.start_ms);
+            row.duration_ms = row.end_ms - row.start_ms;
+        }
+    }
+    rows
+}
+
 /// Names the line of the first tree with the most time that its children don't explain.
 pub(super) fn longest(rows: &[Row]) -> Option<Hint> {
-    let lines = folded(trees(rows).next()?);
+    let lines = folded(&with_backoffs(trees(rows).next()?));
     // Concurrent runs take less time than their sum.
     let took = |row: &Row| row.duration_ms.min(row.end_ms - row.start_ms);
     let own_times = lines.iter().enumerate().map(|(index, row)| {
@@ -168,6 +185,19 @@ mod tests {
         assert_eq!(Vec::from_iter(of(&rows).iter().map(|line| line.count)), [1, 21, 21, 1, 1]);
         let Hint { text, name } = longest(&rows).unwrap();
         assert!(text.starts_with("92\u{a0}%") && name == "GET mail", "{text}");
+    }
+
+    #[test]
+    fn the_pause_before_a_retry_belongs_to_the_call() {
+        for (failed, expected) in [(true, "GET mail"), (false, "GET /")] {
+            let first = Row { failed, ..row(1, "call", "GET mail", 0.0, 5.0) };
+            let rows = [
+                row(0, "request", "GET /", 0.0, 1000.0),
+                first,
+                row(1, "call", "GET mail", 990.0, 5.0),
+            ];
+            assert_eq!(longest(&rows).unwrap().name, expected);
+        }
     }
 
     #[test]

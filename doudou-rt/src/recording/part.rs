@@ -139,9 +139,13 @@ impl Records {
         let (summary, redactor) = (self.summary(entry, node), self.redactor());
         let spans = entry.spans.iter().enumerate().map(|(index, span)| {
             let start = span.start.saturating_duration_since(entry.start);
-            let rest = match entry.spans.get(index + 1) {
-                // The end of a cancelled statement is unknown.
-                Some(next) if span.kind == Kind::Statement && !summary.running => {
+            let is_wait = span.kind == Kind::Wait;
+            let rest = match entry.spans[index + 1..]
+                .iter()
+                .find(|next| !is_wait || next.kind != Kind::Log)
+            {
+                // The end of a cancelled statement or wait is unknown.
+                Some(next) if (is_wait || span.kind == Kind::Statement) && !summary.running => {
                     next.start - span.start
                 }
                 _ => entry.took().saturating_sub(start),

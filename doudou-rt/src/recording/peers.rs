@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use doudou_cluster::node::{Asker, Questions};
-use doudou_cluster::{Member, Members};
+use doudou_cluster::{Member, Members, Record};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
@@ -150,6 +150,14 @@ impl Peers {
             services.remove(&record.service);
         }
         services
+    }
+
+    /// Returns the latest record of each running or former member.
+    pub(crate) fn records(&self) -> BTreeMap<Arc<str>, Arc<Record>> {
+        let members = self.registry.members();
+        let former = self.former.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = former.iter().rev().chain(&members.all);
+        all.filter_map(|member| Some((member.name.clone(), member.record.clone()?))).collect()
     }
 
     /// Returns the service of the member that listens at an origin, or did so last.

@@ -173,6 +173,7 @@ impl Listening {
             services: &services,
             cluster: cluster.as_ref(),
             jobs: &jobs,
+            owns_process: options.owns_process,
         };
         let observers = Observers::start(observed, checks, record_limit)?;
         let Observers { metrics, health, records, .. } = &observers;
@@ -193,6 +194,7 @@ impl Listening {
                 manage::routes(descriptions),
                 timeouts.clone(),
             );
+            pipeline.failures.clone_from(&observers.failures);
             if let Some(records) = records {
                 pipeline.record_to(records.recorder.clone());
             }

@@ -18,7 +18,7 @@ use crate::jobs::Queue;
 pub(super) struct Jobs {
     added: Vec<(Worker, Db)>,
     running: Vec<Running>,
-    pub(super) queues: Vec<Queue>,
+    queues: Vec<Queue>,
 }
 
 impl Jobs {
@@ -47,6 +47,16 @@ impl Jobs {
             self.queues.push(queue);
         }
         Ok(())
+    }
+
+    /// Returns the queues to show. A process without workers shows those of its databases, so that
+    /// the jobs stay visible when all workers are down.
+    pub(super) fn shown(&self, owns_process: bool) -> Vec<Queue> {
+        if !owns_process || !self.queues.is_empty() {
+            return self.queues.clone();
+        }
+        let queue = |db: &Db| Queue::new(Worker::default(), Store::of(db), &Arc::default());
+        Db::watched().iter().map(queue).collect()
     }
 
     /// Runs jobs until `stop` completes, and then gives the running ones `grace` to finish.

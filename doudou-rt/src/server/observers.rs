@@ -9,7 +9,7 @@ use super::jobs::Jobs;
 use super::services::Services;
 use crate::Config;
 use crate::config::Overrides;
-use crate::manage::{self, Check, Health, Manage, Sources, Watch};
+use crate::manage::{self, Check, Failures, Health, Manage, Sources, Watch};
 use crate::metrics::Metrics;
 use crate::recording::{Peers, Records};
 
@@ -21,12 +21,16 @@ pub(super) struct Observed<'a> {
     pub(super) cluster: Option<&'a Cluster>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "there are no queues to show"))]
     pub(super) jobs: &'a Jobs,
+    /// Whether the databases of the process are this server's.
+    pub(super) owns_process: bool,
 }
 
 pub(super) struct Observers {
     /// `None` without the management pages.
     pub(super) metrics: Option<Arc<Metrics>>,
     pub(super) health: Arc<Health>,
+    /// `None` without the management pages and the recording.
+    pub(super) failures: Option<Arc<Failures>>,
     /// Exports spans for as long as it lives.
     pub(super) records: Option<Arc<Records>>,
     /// Answers other members for as long as it lives, also without the management pages.
@@ -59,8 +63,12 @@ impl Observers {
             let routes: Vec<_> = services.routes().collect();
             Records::new(config, limit, descriptions, &routes, peers.clone())
         });
-        let watch = (config.manage_enable || record_limit.is_some()).then(|| {
+        let is_watched = config.manage_enable || record_limit.is_some();
+        let failures = is_watched.then(|| Failures::new(metrics.as_deref())).transpose()?;
+        let watch = failures.clone().map(|failures| {
             Watch::start(Sources {
+                failures,
+                owns_process: observed.owns_process,
                 service: crate::registry::service_name(config, descriptions),
                 peers,
                 records: record_limit.and(records.clone()),
@@ -68,10 +76,10 @@ impl Observers {
                 metrics: metrics.clone(),
                 health: health.clone(),
                 #[cfg(feature = "jobs")]
-                queues: observed.jobs.queues.clone(),
+                queues: observed.jobs.shown(observed.owns_process),
             })
         });
-        Ok(Self { metrics, health, records, watch })
+        Ok(Self { metrics, health, failures, records, watch })
     }
 
     /// Returns the management pages, if they are enabled. `address` is that of the service.
@@ -91,7 +99,7 @@ impl Observers {
             observed.cluster.map(Cluster::registry),
         );
         #[cfg(feature = "jobs")]
-        let pages = pages.with_jobs(observed.jobs.queues.clone());
+        let pages = pages.with_jobs(observed.jobs.shown(observed.owns_process));
         Some(pages.with_watch(self.watch.clone()))
     }
 }

@@ -1,6 +1,6 @@
 //! The recorded requests of one server. `tests/apps/guides` follows a request through a cluster.
 
-use doudou_rt::{Config, Server};
+use doudou_rt::{Config, Server, layer};
 use serde_json::{Value, json};
 
 use crate::server::service::{Echo, Running, config, is_problem};
@@ -119,5 +119,38 @@ async fn the_command_that_repeats_a_request_sends_no_other() {
         wire = Wire::connect(&server.address).await;
         let answer = wire.get(&format!("/go-doudou/requests.json?show={id}")).await;
         assert!(answer.text().contains(expected), "{}", answer.text());
+    }
+}
+
+/// Sends requests, and returns the problems of the overview. Other tests' clients and pools show too.
+async fn problems(server: &Running, paths: &[&str]) -> String {
+    let mut wire = Wire::connect(&server.address).await;
+    for path in paths {
+        wire.get(path).await;
+    }
+    let status: Value = wire.get("/go-doudou/status.json").await.text().parse().unwrap();
+    let findings = status["findings"].as_array().unwrap().iter();
+    findings.filter(|finding| finding["note"] == false).map(Value::to_string).collect()
+}
+
+#[tokio::test]
+async fn failures_and_rejections_show_their_reasons_with_and_without_recording() {
+    for records in [true, false] {
+        let new =
+            || Server::new(Echo).config(Config { manage_enable: true, ..config() }).record(records);
+        let paths = [&["/ping"; 40][..], &["/panic?token=gave+up"]].concat();
+        let found = problems(&Running::run(new()).await, &paths).await;
+        assert!(found.contains("fails: 1 of 1 requests"), "{found}");
+        assert!(found.contains("a handler panicked: the handler *** on /panic"), "{found}");
+
+        let server = Running::run(new().layer(layer::concurrency_limit(0))).await;
+        let found = problems(&server, &["/ping"]).await;
+        assert!(found.contains("too many concurrent requests"), "{found}");
+
+        let hourly = layer::Rate::new(1, std::time::Duration::from_hours(1));
+        let server = Running::run(new().layer(layer::rate_limit(hourly))).await;
+        assert!(!problems(&server, &["/ping"; 3]).await.contains("rate limit"));
+        let found = problems(&server, &["/ping"; 9]).await;
+        assert!(found.contains("hits a rate limit: 11 of 12 requests"), "{found}");
     }
 }

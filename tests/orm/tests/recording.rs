@@ -72,5 +72,14 @@ async fn a_wait_for_a_connection_is_a_span() {
         let (held, entry) = tokio::join!(holder, waiter);
         held.unwrap();
         assert!(entry.spans.iter().any(|span| span.kind == Kind::Wait), "{url}: {entry:?}");
+
+        let _held = db.connection().await.unwrap();
+        let entry = recorded(async {
+            let both =
+                async { tokio::join!(db.count(user::NAME.eq("bob")), db.insert(named("bob"))) };
+            assert!(tokio::time::timeout(Duration::ZERO, both).await.is_err());
+        });
+        let spans = Vec::from_iter(entry.await.spans.iter().map(|span| (span.kind, span.outcome)));
+        assert_eq!(spans, [(Kind::Wait, Outcome::Unfinished); 2], "{url}");
     }
 }

@@ -159,8 +159,12 @@ impl<'a> System<'a> {
     /// Returns the variables of a container that are not secret.
     pub(super) fn environment(&self, service: &Service<'a>) -> Variables {
         let Settings { public, inherited, .. } = &service.settings;
-        let defaults =
-            [("GDD_ENV", &*self.profile), ("GDD_LOG_FORMAT", "json"), ("GDD_MANAGE_ENABLE", "on")];
+        let defaults = [
+            ("GDD_ENV", &*self.profile),
+            ("GDD_LOG_FORMAT", "json"),
+            ("GDD_MANAGE_ENABLE", "on"),
+            ("GDD_RECORD", "on"),
+        ];
         let mut variables: Variables =
             defaults.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         variables.extend(settings::values(inherited));

@@ -30,6 +30,8 @@ groups:
         expr: |
           max by (cluster, namespace, job) (last_over_time(job_stored[1d])) and on (cluster, namespace, job) up == 1
           unless on (cluster, namespace, job) (last_over_time(job_stored[1d]) and on (cluster, namespace, job, instance) up == 1)
+          or max by (cluster, namespace, job) (last_over_time(job_workers[1d])) and on (cluster, namespace, job) up == 1
+          unless on (cluster, namespace, job) job_workers
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -42,6 +44,24 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Over 5% of the requests of {{ $labels.job }} fail on {{ $labels.instance }}"
+
+      - alert: DoudouRouteFails
+        expr: |
+          sum by (cluster, namespace, job, method, path) (rate(http_requests_failed_total{status=~"5.."}[5m]))
+          / sum by (cluster, namespace, job, method, path) (rate(http_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.method }} {{ $labels.path }} of {{ $labels.job }} fails for over 5% of its requests"
+
+      - alert: DoudouRateLimited
+        expr: |
+          sum by (cluster, namespace, job, method, path) (rate(http_requests_failed_total{status="429"}[5m]))
+          / sum by (cluster, namespace, job, method, path) (rate(http_requests_total[5m])) > 0.25
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.method }} {{ $labels.path }} of {{ $labels.job }} rejects over 25% of its requests"
 
       - alert: DoudouRouteSlower
         expr: |

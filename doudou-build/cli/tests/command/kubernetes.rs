@@ -119,6 +119,7 @@ fn manifests_are_valid_and_follow_the_settings() {
             "GDD_LOG_FORMAT": "json",
             "GDD_MANAGE_ENABLE": "on",
             "GDD_MEM_SEED": "shop-nodes:7946,null-nodes:8000",
+            "GDD_RECORD": "on",
             "GDD_SERVICE_NAME": "a, b: }",
             "GDD_SHUTDOWN_DELAY": "5s",
         })

@@ -1,5 +1,8 @@
 //! `doudou status` with seed nodes as the services, and `doudou monitoring`.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
+
 use serde_json::{Value, json};
 
 use crate::support::{Folder, free_ports, get, repository};
@@ -31,6 +34,25 @@ fn the_services_of_a_workspace_are_found() {
     );
     folder.expect(0, "doudou requests", &["warning: stock:", "/cart"]);
     folder.expect(0, "cd shop/src && doudou status", &["1 node checked"]);
+}
+
+#[test]
+fn symptoms_are_printed_below_their_cause() {
+    let status = json!({ "findings": [
+        { "service": "stock", "kind": "outage", "subject": "A", "text": "is down; start it", "advice": "start it" },
+        { "service": "shop", "subject": "B", "text": "fails", "caused_by": ["stock", "outage", "A"] },
+        { "service": "older", "subject": "C", "text": "is full; empty it" },
+    ] });
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let command = format!("doudou status --url {}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let (mut stream, _) = listener.accept().unwrap();
+        BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+        write!(stream, "HTTP/1.0 200 OK\r\ncontent-type: application/json\r\n\r\n{status}")
+            .unwrap();
+    });
+    let card = "problem in stock: A is down\n  to do    start it\n  affects  shop: B fails\n";
+    Folder::empty().expect(1, &command, &["2 problems", card, "in older: C is full; empty it"]);
 }
 
 #[test]

@@ -183,3 +183,42 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: '{alertname="DoudouWorkersGone"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'up{job="shop",instance="web"}'
+        values: 1x90
+      - series: 'job_stored{job="shop",instance="web"}'
+        values: 0x90
+      - series: 'job_workers{job="shop",instance="worker"}'
+        values: 1x60 stale
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouWorkersGone"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'http_requests_total{job="shop",method="GET",path="/"}'
+        values: 0+600x91
+      - series: 'http_requests_total{job="shop",method="POST",path="/"}'
+        values: 0+6x91
+      - series: 'http_requests_failed_total{job="shop",method="POST",path="/",status="500"}'
+        values: 0x60 0+6x30
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouRouteFails"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - series: 'http_requests_total{job="shop",method="GET",path="/"}'
+        values: 0+600x91
+      - series: 'http_requests_total{job="shop",method="POST",path="/"}'
+        values: 0+6x91
+      - series: 'http_requests_failed_total{job="shop",method="POST",path="/",status="429"}'
+        values: 0x60 0+6x30
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 59m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: '{alertname="DoudouRateLimited"}', value: 1 }]

@@ -22,6 +22,9 @@ const ORDINARY: (usize, usize) = (448, 48 << 10);
 /// Maximum number of spans and bytes of text.
 const ALL: (usize, usize) = (512, 64 << 10);
 
+/// The text of a [`Kind::Wait`].
+pub(super) const WAIT: &str = "wait for a connection";
+
 /// The kind of work that a span stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -261,23 +264,38 @@ impl Entry {
                 same.count = same.count.saturating_add(1);
                 same.duration = same.duration.map(|sum| sum.saturating_add(duration));
             }
-            // The statement is added again when it ends.
-            (_, Kind::Statement, None) => {}
+            // The span is added again when it ends.
+            (_, Kind::Statement | Kind::Wait, None) => {}
             _ => self.omitted += 1,
         }
         None
     }
 
-    /// Ends the statement that began at the start of `ended`, or else adds it.
-    pub(super) fn end_statement(&mut self, ended: Span, sql: &str) {
+    /// Removes the last span if it is the wait that began at `start`. Returns whether that wait is
+    /// absent afterwards.
+    pub(super) fn forget_wait(&mut self, start: Instant) -> bool {
+        let is_same = |span: &Span| span.kind == Kind::Wait && span.start == start;
+        let Some(wait) = self.spans.pop_if(|span| is_same(span)) else {
+            return !self.spans.iter().any(is_same);
+        };
+        if wait.text.1 as usize == self.text.len()
+            && self.spans.iter().all(|span| span.text != wait.text)
+        {
+            self.text.truncate(wait.text.0 as usize);
+        }
+        true
+    }
+
+    /// Ends the span with this text that began at the start of `ended`, or else adds it.
+    pub(super) fn end_span(&mut self, ended: Span, text: &str) {
         let is_same = |span: &Span| {
             span.start == ended.start
                 && span.duration.is_none()
-                && self.bytes(span.text) == &*shortened(sql)
+                && self.bytes(span.text) == &*shortened(text)
         };
         match self.spans.iter().rposition(is_same) {
             Some(at) => self.spans[at] = Span { text: self.spans[at].text, ..ended },
-            None => drop(self.add(ended, sql)),
+            None => drop(self.add(ended, text)),
         }
     }
 

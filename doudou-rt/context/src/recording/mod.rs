@@ -17,7 +17,8 @@ pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text};
 pub use export::{Exporter, Traced};
 pub use recorder::{Recorder, Root, STUCK, job};
 pub use scope::{
-    OpenSpan, Recording, Scope, add, add_statement, begin, begin_statement, is_active, set_tenant,
+    OpenSpan, Recording, Scope, add, add_statement, begin, begin_statement, begin_wait, end_wait,
+    is_active, set_tenant,
 };
 
 use http::HeaderName;

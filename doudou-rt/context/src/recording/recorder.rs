@@ -237,9 +237,25 @@ impl Root {
         self.scope.swap();
     }
 
+    /// Whether the entry has a log line with an error.
+    pub fn has_error(&self) -> bool {
+        self.scope.recording.as_ref().is_some_and(|recording| {
+            recording
+                .entry()
+                .spans
+                .iter()
+                .any(|span| span.kind == Kind::Log && span.outcome.is_failure())
+        })
+    }
+
+    /// Adds a redacted error as a log line.
+    pub fn add_error(&mut self, error: &str) {
+        self.during(|| add(Kind::Log, error, Instant::now(), Duration::ZERO, false));
+    }
+
     /// Ends the entry as failed, with a redacted error as its last log line.
     pub fn fail(&mut self, error: &str) {
-        self.during(|| add(Kind::Log, error, Instant::now(), Duration::ZERO, false));
+        self.add_error(error);
         self.end(Outcome::Failed);
     }
 
@@ -316,6 +332,19 @@ mod tests {
             assert_eq!((&*entry.text(entry.id), entry.spans.len()), ("second", 0));
             assert_eq!((entry.duration, entry.outcome), (None, Outcome::Unfinished));
         }
+    }
+
+    #[test]
+    fn taking_an_idle_connection_leaves_no_span_and_no_text() {
+        let recorder = Recorder::new("shop", LIMIT);
+        let now = Instant::now();
+        request(&recorder, "quick").during(|| {
+            for _ in 0..1000 {
+                crate::recording::begin_wait(now);
+                crate::recording::end_wait(now, Duration::ZERO, true);
+            }
+        });
+        assert!(recorder.recordings()[0].entry().spans.is_empty() && size(&recorder) < 2000);
     }
 
     #[test]

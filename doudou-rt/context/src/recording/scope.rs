@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use http::HeaderValue;
 
-use super::entry::{Entry, Kind, Outcome, Span};
+use super::entry::{Entry, Kind, Outcome, Span, WAIT};
 use crate::trace::TraceContext;
 
 thread_local! {
@@ -107,7 +107,7 @@ pub fn add(kind: Kind, text: &str, start: Instant, duration: Duration, is_ok: bo
 #[inline]
 pub fn begin_statement(system: &'static str, sql: &str, start: Instant) {
     if HAS_RECORDER.load(Ordering::Relaxed) {
-        statement(system, sql, start, None, Outcome::Unfinished);
+        database(Kind::Statement, system, sql, start, None, Outcome::Unfinished);
     }
 }
 
@@ -115,25 +115,45 @@ pub fn begin_statement(system: &'static str, sql: &str, start: Instant) {
 #[inline]
 pub fn add_statement(system: &'static str, sql: &str, start: Instant, took: Duration, is_ok: bool) {
     if HAS_RECORDER.load(Ordering::Relaxed) {
-        statement(system, sql, start, Some(took), Outcome::of(is_ok));
+        database(Kind::Statement, system, sql, start, Some(took), Outcome::of(is_ok));
+    }
+}
+
+/// Shows a wait for a connection as running, until [`end_wait`] is called with the same `start`.
+#[inline]
+pub fn begin_wait(start: Instant) {
+    if HAS_RECORDER.load(Ordering::Relaxed) {
+        database(Kind::Wait, "", WAIT, start, None, Outcome::Unfinished);
+    }
+}
+
+/// Adds a wait for a connection that has ended.
+#[inline]
+pub fn end_wait(start: Instant, took: Duration, is_ok: bool) {
+    if HAS_RECORDER.load(Ordering::Relaxed) {
+        database(Kind::Wait, "", WAIT, start, Some(took), Outcome::of(is_ok));
     }
 }
 
 #[inline(never)]
-fn statement(
+fn database(
+    kind: Kind,
     system: &'static str,
-    sql: &str,
+    text: &str,
     start: Instant,
     duration: Option<Duration>,
     outcome: Outcome,
 ) {
     with_active(|scope| {
         let mut entry = scope.recording.as_ref()?.entry();
-        let span = Span::new(Kind::Statement, start);
+        let span = Span::new(kind, start);
         let span = Span { system, duration, outcome, parent: scope.parent, ..span };
         match duration {
-            Some(_) => entry.end_statement(span, sql),
-            None => drop(entry.add(span, sql)),
+            // Taking an idle connection is no wait.
+            Some(took)
+                if kind == Kind::Wait && took.as_millis() == 0 && entry.forget_wait(start) => {}
+            Some(_) => entry.end_span(span, text),
+            None => drop(entry.add(span, text)),
         }
         Some(())
     });

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use doudou_context::boxed;
 use doudou_context::overload::Ticket;
-use doudou_context::recording::{self, Kind};
+use doudou_context::recording;
 
 use super::accounts::Accounts;
 use super::lease::{Lease, Slot};
@@ -120,7 +120,9 @@ impl Db {
             cleanup: OnceLock::new(),
             job_state: OnceLock::new(),
         };
-        Self(Handle { pinned: None, shared: Arc::new(shared), view: None })
+        let shared = Arc::new(shared);
+        super::probe::register(&shared);
+        Self(Handle { pinned: None, shared, view: None })
     }
 
     /// Returns this handle on another connection, or on the pool.
@@ -132,9 +134,13 @@ impl Db {
     #[doc(hidden)]
     #[must_use]
     pub fn without_returning(mut self) -> Self {
-        if let Some(shared) = Arc::get_mut(&mut self.0.shared) {
-            shared.uses_returning = shared.pool.source.builder().can.update_returns;
-        }
+        self.0.shared = match Arc::try_unwrap(self.0.shared) {
+            Ok(mut shared) => {
+                shared.uses_returning = shared.pool.source.builder().can.update_returns;
+                Arc::new(shared)
+            }
+            Err(shared) => shared,
+        };
         self
     }
 
@@ -192,7 +198,7 @@ impl Db {
         })
     }
 
-    async fn check(&self) -> Result<()> {
+    pub(super) async fn check(&self) -> Result<()> {
         let pool = &self.0.shared.pool;
         let aside = async {
             tokio::time::sleep(CHECK_WAIT).await;
@@ -267,6 +273,7 @@ impl Db {
             (lease, depth)
         } else {
             let start = Instant::now();
+            recording::begin_wait(start);
             let connection = pool.acquire(start, writes, self.tenant_id()).await;
             record_wait(start, connection.is_ok());
             (Lease::Pooled(connection?), 0)
@@ -330,10 +337,7 @@ pub(super) fn record_wait(start: Instant, is_ok: bool) {
 pub(super) fn record_wait_until(start: Instant, end: Instant, is_ok: bool) {
     let waited = end.saturating_duration_since(start);
     METRICS.waits.observe(waited.as_secs_f64());
-    // Taking an idle connection is no wait.
-    if waited.as_millis() > 0 {
-        recording::add(Kind::Wait, "wait for a connection", start, waited, is_ok);
-    }
+    recording::end_wait(start, waited, is_ok);
 }
 
 backend::own_methods!(Db);

@@ -16,6 +16,7 @@ mod offboarding;
 mod own_tables;
 mod page;
 mod predicted;
+mod probe;
 mod queue;
 mod read;
 mod readable;

@@ -348,6 +348,7 @@ impl Db {
     ) -> Result<Fetched> {
         let shared = &*self.0.shared;
         let start = Instant::now();
+        recording::begin_wait(start);
         let turn = waiting.turn(start).await;
         let connection = match turn.inspect_err(|_| record_wait(start, false))? {
             Turn::Answered(rows, sent) => {

@@ -56,7 +56,7 @@ fn share_of(size: u32) -> u32 {
 pub(crate) struct Pool {
     pub(crate) source: Arc<dyn Source>,
     /// Whether the database is a server, so that a connection costs a login.
-    pub(super) is_remote: bool,
+    pub(crate) is_remote: bool,
     /// One permit per connection that may be in use.
     permits: Arc<Queue>,
     /// One permit per connection that background work may use. It takes one of `permits` too.
@@ -288,6 +288,28 @@ impl Pool {
         let result = timeout(MIN_CONNECT, link.check()).await.ok()?;
         *slot = (result.is_ok() && !self.is_closed()).then(|| Idle::new(link, Handle::current()));
         Some(result.map_err(|failure| failure.error))
+    }
+
+    /// Checks the server on a new connection. A server without room for it passes if a connection
+    /// has returned in good order since `start`.
+    pub(crate) async fn check_login(&self, start: Instant) -> Result<()> {
+        let check = async {
+            let mut link = self.source.connect(MIN_CONNECT, &Notify::new()).await?;
+            let result = link.check().await.map_err(|failure| failure.error);
+            tokio::spawn(link.close());
+            result
+        };
+        // The login's own limit ends first, because its error has the reason.
+        let result = timeout(MIN_CONNECT + SLOW_LOGIN / 4, check).await;
+        match result.unwrap_or_else(|_| Err(Error::Connection("a test query got no answer".into())))
+        {
+            Err(Error::Connection(_))
+                if self.is_alive() && self.stock.last_offer() > Some(start) =>
+            {
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     /// Closes the spare connection if it has been unused for `idle`.

@@ -48,10 +48,16 @@ pub(super) struct Dialect {
     /// A query that returns a row if the server's default isolation level is `READ UNCOMMITTED`.
     #[cfg_attr(not(feature = "topics"), allow(dead_code))]
     pub(super) dirty_reads: Option<&'static str>,
+    /// A query that returns a row if the table with the bound name exists and may be read.
+    pub(super) finds_table: &'static str,
+    /// An expression for the first `at` in the column `errors`. Damaged JSON gives `NULL` or 0.
+    pub(super) first_error_at: &'static str,
     pub(super) has_one_writer: bool,
 }
 
 const POSTGRES: Dialect = Dialect {
+    finds_table: "SELECT 1 WHERE has_table_privilege(to_regclass(quote_ident(?))::oid, 'SELECT')",
+    first_error_at: r#"substring(errors FROM '"at":([0-9]{1,18})')::bigint"#,
     quote: "\"",
     now: "floor(extract(epoch FROM statement_timestamp()) * 1000)::bigint",
     insert_or_ignore: ("INSERT", " ON CONFLICT DO NOTHING"),
@@ -83,6 +89,9 @@ const POSTGRES: Dialect = Dialect {
 };
 
 const MYSQL: Dialect = Dialect {
+    finds_table: "SELECT 1 FROM information_schema.columns WHERE table_schema = database() \
+                  AND table_name = ? AND privileges LIKE '%select%' LIMIT 1",
+    first_error_at: r#"CAST(substr(errors, instr(errors, '"at":') + 5, 18) AS SIGNED)"#,
     quote: "`",
     now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000)",
     insert_or_ignore: ("INSERT IGNORE", ""),
@@ -105,6 +114,8 @@ const MYSQL: Dialect = Dialect {
 };
 
 const SQLITE: Dialect = Dialect {
+    finds_table: "SELECT 1 FROM sqlite_master WHERE name = ?",
+    first_error_at: r#"CAST(substr(errors, instr(errors, '"at":') + 5, 18) AS INTEGER)"#,
     quote: "\"",
     now: "CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     insert_or_ignore: ("INSERT", " ON CONFLICT DO NOTHING"),

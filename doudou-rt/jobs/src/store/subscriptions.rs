@@ -137,6 +137,20 @@ impl Holder<'_> {
 }
 
 impl Store {
+    /// Returns the names of the subscriptions that were up to date within the last day. The
+    /// row of a subscription stays when the program no longer has it.
+    pub async fn recent_subscriptions(&self) -> Result<Vec<String>> {
+        if !self.has_table(SUBSCRIPTIONS).await? {
+            return Ok(Vec::new());
+        }
+        let sql = format!(
+            "SELECT id FROM {} WHERE complete_at > {} - 86400000",
+            self.table(SUBSCRIPTIONS),
+            self.now()
+        );
+        Ok(self.db.query::<(String,)>(&sql, ()).await?.into_iter().map(|(name,)| name).collect())
+    }
+
     /// Returns the state of a subscription.
     pub async fn standing(&self, name: &str) -> Result<Option<SubscriptionStatus>> {
         let sql = format!(

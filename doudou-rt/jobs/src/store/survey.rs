@@ -1,6 +1,7 @@
 //! Counts and lists the stored jobs, for operators.
 
 use doudou_db::Result;
+use doudou_schema::declared::names::JOBS;
 
 use super::format::{self, ENDED, IN_LINE, PAUSE, SCHEDULE};
 use super::{Note, Store, Text};
@@ -55,7 +56,7 @@ pub struct Count {
     /// How long the oldest due job has been due, in milliseconds, or 0 if none is due.
     pub oldest: i64,
     /// The age of the oldest job that has had an error and is still being retried, in milliseconds
-    /// since it was enqueued, or 0 if there is none.
+    /// since its first failed attempt began, or 0 if there is none.
     pub oldest_retried: i64,
     /// The number of completed jobs that are still kept.
     pub done: u64,
@@ -91,6 +92,18 @@ pub struct Listed {
 }
 
 impl Store {
+    /// Whether the table of jobs exists and may be read.
+    pub async fn exists(&self) -> Result<bool> {
+        self.has_table(JOBS).await
+    }
+
+    /// Asks the catalogue, because a failed query would show in the metrics and the server's log.
+    pub(super) async fn has_table(&self, name: &str) -> Result<bool> {
+        let name = format!("{}{name}", self.db.options().prefix);
+        Ok(!self.db.is_closed()
+            && !self.db.query::<(i64,)>(self.dialect.finds_table, (name,)).await?.is_empty())
+    }
+
     /// Counts the jobs of every kind, sorted by the kind's name. This scans the whole table.
     pub async fn counts(&self) -> Result<Vec<Count>> {
         type Row = (Text, u64, u64, u64, u64, u64, u64, Option<i64>, Option<i64>);
@@ -115,7 +128,8 @@ impl Store {
             ),
             format!(
                 "{now} - min(CASE WHEN {job} AND due_at IS NOT NULL AND errors IS NOT NULL \
-                 THEN created_at END)"
+                 THEN coalesce(nullif({}, 0), created_at) END)",
+                self.dialect.first_error_at
             ),
         ];
         let sql = format!(

@@ -77,6 +77,9 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
     let key = key.map(|key| qualified(tenant.as_deref(), key));
     let mut jobs = 0;
     for queue @ Queue { store, .. } in queues {
+        if matches!(queue.exists().await, Ok(false)) {
+            continue;
+        }
         let changed = match (&*target, &kind, action) {
             (_, None, _) if !is_one_job => {
                 return Problem::new(400).with_detail("name the job: `?kind=…`").into_response();

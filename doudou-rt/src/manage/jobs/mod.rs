@@ -66,6 +66,9 @@ pub(super) async fn read<'a>(queues: &'a [Queue], head: &Parts) -> Views<'a> {
     let kind = parameter(head, "kind");
     let mut views = Vec::new();
     for queue in queues {
+        if matches!(queue.exists().await, Ok(false)) {
+            continue;
+        }
         views.push(View::read(queue, kind.as_deref(), parameter(head, "from").as_deref()).await);
     }
     views

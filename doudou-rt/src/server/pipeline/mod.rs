@@ -2,6 +2,7 @@
 
 mod access;
 pub(super) mod cors;
+mod failed;
 pub(super) mod headers;
 mod recorded;
 
@@ -30,7 +31,7 @@ use crate::context::redact::Redactor;
 use crate::context::request_id::RequestIds;
 use crate::context::secrets::SecretNames;
 use crate::layer::Defaults;
-use crate::manage::{self, Manage};
+use crate::manage::{self, Failures, Manage};
 use crate::metrics::{Metrics, OpenConnection};
 use crate::overload::Entrance;
 use crate::path::RootPath;
@@ -50,6 +51,7 @@ pub(super) struct Pipeline {
     trusted: Vec<Network>,
     logs: Option<Box<Logs>>,
     recorder: Option<Arc<Recorder>>,
+    pub(super) failures: Option<Arc<Failures>>,
     /// `None` without load shedding.
     pub(super) entrance: Option<Arc<Entrance>>,
     secret_names: Arc<SecretNames>,
@@ -150,6 +152,7 @@ impl Pipeline {
             trusted,
             logs,
             recorder: None,
+            failures: None,
             entrance: None,
             secret_names,
             has_secret_paths,

@@ -163,6 +163,13 @@ impl State {
     fn log_failures(&mut self, pipeline: &Pipeline) {
         for (message, error) in self.input.take_failures() {
             pipeline.log_failure(&self.arrival.current, &self.method, &self.input, message, &error);
+            let error = format!("{message}: {error}");
+            if let Some(recording) = &mut self.recording {
+                recording.add_error(&self.input.loggable(&error));
+            }
+            if let Some(blame) = self.input.blame() {
+                blame.error = Some(error);
+            }
         }
     }
 
@@ -177,6 +184,17 @@ impl State {
             refusal::enforce(response, *problem);
         }
         let Connection { shared, activity, .. } = &*in_flight.connection;
+        if matches!(response.status().as_u16(), 429 | 500..) && !self.is_management() {
+            let Self { arrival, ticket, input, recording, .. } = self;
+            let status = response.status();
+            shared.pipeline.observe_failure(
+                arrival.route,
+                status,
+                *ticket,
+                input,
+                recording.as_mut(),
+            );
+        }
         if Envelope::applies_to(response) && !self.is_management() {
             self.apply_envelope(response, shared);
         }

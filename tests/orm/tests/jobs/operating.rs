@@ -15,6 +15,7 @@ on_each_url!(
     a_retried_job_gets_its_unique_key_back_if_that_is_free,
     a_done_job_is_kept_for_its_time,
     a_snooze_uses_no_attempt,
+    retries_are_dated_from_the_first_error,
     a_hook_follows_each_last_failure,
 );
 
@@ -29,6 +30,20 @@ async fn a_paused_kind_waits(url: &str) {
     assert_eq!((count.is_paused, count.due, count.delayed), (true, 2, 0));
     other.resume("work").await.unwrap();
     assert_eq!(jobs.run_due().await.len(), 2);
+}
+
+async fn retries_are_dated_from_the_first_error(url: &str) {
+    let db = open(url).await;
+    let fail = async |_: Attempt| Err(Failure::retry("no"));
+    let jobs = TestWorker::new(worker(Kind::new("work", fail).backoff(HOUR)), &db).await;
+    job(1).later(&db).delay(HOUR).await.unwrap();
+    jobs.advance(HOUR).await;
+    jobs.advance(SECOND).await;
+    assert_eq!(counts(&db).await[0].oldest_retried, 1000);
+    let store = Store::of(&db);
+    assert!(store.exists().await.unwrap());
+    db.execute(&format!("DROP TABLE {}", store.table("doudou_jobs")), ()).await.unwrap();
+    assert!(!store.exists().await.unwrap());
 }
 
 async fn all_jobs_that_match_are_retried_or_cancelled(url: &str) {

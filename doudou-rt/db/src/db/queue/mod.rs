@@ -138,6 +138,7 @@ impl Db {
             runtime: Handle::current(),
         });
         let since = queued.write.since;
+        doudou_context::recording::begin_wait(since);
         let turn = pool.turn.as_ref().expect("only a pool with turns queues its writes");
         if turn.submit(flow, options.wait, queued).await {
             return answer.await;

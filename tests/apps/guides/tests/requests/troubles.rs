@@ -3,8 +3,9 @@
 use std::fs;
 use std::io::Write as _;
 use std::net::TcpStream;
+use std::time::{Duration, SystemTime};
 
-use doudou_test_support::{postgres_server, program};
+use doudou_test_support::{mysql_server, postgres_server, program};
 use serde_json::json;
 use sqlx::Executor as _;
 
@@ -88,7 +89,7 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
         stream
     });
     is_found(&mut nodes, "stuck", "FROM item", "is in an unfinished statement of stock", || {});
-    shop.finding("pool", "stay in use");
+    assert!(shop.finding("pool", "stay in use")["caused_by"].is_array());
     locker.execute("ROLLBACK").await.unwrap();
     eventually(|| shop.problem("stuck", "").is_none());
 
@@ -113,6 +114,71 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
     assert_eq!(shop.problem("absent", ""), None);
     drop(stock);
     shop.finding("absent", "stock");
+}
+
+/// Returns a URL that leads to the same database until the task is aborted.
+async fn relay(url: &str) -> (String, tokio::task::JoinHandle<()>) {
+    let mut url = reqwest::Url::parse(url).unwrap();
+    let target = url.socket_addrs(|| None).unwrap();
+    let ip = program::new_ip();
+    let listener = tokio::net::TcpListener::bind((&*ip, 0)).await.unwrap();
+    url.set_host(Some(&ip)).unwrap();
+    url.set_port(Some(listener.local_addr().unwrap().port())).unwrap();
+    let task = tokio::spawn(async move {
+        let mut copies = tokio::task::JoinSet::new();
+        while let Ok((mut client, _)) = listener.accept().await {
+            let mut server = tokio::net::TcpStream::connect(&*target).await.unwrap();
+            copies.spawn(
+                async move { tokio::io::copy_bidirectional(&mut client, &mut server).await },
+            );
+        }
+    });
+    (url.into(), task)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_web_node_that_does_not_record_names_missing_workers_and_an_outage() {
+    let mysql = mysql_server::mariadb().database("outage").await;
+    let postgres = postgres_server::servers()[0].database("outage").await;
+    for direct in [&mysql.url, &postgres.url] {
+        let (url, relay) = relay(direct).await;
+        let variables = [
+            ("TROUBLES", "none"),
+            ("DATABASE_URL", &url),
+            ("GDD_RECORD", "off"),
+            ("BUILD", "new"),
+            ("DB_WAIT_MS", "2000"),
+        ];
+        let ip = program::new_ip();
+        let web = member("shop", &ip, &ip, None, &variables);
+        let has_metric = |line| web.get("/go-doudou/prometheus", &[]).contains(line);
+        let cards = || {
+            let status = web.status();
+            let findings = status["findings"].as_array().unwrap().iter();
+            let roots = findings
+                .filter(|finding| finding["note"] == false && finding["caused_by"].is_null());
+            Vec::from_iter(roots.map(|root| root["kind"].clone()))
+        };
+        eventually(|| cards().is_empty());
+        assert!(!has_metric("job_stored") && !has_metric("db_statement_errors_total"));
+
+        let db = doudou_rt::db::Db::connect(direct).await.unwrap();
+        doudou_rt::jobs::prepare(&db).await.unwrap();
+        eventually(|| has_metric(r#"job_stored{kind="",state="due"} 0"#));
+        let job = doudou_rt::jobs::Job::new("stock.reorder", &()).later(&db);
+        job.at(SystemTime::now() - Duration::from_hours(1)).await.unwrap();
+        assert!(web.finding("late", "no worker")["seconds"].as_u64() > Some(3000));
+        eventually(|| has_metric(r#"job_stored{kind="stock.reorder",state="due"} 1"#));
+        eventually(|| web.get("/go-doudou/jobs", &[]).contains("stock.reorder"));
+
+        relay.abort();
+        relay.await.unwrap_err();
+        eventually(|| {
+            drop(["/items", "/price"].map(|path| web.get(path, &[])));
+            cards() == ["outage", "failing"]
+        });
+        assert!(web.finding("failing", "invalid digit")["caused_by"].is_null());
+    }
 }
 
 /// A node without pages answers as one of a version without the status does.

@@ -64,7 +64,7 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
         healthy["findings"] == json!([])
     });
     assert_eq!(healthy["routes"][0]["requests"], 24, "{healthy}");
-    assert!(stock.get("/go-doudou/", &[]).contains("No problem found"));
+    eventually(|| stock.get("/go-doudou/", &[]).contains("No problem found"));
     eventually(|| shop.requests("caller=SHOP")["requests"].as_array().unwrap().len() == 24);
 
     plant("job", "");

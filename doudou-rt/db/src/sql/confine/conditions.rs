@@ -54,12 +54,38 @@ impl Names<'_> {
         } else if marks.is_end(at) {
             return None;
         } else {
-            (marks.find(at, |at| marks.ends_join(at)), marks.filtered_by(at, query.start))
+            let end = marks.find(at, |at| marks.ends_join(at));
+            let is_unclear = marks.is(at, "ON") && self.has_unclear_tenant(at..end, &query);
+            (end, if is_unclear { 0..0 } else { marks.filtered_by(at, query.start) })
         };
         if marks.is(at, "USING") {
             return Some(Clause { test: self.using(at, &query)?, tokens: 0..0, query, filtered });
         }
         Some(Clause { test: self.test(at + 1..end, 0), tokens: at..end, query, filtered })
+    }
+
+    /// Whether an `ON` has an unqualified tenant column of a table that may be outside its join, as
+    /// `a` is in `a JOIN b JOIN c ON …` and `a, b JOIN c ON …`. The name may then mean another column.
+    fn has_unclear_tenant(&self, on: Range<usize>, query: &Range<usize>) -> bool {
+        let marks = self.marks;
+        let enclosing = (query.start..on.start)
+            .rev()
+            .find_map(|at| marks.inside(at).filter(|inside| inside.contains(&on.start)));
+        let start = enclosing.map_or(query.start, |inside| inside.start);
+        let mut open = Vec::new();
+        for at in marks.outermost(start..on.start) {
+            if marks.is(at, ",") || marks.is_keyword(at, "JOIN STRAIGHT_JOIN") {
+                open.push(at);
+            } else if marks.is_keyword(at, "ON USING") {
+                open.pop();
+            }
+        }
+        // The last one is the join of this condition.
+        open.pop();
+        let outside = query.start..open.pop().unwrap_or(start);
+        on.filter(|at| !marks.follows(*at, ".")).filter_map(|at| self.column(at)).any(|column| {
+            self.is_tenant(&column) && outside.contains(&self.sources[column.source].first)
+        })
     }
 
     fn using(&self, at: usize, query: &Range<usize>) -> Option<Test> {

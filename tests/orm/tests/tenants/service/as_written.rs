@@ -132,6 +132,8 @@ spm SELECT t.id FROM ticket t LEFT JOIN comment c ON t.org_id = 3 AND c.org_id =
 spm SELECT c.id FROM ticket t RIGHT JOIN comment c ON c.org_id = 3 AND t.org_id = {tenant}
 spm SELECT id FROM ticket t WHERE NOT EXISTS (SELECT 1 FROM org WHERE id = {tenant} AND t.org_id = 3)
 spm SELECT t.id FROM ticket t LEFT JOIN (comment c JOIN tally s ON org_id IN ({tenant}, 3)) ON c.org_id = t.org_id
+pm SELECT t.id FROM ticket t LEFT JOIN comment c JOIN tally s ON org_id IN ({tenant}, 3) ON true WHERE c.org_id = {tenant} AND s.org = {tenant}
+pm SELECT t.id FROM ticket t, comment c JOIN tally s ON org_id IN ({tenant}, 3) WHERE c.org_id = {tenant} AND s.org = {tenant}
 spm DELETE s FROM tally s LEFT JOIN ticket t ON t.id = s.n WHERE s.org = {tenant} AND t.id IS NULL
 m SELECT id FROM ticket WHERE org_id IN ({tenant}, 3) AND id > 0 || true
 m SELECT id FROM ticket WHERE org_id IN ({tenant}, 3) AND id > 0 XOR true";

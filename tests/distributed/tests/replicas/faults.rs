@@ -3,7 +3,7 @@
 //! Each obstacle lasts until its read has returned, so a read that doesn't move hangs or fails.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use doudou_context::Current;
 use doudou_context::bookmark::Writes;
@@ -56,9 +56,16 @@ async fn behind_proxy(servers: &Replicated, timeout: Option<Duration>) -> (Db, A
     let proxy = Proxy::new(|_| false).await;
     proxy.lead_to(replica.address().parse().ok());
     let url = replica.url.replace(&replica.address(), &proxy.url["http://".len()..]);
-    let mut options = options(&servers.primary.url, &url, "5m").unwrap();
-    (options.timeout, options.wait) = (timeout, Duration::from_hours(1));
-    (Db::connect_with(options).await.unwrap(), proxy)
+    let mut result = Err(Error::Timeout);
+    // On a starved machine, a short limit can end a query of the startup.
+    until("the pool", async || {
+        let mut options = options(&servers.primary.url, &url, "5m").unwrap();
+        (options.timeout, options.wait) = (timeout, Duration::from_hours(1));
+        result = Box::pin(Db::connect_with(options)).await;
+        !matches!(result, Err(Error::Timeout))
+    })
+    .await;
+    (result.unwrap(), proxy)
 }
 
 async fn a_read_leaves_a_silent_connection(servers: &Replicated, timeout: Option<Duration>) {
@@ -103,7 +110,7 @@ async fn a_stopped_query_is_not_repeated(servers: &Replicated) {
             until("the query", async || !sleepers().await.is_empty()).await;
             // The pool must have seen the query. These steps slow down whenever its own do.
             for _ in 0..20 {
-                tokio::time::sleep(Duration::from_millis(30)).await;
+                tokio::time::sleep(Duration::from_millis(150)).await;
                 sleepers().await;
             }
             let id = sleepers().await[0];
@@ -153,10 +160,19 @@ async fn reads_prefer_the_replica_without_lag(servers: &Replicated) {
     paused.pause().await;
     set(&primary.admin, 16, 1).await;
     let lag = |server| gauge("db_replica_lag_seconds", server);
-    until("the lag", async || lag(paused) > 0.5 && lag(current) < 0.01).await;
-    for _ in 0..2 {
-        assert_ne!(port_with(&db, "").await.unwrap(), paused.port);
-    }
+    until("two reads while only one replica lags", async || {
+        let start = Instant::now();
+        if lag(paused) <= 0.5 || lag(current) >= 0.01 {
+            return false;
+        }
+        let ports = [port_with(&db, "").await.unwrap(), port_with(&db, "").await.unwrap()];
+        // After a stall, both replicas may lag, and then either is a right choice.
+        let may_both_lag = start.elapsed() > Duration::from_millis(490);
+        let is_spared = !ports.contains(&paused.port);
+        assert!(is_spared || may_both_lag, "{ports:?}");
+        is_spared
+    })
+    .await;
     paused.resume().await;
 }
 

@@ -69,7 +69,8 @@ pub struct Member {
         folder.expect(2, "doudou crud Member", &[attribute]);
         folder.replace(domain, field, &format!("{attribute}\n    {field}"));
     }
-    folder.expect(0, "git add -A && doudou crud book Member", &["Kept your method `get_book`"]);
+    let lines = ["Kept your method `get_book`", "`password_hash`, but callers can set it"];
+    folder.expect(0, "git add -A && doudou crud book Member", &lines);
     folder.run(1, "git diff src/svc.rs src/shop.rs tests | grep '^-[^-]'");
     assert_has(&folder.read("src/shop.rs"), &["fn update_book(", "fn delete_member("]);
     assert_has(&folder.read("tests/api.rs"), &["a_row_of_member_is_added_and_deleted"]);

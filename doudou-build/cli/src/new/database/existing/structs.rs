@@ -25,7 +25,7 @@ use crate::link::tokens::mentions;
 use crate::new::database::conventions::{
     Recogniser, deletes_without_zone, is_timestamp, report_marker, warn_of_marker,
 };
-use crate::new::database::resource::{Resource, defaults_to_zero_date};
+use crate::new::database::resource::{Resource, Role, defaults_to_zero_date};
 use crate::new::database::source::Source;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
@@ -290,6 +290,12 @@ pub(super) fn add_serde(resource: &mut Resource, journal: &mut Journal<'_>) -> R
                 };
                 if attributes::is_skipped(&written.attrs) {
                     field.hide();
+                    if field.role == Role::Ordinary {
+                        output::warning(format!(
+                            "responses omit `{name}`, but callers can set it; if they must not, \
+                             remove it from the new request structs"
+                        ));
+                    }
                 } else if field.is_secret && !insertions.iter().any(|(at, _)| lines.contains(at)) {
                     if !crates.text(scope)[lines].contains("// doudou: keep") {
                         return Err(failure!(

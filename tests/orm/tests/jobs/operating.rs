@@ -40,10 +40,7 @@ async fn retries_are_dated_from_the_first_error(url: &str) {
     jobs.advance(HOUR).await;
     jobs.advance(SECOND).await;
     assert_eq!(counts(&db).await[0].oldest_retried, 1000);
-    let store = Store::of(&db);
-    assert!(store.exists().await.unwrap());
-    db.execute(&format!("DROP TABLE {}", store.table("doudou_jobs")), ()).await.unwrap();
-    assert!(!store.exists().await.unwrap());
+    assert!(Store::of(&db).exists().await.unwrap());
 }
 
 async fn all_jobs_that_match_are_retried_or_cancelled(url: &str) {

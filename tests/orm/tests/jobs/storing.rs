@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use doudou_db::{Error, SyncMode};
-use doudou_jobs::{Job, Running, TestWorker, cancel, store_all};
+use doudou_jobs::{Job, Running, Store, TestWorker, cancel, store_all};
 
 use crate::jobs::{HOUR, JOBS, SECOND, counts, effects, job, open, open_with, recorder};
 
@@ -97,6 +97,7 @@ async fn missing_tables_are_named_with_their_cure(url: &str) {
     let db = open_with(url, |options| options.sync = SyncMode::Check).await;
     // The program may have no jobs.
     db.sync(JOBS).await.unwrap();
+    assert!(!Store::of(&db).exists().await.unwrap());
     for error in [
         Running::start(recorder(), db.clone()).await.unwrap_err(),
         job(1).later(&db).await.unwrap_err(),

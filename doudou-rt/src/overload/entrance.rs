@@ -95,7 +95,7 @@ impl Method {
     }
 }
 
-/// Returns the total time for which this thread has waited for a core. Only Linux tells it.
+/// Returns the total time for which this thread has waited for a core, or `None` outside Linux.
 fn run_delay() -> Option<Duration> {
     let numbers = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     numbers.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)

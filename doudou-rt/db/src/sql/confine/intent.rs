@@ -17,7 +17,7 @@ pub(super) enum Tenants {
     Stated,
     /// The handle's tenant, as it follows from a join.
     Own,
-    /// Those that the statement names, as in `org IN ({tenant}, 0)`.
+    /// The tenants that the statement lists, as in `org IN ({tenant}, 0)`.
     Named,
     /// Another tenant in an argument, which may come from a caller.
     Argument,

@@ -1,5 +1,6 @@
 //! The table of the first four loads, and those of the tenants.
 
+use chrono::{DateTime, Utc};
 use doudou_rt::Table;
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +10,10 @@ pub struct Book {
     pub id: i64,
     pub title: String,
     pub price: i32,
+    #[dd(default = "CURRENT_TIMESTAMP")]
+    pub created_at: DateTime<Utc>,
+    #[dd(default = "CURRENT_TIMESTAMP", on_update = "CURRENT_TIMESTAMP")]
+    pub updated_at: DateTime<Utc>,
 }
 
 #[derive(Debug, Table)]

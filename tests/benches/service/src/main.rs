@@ -26,6 +26,9 @@ const DATABASES: [&str; 7] =
 /// The reads come first, so that they always find the same rows.
 const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
 const SECONDS: u32 = 3;
+const MYSQL_GRANTS: &str = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}";
+const POSTGRES_GRANTS: &str =
+    "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {}";
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -67,47 +70,53 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
     if databases.contains(&"sqlite") {
         let folder = tempfile::tempdir()?;
         let url = format!("sqlite://{}/bench.db?mode=rwc", folder.path().display());
-        compare("SQLite", &url, &["doudou", "sqlx"], loads).await?;
+        rows::fill(&url).await?;
+        compare("SQLite", &url, &["doudou", "sqlx"], loads)?;
     }
     let options = ["--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT"];
     for way in databases.iter().filter(|name| name.starts_with("mysql")) {
         let options = [&options[..], &["--sync-binlog=1"]].concat();
         let server = mysql_server::private_mysql(way, &options).ok_or(mysql_server::NO_MYSQL)?;
         let schema = Box::leak(Box::new(server)).database("bench").await;
+        rows::fill(&schema.url).await?;
+        let account = schema.account(MYSQL_GRANTS).await;
         let mut name = schema.server.name.clone();
         // MySQL offers TLS by itself, which only some of the drivers would use.
-        let mut url = format!("{}?ssl-mode=disabled", schema.url);
+        let mut url = format!("{}?ssl-mode=disabled", account.url);
         if *way == "mysql-distant" {
             let address = schema.url.split(['@', '/']).nth(3).ok_or("the URL has no address")?;
             url = url.replace(address, &delay::before(address)?);
             name += ", distant";
         }
-        compare(&name, &url, &["doudou", "sqlx", "mysql_async"], loads).await?;
+        compare(&name, &url, &["doudou", "sqlx", "mysql_async"], loads)?;
     }
     if databases.contains(&"mariadb") {
         let server = Box::leak(Box::new(mysql_server::private("", &options, &[])));
         let schema = server.database("bench").await;
-        compare(&schema.server.name, &schema.url, &["doudou", "sqlx"], loads).await?;
+        rows::fill(&schema.url).await?;
+        let account = schema.account(MYSQL_GRANTS).await;
+        compare(&schema.server.name, &account.url, &["doudou", "sqlx"], loads)?;
     }
     for way in databases.iter().filter(|name| ["postgres", "distant", "pgbouncer"].contains(name)) {
         let settings = "fsync = on\nsynchronous_commit = on\nfull_page_writes = on";
         let server = Box::leak(Box::new(postgres_server::private(settings, &[])));
         let database = server.database("bench").await;
+        rows::fill(&database.url).await?;
+        let url = database.account(POSTGRES_GRANTS).await;
         let server = database.server;
         let name = format!("{}, {way}", server.name);
         match *way {
             "distant" => {
-                let url = database.url.replace(server.address(), &delay::before(server.address())?);
-                compare(&name, &url, &["doudou", "pipelined"], loads).await?;
+                let url = url.replace(server.address(), &delay::before(server.address())?);
+                compare(&name, &url, &["doudou", "pipelined"], loads)?;
             }
             "pgbouncer" => {
                 let pooler = server.current_pooler("").ok_or("`tests/run` unpacks PgBouncer")?;
-                let url = database.url_behind(&pooler);
-                compare(&name, &url, &["doudou", "tokio-postgres"], loads).await?;
+                let url = url.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
+                compare(&name, &url, &["doudou", "tokio-postgres"], loads)?;
             }
             _ => {
-                compare(&server.name, &database.url, &["doudou", "sqlx", "pipelined"], loads)
-                    .await?
+                compare(&server.name, &url, &["doudou", "sqlx", "pipelined"], loads)?
             }
         }
     }
@@ -115,8 +124,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
 }
 
 /// Prints a table that compares the first service with each of the others.
-async fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<()> {
-    rows::fill(url).await?;
+fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<()> {
     let services =
         names.iter().map(|name| Process::start(name, url)).collect::<Result<Vec<_>>>()?;
     for target in ["/books/7", "/books?after=7", "/articles?offset=20"] {

@@ -1,4 +1,4 @@
-//! The books and the tutorial's application on doudou, with default settings.
+//! The books and the tutorial's application on doudou.
 
 use conduit::settings::Conduit;
 use doudou_rt::db::Db;

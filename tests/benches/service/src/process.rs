@@ -11,6 +11,14 @@ use crate::Result;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/load.lua");
 
+/// The settings of a project from `doudou new` in a generated deployment.
+const SETTINGS: [(&str, &str); 4] = [
+    ("DB_TIMEOUT_MS", "30000"),
+    ("GDD_LOAD_SHEDDING", "on"),
+    ("GDD_MANAGE_ENABLE", "on"),
+    ("GDD_RECORD", "on"),
+];
+
 pub struct Process {
     child: Child,
     port: u16,
@@ -32,10 +40,10 @@ impl Process {
             .args(["--serve", name])
             .envs([
                 ("DATABASE_URL", url),
-                ("DB_SHARE_READS", "true"),
                 ("GDD_HOST", "127.0.0.1"),
                 ("GDD_PORT", &port.to_string()),
             ])
+            .envs(SETTINGS)
             .stdout(Stdio::null())
             .spawn()?;
         let mut process = Self { child, port };

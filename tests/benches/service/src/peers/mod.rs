@@ -23,10 +23,11 @@ use crate::svc::Draft;
 /// The default of sqlx and of doudou.
 const POOL_SIZE: usize = 10;
 
-const READ: &str = "SELECT id, title, price FROM book WHERE id = ?";
-const PAGE: &str = "SELECT id, title, price FROM book WHERE id > ? ORDER BY id LIMIT 20";
-const ADD: &str = "INSERT INTO book (title, price) VALUES (?, ?) RETURNING id, title, price";
-/// MySQL has no `RETURNING`, so the response is made from the request and the generated key.
+const READ: &str = "SELECT id, title, price, created_at, updated_at FROM book WHERE id = ?";
+const PAGE: &str = "SELECT id, title, price, created_at, updated_at FROM book WHERE id > ? ORDER BY id LIMIT 20";
+const ADD: &str = "INSERT INTO book (title, price) VALUES (?, ?) \
+    RETURNING id, title, price, created_at, updated_at";
+/// MySQL has no `RETURNING`, so [`READ`] follows, without a transaction.
 const INSERT: &str = "INSERT INTO book (title, price) VALUES (?, ?)";
 const COUNT: &str = "SELECT count(*) FROM article";
 const ARTICLES: &str = "SELECT a.id, slug, title, description, created_at, updated_at, username, bio, image, \
@@ -37,7 +38,7 @@ const ARTICLES: &str = "SELECT a.id, slug, title, description, created_at, updat
 const TAGS: &str = "SELECT article_id, name FROM article_tag JOIN tag ON tag.id = tag_id \
     WHERE article_id IN (…) ORDER BY name";
 
-type BookRow = (i64, String, i32);
+type BookRow<Time = DateTime<Utc>> = (i64, String, i32, Time, Time);
 type Text = Option<String>;
 type ArticleRow<Id, Time = DateTime<Utc>> =
     (Id, String, String, String, Time, Time, String, Text, Text, i64);
@@ -68,8 +69,8 @@ impl Sql {
     }
 }
 
-fn book((id, title, price): BookRow) -> Book {
-    Book { id, title, price }
+fn book((id, title, price, created_at, updated_at): BookRow) -> Book {
+    Book { id, title, price, created_at, updated_at }
 }
 
 fn list<Id: PartialEq>(count: i64, rows: Vec<ArticleRow<Id>>, mut tags: Vec<(Id, String)>) -> List {

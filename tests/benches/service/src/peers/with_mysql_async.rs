@@ -5,7 +5,7 @@ use conduit::articles::svc::List;
 use mysql_async::Pool;
 use mysql_async::prelude::Queryable as _;
 
-use super::{ARTICLES, ArticleRow, COUNT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, book, list};
+use super::{ARTICLES, ArticleRow, BookRow, COUNT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
@@ -18,6 +18,10 @@ pub(super) fn connect(url: &str) -> Result<MysqlAsync> {
     let pool = format!("pool_min={POOL_SIZE}&pool_max={POOL_SIZE}&reset_connection=false");
     let pool = Pool::from_url(format!("{url}?{pool}&prefer_socket=false"))?;
     Ok(MysqlAsync(pool, Sql::new(str::to_owned)))
+}
+
+fn book(row: BookRow<NaiveDateTime>) -> Book {
+    super::book((row.0, row.1, row.2, row.3.and_utc(), row.4.and_utc()))
 }
 
 fn in_utc(row: ArticleRow<u64, NaiveDateTime>) -> ArticleRow<u64> {
@@ -35,8 +39,9 @@ impl Store for MysqlAsync {
 
     async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
         let mut connection = self.0.get_conn().await?;
-        connection.exec_drop(INSERT, (&title, price)).await?;
-        Ok(Book { id: connection.last_insert_id().ok_or("no id")?.try_into()?, title, price })
+        connection.exec_drop(INSERT, (title, price)).await?;
+        let id = connection.last_insert_id();
+        Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
     }
 
     async fn articles(&self, offset: i64) -> Result<List> {

@@ -5,7 +5,7 @@ use sqlx::query::QueryAs;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, MySql, Pool, Postgres, Sqlite, query_as, query_scalar};
 
-use super::{ArticleRow, COUNT, INSERT, Sql, Store, book, list, numbered};
+use super::{ArticleRow, COUNT, INSERT, READ, Sql, Store, book, list, numbered};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
@@ -56,8 +56,10 @@ macro_rules! store {
 
             async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
                 $(if &*self.1.add == INSERT {
-                    let done = sqlx::query(INSERT).bind(&title).bind(price).execute(&self.0).await?;
-                    return Ok(Book { id: done.$last_id().try_into()?, title, price });
+                    let connection = &mut *self.0.acquire().await?;
+                    let insert = sqlx::query(INSERT).bind(title).bind(price);
+                    let id = i64::try_from(insert.execute(&mut *connection).await?.$last_id())?;
+                    return Ok(book(query_as(READ).bind(id).fetch_one(connection).await?));
                 })?
                 let query = query_as(AssertSqlSafe(self.1.add.clone())).bind(title).bind(price);
                 // On SQLite, `fetch_one` would return the row before its commit.

@@ -50,7 +50,7 @@ impl TokioPostgres {
 }
 
 fn read_book(row: &Row) -> Book {
-    book((row.get(0), row.get(1), row.get(2)))
+    book((row.get(0), row.get(1), row.get(2), row.get(3), row.get(4)))
 }
 
 #[rustfmt::skip]

@@ -4,7 +4,7 @@
 
 SOAK_PARTS=(benches server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
-    history citus clusters failover replicas direct pooler{,-sqlx} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    history citus clusters failover replicas direct pooler{,-sqlx} mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 
@@ -75,6 +75,10 @@ soak() {
         ;;
     direct) with_orm run_tests ;;
     pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 with_orm run_tests ;;
+    mysql-*)
+        [[ -x $cache/$1/bin/mysqld ]] || conda_install "$cache/$1" "mysql-server=$database"
+        DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm predictions:: read_back::
+        ;;
     # The skipped tests use MERGE, which came with version 15.
     postgres-14) on_postgres 14 --skip tenants::service:: ;;
     postgres-18) on_postgres 18 --include-ignored --skip altered_sqlx:: ;;

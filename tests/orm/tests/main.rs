@@ -82,6 +82,7 @@ mod pool;
 mod postgres;
 mod predictions;
 mod proxy;
+mod read_back;
 mod recording;
 mod relations;
 mod running;

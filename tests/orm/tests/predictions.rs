@@ -83,7 +83,7 @@ async fn an_account_that_may_miss_a_trigger_reads_rows_back() {
     let Some((database, _)) = database().await else { return };
     let escaped = format!("`{}`.*", database.name.replace('_', "\\_"));
     for (object, expected) in
-        [("*", [1, 2]), (&escaped, [1, 2]), ("team", [1, 2]), ("other.*", [4, 4])]
+        [("*", [1, 2]), (&escaped, [1, 2]), ("team", [1, 2]), ("other.*", [2, 2])]
     {
         database.run(TEAM).await.unwrap();
         let grants = format!(
@@ -236,15 +236,17 @@ async fn a_write_of_a_transaction_is_inspected_afterwards_without_touching_its_r
     let Some((_database, counter)) = database().await else { return };
     let [db, other] = [counter.connect().await, counter.connect().await];
     db.insert(new("a")).await.unwrap();
-    let patch = async |db: Db| db.patch(1, team::NAME.set("b")).await;
-    db.transaction(patch).await.unwrap();
+    let row = || new("a").with(team::PARENT_ID.set(1));
+    let upsert = async |db: Db| db.upsert(row(), team::unique::NAME_IDX).await;
+    db.transaction(upsert).await.unwrap();
     let locked = other.transaction(async |other| {
-        other.patch(1, team::NAME.set("c")).await?;
-        db.ping().await
+        other.patch(1, team::PARENT_ID.set(2)).await?;
+        db.transaction(async |db| db.ping().await).await
     });
     locked.await.unwrap();
-    assert_eq!(db.get::<Team>(1).await.unwrap().name, "c");
-    assert_eq!(counter.lowest(async |_| db.transaction(patch).await).await, 4);
+    assert_eq!(db.get::<Team>(1).await.unwrap().parent_id, Some(2));
+    let is_inspected = db.query::<bool>("SELECT @doudou_guard IS NOT NULL", ()).await;
+    assert_eq!(is_inspected.unwrap(), [true]);
 }
 
 #[tokio::test]

@@ -130,10 +130,13 @@ impl Queue {
     fn tell_all<'a>(self: &'a Arc<Self>, mut order: MutexGuard<'a, Order<Reply>>) {
         order.is_telling = true;
         while !order.decided.is_empty() {
-            let decided = mem::take(&mut order.decided);
+            let mut decided = mem::take(&mut order.decided);
             drop(order);
-            decided.into_iter().for_each(|(reply, decision)| self.tell(reply, &decision));
+            decided.drain(..).for_each(|(reply, decision)| self.tell(reply, &decision));
             order = self.order();
+            // Keeps the allocation for the next decision.
+            decided.append(&mut order.decided);
+            order.decided = decided;
         }
         order.is_telling = false;
     }
@@ -152,7 +155,7 @@ impl Queue {
     #[inline]
     pub fn try_acquire(self: &Arc<Self>, flow: Flow, now: Instant) -> Option<Permit> {
         let id = self.order().try_take(flow, now)?;
-        Ticket::update(|ticket| ticket.admitted |= flow.stage(self.resource));
+        flow.note_served(self.resource);
         Some(Permit { queue: Arc::clone(self), id })
     }
 
@@ -196,9 +199,11 @@ impl Queue {
         mut parcel: Option<Box<dyn Parcel>>,
     ) -> Option<Message> {
         let stage = flow.stage(self.resource);
+        // A task may wait on behalf of a request.
+        let is_request = flow.is_request() && Ticket::get().is_request();
         let has_started = || {
             let ticket = Ticket::get();
-            !flow.is_request() || ticket.has_effect() || ticket.admitted & stage != 0
+            !is_request || ticket.has_effect() || ticket.admitted & stage != 0
         };
         let report = |verdict| Ticket::update(|own| own.overload = Some((self.cause(), verdict)));
         loop {
@@ -234,7 +239,7 @@ impl Queue {
             if let Some(backlog) = backlog {
                 backlog.report(self.cause());
             }
-            if flow.is_request() && (is_cut || backlog.is_some_and(|backlog| backlog.is_long)) {
+            if is_request && (is_cut || backlog.is_some_and(|backlog| backlog.is_long)) {
                 report(Verdict::Delayed);
             }
             let mut is_abandoned = false;

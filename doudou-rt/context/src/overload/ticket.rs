@@ -109,7 +109,14 @@ impl Flow {
         self.method >= Self::UNROUTED
     }
 
-    pub(super) fn writes(self) -> bool {
+    /// Records that the current request has used a resource, so that it counts as started there.
+    #[inline]
+    pub fn note_served(self, resource: Resource) {
+        Ticket::update(|ticket| ticket.admitted |= self.stage(resource));
+    }
+
+    /// Whether the method of the request may write.
+    pub fn writes(self) -> bool {
         self.method & Self::WRITES != 0
     }
 

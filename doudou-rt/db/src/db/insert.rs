@@ -177,6 +177,23 @@ fn unique_columns(shape: &Shape, row: &Changes) -> Option<Vec<usize>> {
     })
 }
 
+/// Selects a new row by its key. Also returns the column whose value is yet to be generated, which
+/// the query compares first, with a dummy.
+fn select_new(
+    shape: &'static Shape,
+    columns: &[usize],
+    key: &[Option<Bound>],
+) -> (Select, Option<usize>) {
+    let mut columns = columns.to_vec();
+    let mut values = Vec::from_iter(key.iter().map(|it| it.clone().unwrap_or(Bound::Integer(1))));
+    let generated = key.iter().position(Option::is_none).map(|at| {
+        columns.swap(0, at);
+        values.swap(0, at);
+        columns[0]
+    });
+    (Select::new(Rows::by(shape, &columns, values).with_deleted()), generated)
+}
+
 impl Session<'_> {
     /// Returns the number of inserted rows. For `lock`, see [`InsertMode::lock`].
     pub(super) async fn insert_batches(
@@ -259,7 +276,8 @@ impl Session<'_> {
         };
         let needs_undo = !returning || (0..columns.len()).any(is_unsure);
         let mut rows = [row];
-        let statement = self.builder.insert(shape, &mut rows, InsertMode { returning, lock })?;
+        let mut statement =
+            self.builder.insert(shape, &mut rows, InsertMode { returning, lock })?;
         if !returning
             && !lacks_key
             && lock.is_none()
@@ -269,11 +287,17 @@ impl Session<'_> {
         {
             return self.undo_failed(result).await;
         }
+        if !returning {
+            let (mut select, generated) = select_new(shape, key_columns, &key);
+            // A plain read would take the snapshot of a transaction that goes on.
+            select.for_update = self.lease.connection()?.depth > 0;
+            statement.read_back = self.read_along(&rows[0], &select, generated);
+        }
         if needs_undo {
             self.begin().await?;
         }
         let result = match self.write(statement, returning, &rows, None).await {
-            Ok(done) if !returning => {
+            Ok(done) if !returning && done.rows.is_empty() => {
                 let key = key.into_iter().map(|value| value.unwrap_or(done.id.into())).collect();
                 self.read_back(Rows::by(shape, key_columns, key).with_deleted()).await
             }

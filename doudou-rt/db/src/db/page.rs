@@ -7,6 +7,7 @@ use futures_util::{Stream, TryStreamExt as _, stream};
 use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
 use super::handle::Db;
+use super::read::Build;
 use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
@@ -137,8 +138,8 @@ impl Db {
         let required = select.sorts.len();
         self.break_ties_by_tenant(&mut select);
         let (select, ranges) = continue_at(select, required, cursor, size)?;
-        let rows =
-            self.read(operation, &|builder| builder.select_ranges(&select, ranges.clone())).await?;
+        let build: Build<'_> = &|builder| builder.select_ranges(&select, ranges.clone());
+        let rows = self.read_like(Some(&select), operation, build).await?;
         let sorted_bytes = self.0.shared.pool.source.builder().can.sorted_bytes;
         let mut items: Vec<T> = rows.all()?;
         let following = if items.len() > size as usize { items.pop() } else { None };

@@ -109,15 +109,27 @@ impl Db {
     }
 
     pub(super) async fn select(&self, operation: &'static str, select: &Select) -> Result<Fetched> {
-        self.read(operation, &|builder| builder.select(select)).await
+        self.read_like(Some(select), operation, &|builder| builder.select(select)).await
     }
 
     pub(super) async fn count_rows(&self, operation: &'static str, select: &Select) -> Result<u64> {
         Ok(self.read(operation, &|builder| builder.count(select)).await?.first()?.unwrap_or(0))
     }
 
-    /// Runs a query. If it would wait for a connection, it may share a round trip with others.
+    /// Runs a query whose cost is unknown.
     pub(super) async fn read(&self, operation: &'static str, build: Build<'_>) -> Result<Fetched> {
+        self.read_like(None, operation, build).await
+    }
+
+    /// Runs a query that costs as much as `select`. If it would wait for a connection, it may share
+    /// a round trip with others.
+    #[cfg_attr(not(feature = "pipeline"), expect(unused_variables, reason = "nothing is shared"))]
+    pub(super) async fn read_like(
+        &self,
+        select: Option<&Select>,
+        operation: &'static str,
+        build: Build<'_>,
+    ) -> Result<Fetched> {
         #[cfg(any(feature = "mysql", feature = "postgres"))]
         if let Some(route) = self.replica_route() {
             return Ok(Box::pin(self.read_anywhere(route, operation, Reading::Typed(build)))
@@ -125,7 +137,7 @@ impl Db {
                 .rows);
         }
         #[cfg(feature = "pipeline")]
-        if let Some(waiting) = self.join_lane(build)? {
+        if let Some(waiting) = self.join_lane(select, build)? {
             return Box::pin(self.read_in_lane(operation, build, waiting)).await;
         }
         let mut session = self.session(operation).await?;

@@ -11,8 +11,8 @@ use super::lease::Lease;
 use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
-use crate::sql::tree::{Rows, Select};
-use crate::sql::{Builder, Effect, Statement};
+use crate::sql::tree::{Change, Changes, Rows, Select};
+use crate::sql::{Builder, Effect, ReadBack, Statement};
 use crate::value::Fetched;
 
 pub(super) struct Session<'a> {
@@ -102,6 +102,20 @@ impl Session<'_> {
         } else {
             select
         }
+    }
+
+    /// Returns the [`Statement::read_back`] of a write. One with a formula has none, because the
+    /// database infers the types of a formula's arguments only if they are bound.
+    pub(super) fn read_along(
+        &self,
+        changes: &Changes,
+        select: &Select,
+        generated: Option<usize>,
+    ) -> Option<Box<ReadBack>> {
+        if changes.0.iter().any(|(_, change)| matches!(change, Change::Computed(_))) {
+            return None;
+        }
+        Some(Box::new(ReadBack { query: self.builder.select(select).ok()?, generated }))
     }
 
     /// Reads the current version of a row, even if the transaction's snapshot is older.

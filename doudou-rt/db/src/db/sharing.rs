@@ -1,4 +1,6 @@
-//! Batches concurrent reads of a busy connection pool into shared round trips (`DB_SHARE_READS`).
+//! Batches concurrent reads of a busy connection pool into shared round trips.
+//!
+//! Only reads with a bounded cost are batched, unless `DB_SHARE_READS` is set.
 //!
 //! Reads with the same SQL text wait in one queue, a *lane*. A background task, a *trip*, gets a
 //! connection and runs a batch of them in one round trip, each with its own arguments and rows. The
@@ -11,6 +13,10 @@
 //! Batching starts when all connections are in use. It then frees connections, but using those
 //! again at once would make the batches small and inefficient. So batching continues for as long as
 //! reads arrive together and complete quickly.
+//!
+//! A lane never holds a backlog. A trip asks the pool on behalf of one of its reads. If it gets no
+//! connection soon, the lane closes, and its reads go to the pool's queue, which shares the
+//! connections fairly and sheds load.
 
 use std::collections::{HashMap, VecDeque};
 use std::mem;
@@ -19,6 +25,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use doudou_context::overload::{Flow, Resource, harmless};
 use doudou_context::recording;
 use sqlx::SqlStr;
 use tokio::sync::oneshot;
@@ -27,13 +34,18 @@ use tokio::time::timeout;
 use super::handle::{Db, record_wait, record_wait_until};
 use super::lease::Lease;
 use super::read::Build;
-use crate::driver::{Connection, Place, Pool};
+use super::session::Session;
+use crate::driver::{Place, Pool};
 use crate::error::Result;
+use crate::sql::tree::Select;
 use crate::sql::{Builder, Effect, Statement};
 use crate::value::Fetched;
 
 /// The time after which a read in a slow batch also asks for a connection of its own, to run alone.
+/// A trip waits as long for its connection.
 const PATIENCE: Duration = Duration::from_millis(50);
+/// The time for which a lane stays closed after a trip got no connection.
+const PAUSE: Duration = Duration::from_millis(500);
 /// The time after which the round trip of a batch is cancelled.
 const MAX_TIME: Duration = Duration::from_secs(1);
 /// While the pool has a free connection, reads are batched only if their lane's last round trip
@@ -58,8 +70,6 @@ pub(super) struct Lanes {
 
 struct Lane {
     pool: Arc<Pool>,
-    /// The longest time to wait for a connection from the pool.
-    wait: Duration,
     credit: Arc<AtomicUsize>,
     queue: Mutex<Queue>,
 }
@@ -69,17 +79,19 @@ struct Queue {
     /// The waiting reads, sorted by their ascending `number`.
     reads: VecDeque<Read>,
     last_number: u64,
-    /// The maximum batch size minus one. It starts at 0, and grows while round trips are fast.
+    /// The maximum batch size minus one. It grows while round trips are fast. At 0, no read joins.
     seats: usize,
     /// The number of batch tasks that have been spawned but have not yet taken their reads from the
     /// queue.
     coming: usize,
     /// Whether the latest round trip took less than [`QUICK`].
     is_quick: bool,
+    closed_at: Option<Instant>,
 }
 
 struct Read {
     number: u64,
+    flow: Flow,
     statement: Statement,
     answer: oneshot::Sender<Answer>,
 }
@@ -101,6 +113,7 @@ enum Answer {
 pub(super) struct Waiting {
     lane: Arc<Lane>,
     number: u64,
+    flow: Flow,
     answer: oneshot::Receiver<Answer>,
     builder: Builder,
     table: &'static str,
@@ -109,9 +122,9 @@ pub(super) struct Waiting {
 
 /// The outcome of waiting in a lane: the rows from a batch, or a connection on which to run the
 /// read alone.
-enum Turn {
+enum Turn<'a> {
     Answered(Fetched, Instant),
-    Alone(Connection),
+    Alone(Box<Session<'a>>),
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -126,11 +139,12 @@ impl Lane {
 
     /// Spawns as many more batch tasks as are needed to take all waiting reads.
     fn dispatch(self: &Arc<Self>, mut queue: MutexGuard<'_, Queue>) {
+        let Some(&Read { flow, .. }) = queue.reads.back() else { return };
         let missing = queue.reads.len().div_ceil(queue.seats + 1).saturating_sub(queue.coming);
         queue.coming += missing;
         drop(queue);
         for _ in 0..missing {
-            tokio::spawn(Trip { lane: Arc::clone(self), has_boarded: false }.run());
+            tokio::spawn(Trip { lane: Arc::clone(self), has_boarded: false }.run(flow));
         }
     }
 
@@ -191,7 +205,7 @@ struct Trip {
 }
 
 impl Trip {
-    async fn run(mut self) {
+    async fn run(mut self, flow: Flow) {
         // Yield, so that requests that have already arrived can add their reads to the batch. Even
         // the shortest timer would wait too long.
         for _ in 0..YIELDS {
@@ -199,7 +213,9 @@ impl Trip {
                 tokio::task::yield_now().await;
             }
         }
-        let Ok(place) = self.lane.pool.wait_for_place(self.lane.wait).await else { return };
+        let Ok(Ok(place)) = timeout(PATIENCE, self.lane.pool.wait_for_place(flow)).await else {
+            return;
+        };
         let mut reads = self.board();
         if reads.len() > 1 {
             Box::pin(self.lane.run_together(place, reads)).await;
@@ -222,57 +238,51 @@ impl Trip {
 /// Handles a task that ends before it has taken its batch, because it got no connection or the
 /// runtime shut down.
 ///
-/// The reads that the other tasks won't take are removed from the queue, and their callers run them
-/// alone.
+/// It closes the lane, and the callers of the waiting reads run them alone.
 impl Drop for Trip {
     fn drop(&mut self) {
         if !self.has_boarded {
             let mut queue = lock(&self.lane.queue);
             queue.coming -= 1;
-            let left = queue.reads.len().saturating_sub(queue.coming * (queue.seats + 1));
-            queue.reads.drain(..left);
+            queue.reads.clear();
+            queue.closed_at = Some(Instant::now());
         }
     }
 }
 
 impl Waiting {
-    fn leave(&self) {
-        let reads = &mut lock(&self.lane.queue).reads;
-        if let Ok(at) = reads.binary_search_by_key(&self.number, |read| read.number) {
-            reads.remove(at);
-        }
-    }
-
-    async fn turn(&mut self, start: Instant) -> Result<Turn> {
-        let Lane { pool, wait, .. } = &*self.lane;
-        let answer = if let Ok(answer) = timeout(*wait, &mut self.answer).await {
-            answer
-        } else {
-            self.leave();
-            (&mut self.answer).await
-        };
-        let own_place = || pool.wait_for_place(wait.saturating_sub(start.elapsed()));
-        let place = match answer {
+    async fn turn<'a>(
+        &mut self,
+        db: &'a Db,
+        operation: &'static str,
+        start: Instant,
+    ) -> Result<Turn<'a>> {
+        // Boxed, because most reads never need it.
+        let alone = |place| Box::pin(db.session_alone(place, operation, start));
+        let session = match harmless(&mut self.answer).await {
             Ok(Answer::Rows(rows, sent)) => return Ok(Turn::Answered(rows, sent)),
-            Ok(Answer::Alone(place)) => place,
+            Ok(Answer::Alone(place)) => alone(Some(place)).await,
             Ok(Answer::Late(later, sent)) => {
                 recording::begin_statement(self.builder.can.name, self.text.as_str(), sent);
                 tokio::select! {
                     biased;
                     Ok(Answer::Rows(rows, _)) = later => return Ok(Turn::Answered(rows, sent)),
-                    place = own_place() => place?,
+                    session = alone(None) => session,
                 }
             }
-            Err(_) => own_place().await?,
+            Err(_) => alone(None).await,
         };
-        pool.occupy(place, start).await.map(Turn::Alone)
+        Ok(Turn::Alone(Box::new(session?)))
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
         if !self.answer.is_terminated() {
-            self.leave();
+            let reads = &mut lock(&self.lane.queue).reads;
+            if let Ok(at) = reads.binary_search_by_key(&self.number, |read| read.number) {
+                reads.remove(at);
+            }
         }
     }
 }
@@ -283,14 +293,14 @@ impl Lanes {
         self.credit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend).is_ok()
     }
 
-    fn get(&self, text: &SqlStr, pool: &Arc<Pool>, wait: Duration) -> Arc<Lane> {
+    fn get(&self, text: &SqlStr, pool: &Arc<Pool>) -> Arc<Lane> {
         let mut lanes = lock(&self.by_text);
         if lanes.len() > MAX_LANES {
             lanes.clear();
         }
         Arc::clone(lanes.entry(text.clone()).or_insert_with(|| {
             let credit = Arc::clone(&self.credit);
-            Arc::new(Lane { pool: Arc::clone(pool), wait, credit, queue: Mutex::default() })
+            Arc::new(Lane { pool: Arc::clone(pool), credit, queue: Mutex::default() })
         }))
     }
 }
@@ -298,15 +308,24 @@ impl Lanes {
 impl Db {
     /// Queues a query for batching, if the pool is busy and the query only reads. Returns `None` if
     /// the caller must run the query itself.
-    pub(super) fn join_lane(&self, build: Build<'_>) -> Result<Option<Waiting>> {
+    pub(super) fn join_lane(
+        &self,
+        select: Option<&Select>,
+        build: Build<'_>,
+    ) -> Result<Option<Waiting>> {
         let shared = &*self.0.shared;
-        if !shared.options.share_reads {
+        if !shared.pool.source.shares_reads() {
+            return Ok(None);
+        }
+        let flow = Flow::current(self.tenant_id());
+        let is_bounded =
+            |select: &Select| select.is_bounded(self.tenant_id().and(select.rows.shape.tenant()));
+        // The pool's queue keeps a request that may write from overtaking an abandoned one.
+        if !shared.options.share_reads && (flow.writes() || !select.is_some_and(is_bounded)) {
             return Ok(None);
         }
         let view = self.0.view.as_ref();
-        let is_full = shared.pool.is_exhausted();
-        if !(is_full || shared.lanes.spend_credit())
-            || !shared.pool.source.shares_reads()
+        if !(shared.lanes.spend_credit() || shared.pool.is_exhausted())
             || Pool::serves_background()
             || !self.is_open_pool()
             || view.is_some_and(|view| !view.settings.is_empty())
@@ -326,18 +345,40 @@ impl Db {
         {
             return Ok(None);
         }
-        let lane = shared.lanes.get(&text, &shared.pool, shared.options.wait);
+        let lane = shared.lanes.get(&text, &shared.pool);
         let table = statement.shape.name();
         let (sender, answer) = oneshot::channel();
         let mut queue = lock(&lane.queue);
-        if !is_full && !queue.is_quick {
+        queue.closed_at.take_if(|time| time.elapsed() >= PAUSE);
+        if queue.closed_at.is_some() || !queue.is_quick && !shared.pool.is_exhausted() {
             return Ok(None);
         }
         queue.last_number += 1;
         let number = queue.last_number;
-        queue.reads.push_back(Read { number, statement, answer: sender });
+        // Otherwise the sender is dropped, and the read runs alone to show whether it is quick.
+        if queue.seats > 0 {
+            queue.reads.push_back(Read { number, flow, statement, answer: sender });
+        }
         lane.dispatch(queue);
-        Ok(Some(Waiting { lane, number, answer, builder, table, text }))
+        Ok(Some(Waiting { lane, number, flow, answer, builder, table, text }))
+    }
+
+    /// Reserves a connection for a read that has left its lane, with or without a pool slot.
+    async fn session_alone(
+        &self,
+        place: Option<Place>,
+        operation: &'static str,
+        start: Instant,
+    ) -> Result<Session<'_>> {
+        let shared = &*self.0.shared;
+        let connection = match place {
+            Some(place) => shared.pool.occupy(place, start).await,
+            None => shared.pool.acquire(start, false, self.tenant_id()).await,
+        };
+        record_wait(start, connection.is_ok());
+        let mut session = shared.session(Lease::Pooled(connection?), operation, 0).await?;
+        session.assume(self.0.view.as_ref());
+        Ok(session)
     }
 
     pub(super) async fn read_in_lane(
@@ -349,21 +390,20 @@ impl Db {
         let shared = &*self.0.shared;
         let start = Instant::now();
         recording::begin_wait(start);
-        let turn = waiting.turn(start).await;
-        let connection = match turn.inspect_err(|_| record_wait(start, false))? {
+        let turn = waiting.turn(self, operation, start).await?;
+        waiting.flow.note_served(Resource::Pool);
+        let mut session = match turn {
             Turn::Answered(rows, sent) => {
                 record_wait_until(start, sent, true);
                 let labels = [waiting.table, operation];
                 shared.record(&waiting.builder, labels, waiting.text.as_str(), sent, true);
                 return Ok(rows);
             }
-            Turn::Alone(connection) => connection,
+            Turn::Alone(session) => session,
         };
         let sent = Instant::now();
-        record_wait_until(start, sent, true);
-        let mut session = shared.session(Lease::Pooled(connection), operation, 0).await?;
-        session.assume(self.0.view.as_ref());
-        let rows = session.run(build(&session.builder)?, true).await?.rows;
+        let query = build(&session.builder)?;
+        let rows = Box::pin(session.run(query, true)).await?.rows;
         waiting.lane.note(1, sent.elapsed());
         Ok(rows)
     }

@@ -15,6 +15,7 @@ use super::unintended::warn_if_widened;
 use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
+use crate::sql::ReadBack;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select};
 use crate::table::{Keyed, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
@@ -260,10 +261,21 @@ impl Session<'_> {
         changes: &Changes,
         returning: bool,
     ) -> Result<Outcome> {
+        self.update_and_read(rows, changes, returning, None).await
+    }
+
+    async fn update_and_read(
+        &mut self,
+        rows: &Rows,
+        changes: &Changes,
+        returning: bool,
+        read_back: Option<Box<ReadBack>>,
+    ) -> Result<Outcome> {
         if let Some(accounts) = self.shared.accounts.affected(rows, Some(changes)) {
             Box::pin(self.end_logins(accounts)).await?;
         }
-        let statement = self.builder.update(rows, changes, returning)?;
+        let mut statement = self.builder.update(rows, changes, returning)?;
+        statement.read_back = read_back;
         let is_computed = |it: &&(usize, Change)| {
             matches!(it.1, Change::By(_) | Change::From(_) | Change::Computed(_))
         };
@@ -332,7 +344,9 @@ impl Session<'_> {
             }
         }
         let returning = self.builder.can.update_returns;
+        // In a transaction, reading the old row would take more round trips than reading the new one.
         if !returning
+            && (self.depth == 0 || old.is_some())
             && matches!(among.node, Node::Absent)
             && self.may_predict(changes)?
             && let Some(result) =
@@ -346,14 +360,20 @@ impl Session<'_> {
         if !returning || is_unsure || may_repeat {
             self.begin().await?;
         }
-        let result = match self.update(&rows, changes, returning).await {
+        let stored = self.latest(Select::new(Rows::by(shape, columns, values).with_deleted()));
+        // The read also runs if the update finds nothing, and must then lock no other row.
+        let is_same_row = matches!(among.node, Node::Absent)
+            && columns.iter().all(|column| changes.get(*column).is_none());
+        let read = (!returning && is_same_row).then(|| self.read_along(changes, &stored, None));
+        let result = match self.update_and_read(&rows, changes, returning, read.flatten()).await {
             Ok(done) if returning && done.rows.is_empty() => {
                 Box::pin(self.skipped_row(rows, changes)).await
             }
             Ok(done) if returning => only_one(done.rows),
-            Ok(done) if done.affected > 0 => {
-                self.read_back(Rows::by(shape, columns, values).with_deleted()).await
+            Ok(done) if done.affected > 0 && done.rows.is_empty() => {
+                self.read_back(stored.rows).await
             }
+            Ok(done) if done.affected > 0 => Ok(done.rows),
             other => other.and(Err(Error::NotFound { table: shape.name() })),
         };
         self.undo_failed(result).await

@@ -214,7 +214,7 @@ impl Pool {
         start: Instant,
         turn: Arc<Permit>,
     ) -> Result<Connection> {
-        let place = self.wait_for_place(self.wait).await?;
+        let place = self.wait_for_place(Flow::OTHER).await?;
         self.occupy(Place { _turn: Some(turn), ..place }, start).await
     }
 
@@ -224,8 +224,8 @@ impl Pool {
         BACKGROUND.try_with(|()| ()).is_ok()
     }
 
-    pub(crate) async fn wait_for_place(self: &Arc<Self>, limit: Duration) -> Result<Place> {
-        let _permit = self.permits.acquire(Flow::OTHER, limit).await.ok_or(Error::PoolTimeout)?;
+    pub(crate) async fn wait_for_place(self: &Arc<Self>, flow: Flow) -> Result<Place> {
+        let _permit = self.permits.acquire(flow, self.wait).await.ok_or(Error::PoolTimeout)?;
         Ok(Place { pool: Arc::clone(self), _permit, _background: None, _turn: None })
     }
 

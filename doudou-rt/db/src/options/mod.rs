@@ -80,8 +80,8 @@ pub struct Options {
     /// `DB_PIPELINE`: whether statements to PostgreSQL share round trips. It needs the feature
     /// `db-pipeline`. Default: `true` with that, unless the process has `DB_PIPELINE=false`.
     pub pipeline: bool,
-    /// `DB_SHARE_READS`: whether the reads of several requests share round trips of a pipeline while
-    /// the pool is busy. A slow read may then run twice, and reads aren't shed. Default: `false`.
+    /// `DB_SHARE_READS`: whether a pipeline batches all typed reads while the pool is busy, and not
+    /// only those with a bounded cost. A slow read may then run twice. Default: `false`.
     pub share_reads: bool,
     /// `DB_SLOW_MS`: statements that take at least this long are logged. Default: 1 s.
     pub slow: Duration,

@@ -190,7 +190,7 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
             options.share_reads.to_string(),
             "false",
             "`true` or `false`",
-            "whether the reads of several requests share round trips while the pool is busy",
+            "whether a busy pool also batches the reads whose cost is not bounded",
         ),
     ]
 }

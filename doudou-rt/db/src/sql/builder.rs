@@ -240,6 +240,17 @@ pub(crate) struct Statement {
     /// Whether other statements can do its work. If the database refuses it, the error is
     /// `Unsupported`, and its transaction can continue.
     pub(crate) is_tentative: bool,
+    /// For a write without `RETURNING`: a query that the connection may send with it. If the
+    /// outcome has no rows, the row must be read separately.
+    pub(crate) read_back: Option<Box<ReadBack>>,
+}
+
+/// The query for the row that a statement writes.
+#[derive(Clone)]
+pub(crate) struct ReadBack {
+    pub(crate) query: Statement,
+    /// The column whose generated id takes the place of the query's first argument.
+    pub(crate) generated: Option<usize>,
 }
 
 /// The effect of a statement on its transaction.
@@ -265,6 +276,7 @@ impl Statement {
             effect: Effect::Lasting,
             settings: Settings::new(),
             is_tentative: false,
+            read_back: None,
         }
     }
 

@@ -5,6 +5,7 @@ use doudou_rt::Table;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Serialize, Deserialize, Table)]
+#[serde(rename_all = "camelCase")]
 pub struct Book {
     #[dd(pk, auto)]
     pub id: i64,

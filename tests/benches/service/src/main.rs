@@ -115,9 +115,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
                 let url = url.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
                 compare(&name, &url, &["doudou", "tokio-postgres"], loads)?;
             }
-            _ => {
-                compare(&server.name, &url, &["doudou", "sqlx", "pipelined"], loads)?
-            }
+            _ => compare(&server.name, &url, &["doudou", "sqlx", "pipelined"], loads)?,
         }
     }
     Ok(())

@@ -1,5 +1,10 @@
 //! Reads that share a round trip.
 
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+
+use doudou_context::overload::{Resource, Ticket, Verdict};
 use doudou_context::recording::{Kind, Outcome};
 use doudou_db::{Db, Error, Filter, Result};
 use doudou_test_support::counter::Counter;
@@ -210,7 +215,7 @@ async fn tenants_in_one_round_trip_get_only_their_own_rows() {
 }
 
 #[tokio::test]
-async fn by_default_each_read_runs_once_in_a_round_trip_of_its_own() {
+async fn by_default_each_read_of_a_view_runs_once_in_a_round_trip_of_its_own() {
     let database = servers()[0].database("unshared").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
@@ -221,4 +226,69 @@ async fn by_default_each_read_runs_once_in_a_round_trip_of_its_own() {
         assert!(counter.during(work).await >= 21);
         assert_eq!(reads(&database).await - before, 21);
     }
+}
+
+/// Returns a pool of two connections without `DB_SHARE_READS`, on real tables.
+async fn with_defaults(database: &Database) -> (Db, Counter) {
+    let owner = start(&database.url, &[]).await.unwrap();
+    owner.insert_many((1..=20).map(|id| team::New { name: format!("{id}") })).await.unwrap();
+    let counter = Counter::new(&database.url).await;
+    (start(&counter.url, &[&SMALL[..2], &SMALL[3..]].concat()).await.unwrap(), counter)
+}
+
+/// Runs work as the server runs a handler. Returns whether it was shed.
+async fn is_shed(writes: bool, work: impl Future) -> bool {
+    let mut ticket = Ticket::new(Some(0), writes, true);
+    let mut work = pin!(work);
+    poll_fn(|context| {
+        ticket.waits_harmlessly = false;
+        let poll = ticket.during(|| work.as_mut().poll(context));
+        assert!(poll.is_ready() || ticket.waits_harmlessly);
+        match ticket.overload {
+            Some((Resource::Pool, Verdict::Refused)) => Poll::Ready(true),
+            _ => poll.map(|_| false),
+        }
+    })
+    .await
+}
+
+#[tokio::test]
+async fn by_default_only_reads_of_a_bounded_cost_are_shared() {
+    let database = servers()[0].database("bounded").await;
+    let (db, counter) = with_defaults(&database).await;
+    until_shared(&counter, async || read_many(&db).await).await;
+    let page = async |_| db.page_after(team::all(), None, 100).await.unwrap();
+    until_shared(&counter, async || _ = join_all((0..20).map(&page)).await).await;
+    for (query, is_bounded) in [
+        (team::NAME.eq("7").and(team::PARENT_ID.ne(1)).limit(5000), true),
+        (team::ID.lt(7).sort(team::ID.desc()).limit(20), true),
+        (team::ID.gt(7).limit(5000), false),
+        (team::ID.gt(7).limit(20).offset(5000), false),
+        (team::PARENT_ID.gt(7).limit(20), false),
+        (team::ID.gt(7).sort(team::PARENT_ID.asc()).limit(20), false),
+        (team::ID.eq(7).or(team::PARENT_ID.gt(7)).limit(20), false),
+    ] {
+        let list = async |_| db.list(query.clone()).await.unwrap();
+        let twenty = async || _ = join_all((0..20).map(&list)).await;
+        if is_bounded {
+            until_shared(&counter, twenty).await;
+        } else {
+            for _ in 0..8 {
+                assert!(counter.during(twenty()).await >= 20, "{query:?}");
+            }
+        }
+    }
+    until_shared(&counter, async || read_many(&db).await).await;
+    assert!(counter.during(is_shed(true, read_many(&db))).await >= 20);
+}
+
+#[tokio::test]
+async fn reads_that_wait_for_a_batch_are_shed() {
+    let database = servers()[0].database("shed").await;
+    let (db, counter) = with_defaults(&database).await;
+    until_shared(&counter, async || read_many(&db).await).await;
+    let taken = tokio::try_join!(db.connection(), db.connection()).unwrap();
+    assert_eq!(join_all((1..=5).map(|id| is_shed(false, db.get::<Team>(id)))).await, [true; 5]);
+    drop(taken);
+    until_shared(&counter, async || read_many(&db).await).await;
 }

@@ -5,26 +5,26 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::mysql::MySqlArguments;
 use sqlx::{
-    Arguments as _, AssertSqlSafe, Connection as _, Either, Execute, Executor as _, MySql,
-    MySqlConnection, SqlSafeStr, SqlStr,
+    Arguments as _, AssertSqlSafe, Connection as _, Execute, Executor as _, MySql, MySqlConnection,
+    SqlSafeStr, SqlStr,
 };
 
 use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::prediction::Inspections;
+use super::rows::Responses;
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, handwritten, position, state};
+use super::{errors, handwritten, position, read_back, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Failure, Keep, Link, Outcome, Predictor, Prepared, Script, Step, kill,
+    Attempt, Cancel, Damage, Failure, Keep, Link, Outcome, Predictor, Prepared, Script, Step, kill,
 };
 use crate::error::{BoxError, Error};
 use crate::options::Isolation;
@@ -42,7 +42,12 @@ pub(super) struct MySqlLink {
     prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
+    /// The begin and the savepoints that are sent with or before the next statement.
+    pending: Vec<Step>,
     writes_latest: bool,
+    /// Whether raw SQL has set a session variable. In another charset, an argument and a literal
+    /// would store different texts.
+    pub(super) has_own_settings: bool,
     pub(super) role: Option<Role>,
     pub(super) fence: Option<Fence>,
     pub(super) inspections: Option<Inspections>,
@@ -70,7 +75,9 @@ impl MySqlLink {
             tenure,
             prepared: Prepared::default(),
             transaction: None,
+            pending: Vec::new(),
             writes_latest: false,
+            has_own_settings: false,
             role: None,
             fence: None,
             inspections: None,
@@ -107,7 +114,7 @@ impl MySqlLink {
     pub(super) async fn admit(&mut self, text: &str, arguments: usize) -> sqlx::Result<bool> {
         let keep = self.prepared.admit(text, arguments);
         if keep == Keep::Alone {
-            self.inner.clear_cached_statements().await?;
+            Box::pin(self.inner.clear_cached_statements()).await?;
         }
         Ok(keep != Keep::No)
     }
@@ -134,7 +141,7 @@ impl MySqlLink {
                     if errors::number(&error) == Some(errors::TOO_MANY_PREPARED)
                         && self.inner.cached_statements_size() > 0 =>
                 {
-                    self.inner.clear_cached_statements().await?;
+                    Box::pin(self.inner.clear_cached_statements()).await?;
                 }
                 result => return result,
             }
@@ -146,45 +153,74 @@ impl MySqlLink {
     pub(super) async fn prepare(&mut self, text: SqlStr) -> sqlx::Result<()> {
         match self.inner.prepare(text.clone()).await {
             Err(error) if errors::number(&error) == Some(errors::TOO_MANY_PREPARED) => {
-                self.inner.clear_cached_statements().await?;
+                Box::pin(self.inner.clear_cached_statements()).await?;
                 self.inner.prepare(text).await.map(drop)
             }
             result => result.map(drop),
         }
     }
 
-    pub(super) async fn collect<'q>(
-        &mut self,
+    /// Runs a query. It moves into sqlx's stream at once, which keeps the future small.
+    pub(super) fn collect<'q>(
+        &'q mut self,
         query: impl Execute<'q, MySql> + 'q,
         fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let (mut rows, mut affected, mut id) = (Vec::new(), 0, 0);
-        let mut results = self.inner.fetch_many(query);
-        while let Some(result) = results.try_next().await? {
-            match result {
-                Either::Left(done) => {
-                    (affected, id) = (affected + done.rows_affected(), done.last_insert_id());
-                }
-                Either::Right(row) if fetch => rows.push(row),
-                Either::Right(_) => {}
-            }
+    ) -> impl Future<Output = sqlx::Result<Outcome>> {
+        // `execute` would wrap this stream in two more.
+        let results = self.inner.fetch_many(query);
+        async move {
+            let mut responses = Responses::default();
+            responses.receive(results, fetch).await?;
+            Ok(responses.into_outcome(|rows, _| Fetched(Box::new(rows))))
         }
-        Ok(Outcome { rows: Fetched(Box::new(rows)), affected, id, has_star: false, writes: false })
     }
 
     /// Runs statements that have neither arguments nor rows.
     pub(super) async fn send(&mut self, sql: impl SqlSafeStr) -> Result<(), Failure> {
-        // `execute` would wrap this stream in two more.
-        let mut results = self.inner.fetch_many(sql.into_sql_str());
-        let error = loop {
-            match results.try_next().await {
-                Ok(Some(_)) => {}
-                Ok(None) => return Ok(()),
-                Err(error) => break error,
-            }
+        let sent =
+            Responses::default().receive(self.inner.fetch_many(sql.into_sql_str()), false).await;
+        sent.map_err(|error| self.failure(error, None))
+    }
+
+    /// Runs the pending steps and then `sql`, in one round trip.
+    async fn send_pending(
+        &mut self,
+        mut sql: String,
+        write: Option<&Statement>,
+    ) -> Result<Responses, Failure> {
+        let steps = self.pending.len();
+        while let Some(step) = self.pending.pop().and_then(|step| self.step_sql(step)) {
+            sql.insert_str(0, if sql.is_empty() { "" } else { "; " });
+            sql.insert_str(0, step.as_str());
+        }
+        let mut responses = Responses::default();
+        let sent = responses.receive(self.inner.fetch_many(AssertSqlSafe(sql)), true).await;
+        let mut failure = match (sent, write) {
+            (Ok(()), _) => return Ok(responses),
+            (Err(error), Some(write)) => self.failure_of(write, error),
+            (Err(error), None) => self.failure(error, None),
         };
-        drop(results);
-        Err(self.failure(error, None))
+        if responses.count < steps {
+            // A rollback to the missing savepoint would find an older one of that name.
+            failure.damage = failure.damage.max(Damage::Transaction);
+        }
+        Err(failure)
+    }
+
+    async fn flush(&mut self) -> Result<(), Failure> {
+        if !self.pending.is_empty() {
+            Box::pin(self.send_pending(String::new(), None)).await?;
+        }
+        Ok(())
+    }
+
+    fn failure_of(&mut self, statement: &Statement, error: sqlx::Error) -> Failure {
+        match statement.conflict {
+            Some(index) if errors::number(&error) == Some(errors::MULTIROW_SUBQUERY) => {
+                Error::Duplicate(index).into()
+            }
+            _ => self.failure(error, Some(statement.shape)),
+        }
     }
 
     async fn counters(&mut self) -> Result<Vec<String>, Failure> {
@@ -193,6 +229,11 @@ impl MySqlLink {
 
     /// Runs the SQL of a step, with the part that a Galera cluster adds to it.
     async fn send_step(&mut self, step: Step, sql: SqlStr) -> Result<(), Failure> {
+        if matches!(step, Step::Commit | Step::Rollback) {
+            self.pending.clear();
+        } else if !self.pending.is_empty() {
+            return Box::pin(self.send_pending(sql.as_str().to_owned(), None)).await.map(drop);
+        }
         match (&mut self.fence, step) {
             (Some(fence), Step::Begin(_)) => {
                 let begun = fence.begin(&mut self.inner, sql.as_str()).await;
@@ -208,6 +249,18 @@ impl MySqlLink {
             _ => {}
         }
         self.send(sql).await
+    }
+
+    fn note_step(&mut self, step: Step) {
+        match step {
+            Step::Begin(level) => {
+                self.transaction = Some(level);
+                self.tenure.is_spoiled |= level.is_some() && self.variables.is_vitess;
+            }
+            Step::Commit | Step::Rollback => (self.transaction, self.writes_latest) = (None, false),
+            Step::WriteLatest(is_on) => self.writes_latest = is_on,
+            _ => {}
+        }
     }
 
     /// Returns the SQL of a step, unless it needs none.
@@ -233,9 +286,8 @@ impl MySqlLink {
             Step::WriteLatest(_) if !self.variables.checks_snapshot => return None,
             Step::WriteLatest(true) => "SET innodb_snapshot_isolation = 0",
             Step::WriteLatest(false) => "SET innodb_snapshot_isolation = 1",
-            // Most writes in a transaction take these two.
+            // Most writes in a transaction take this one.
             Step::Savepoint(1) => "SAVEPOINT doudou_1",
-            Step::Release(1) => "RELEASE SAVEPOINT doudou_1",
             _ => return step.savepoint_sql().map(built),
         }))
     }
@@ -259,19 +311,38 @@ pub(super) fn bind(values: &[Value]) -> Result<MySqlArguments, BoxError> {
 
 impl Link for MySqlLink {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
+        let builder = &self.server.remote.builder;
+        if self.server.combines
+            && !(self.has_own_settings || self.tenure.is_spoiled)
+            && let Some((sql, row)) = read_back::combine(&statement, builder, self.reads_lock())
+        {
+            return Box::pin(async move {
+                let responses = self.send_pending(sql, Some(&statement)).await?;
+                Ok(responses.into_outcome(|rows, id| row.verified(rows, id)))
+            });
+        }
         Box::pin(async move {
-            let Statement { shape, conflict, .. } = statement;
-            self.run_built(&statement, fetch).await.map_err(|error| match conflict {
-                Some(index) if errors::number(&error) == Some(errors::MULTIROW_SUBQUERY) => {
-                    Error::Duplicate(index).into()
-                }
-                _ => self.failure(error, Some(shape)),
-            })
+            self.flush().await?;
+            let result = self.run_built(&statement, fetch).await;
+            result.map_err(|error| self.failure_of(&statement, error))
         })
     }
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
-        Box::pin(handwritten::run(self, script))
+        Box::pin(async move {
+            self.flush().await?;
+            handwritten::run(self, script).await
+        })
+    }
+
+    /// A savepoint needs no release, because the next one of its name replaces it. After a loan,
+    /// the release tests whether the transaction is still open.
+    fn defers(&self, step: Step) -> bool {
+        let can_wait = match step {
+            Step::Begin(level) => level.is_none() && self.fence.is_none(),
+            step => matches!(step, Step::Savepoint(_) | Step::Release(_)),
+        };
+        can_wait && self.server.combines && self.lent_at.is_none()
     }
 
     fn driver(&mut self) -> &mut dyn Any {
@@ -281,6 +352,7 @@ impl Link for MySqlLink {
 
     fn lend(&mut self) -> Attempt<'_, ()> {
         Box::pin(async move {
+            self.flush().await?;
             self.lent_at = Some(self.counters().await?);
             self.undo.insert(state::RELEASE_LOCKS.to_owned());
             Ok(())
@@ -321,6 +393,14 @@ impl Link for MySqlLink {
     }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
+        if self.defers(step) {
+            match step {
+                Step::Release(number) => self.pending.retain(|it| *it != Step::Savepoint(number)),
+                _ => self.pending.push(step),
+            }
+            self.note_step(step);
+            return Box::pin(async { Ok(()) });
+        }
         Box::pin(async move {
             // Every loan ends with a step.
             if let Some(before) = self.lent_at.take() {
@@ -329,17 +409,7 @@ impl Link for MySqlLink {
             }
             let Some(sql) = self.step_sql(step) else { return Ok(()) };
             self.send_step(step, sql).await?;
-            match step {
-                Step::Begin(level) => {
-                    self.transaction = Some(level);
-                    self.tenure.is_spoiled |= level.is_some() && self.variables.is_vitess;
-                }
-                Step::Commit | Step::Rollback => {
-                    (self.transaction, self.writes_latest) = (None, false);
-                }
-                Step::WriteLatest(is_on) => self.writes_latest = is_on,
-                _ => {}
-            }
+            self.note_step(step);
             Ok(())
         })
     }

@@ -1,12 +1,52 @@
 //! Reads result rows.
 
 use chrono::{NaiveDate, NaiveDateTime};
-use sqlx::mysql::MySqlRow;
+use futures_util::TryStreamExt as _;
+use futures_util::stream::BoxStream;
 use sqlx::mysql::types::{MySqlTime, MySqlTimeSign};
-use sqlx::{Column as _, Decode, MySql, Row as _, Type, TypeInfo as _, ValueRef as _};
+use sqlx::mysql::{MySqlQueryResult, MySqlRow};
+use sqlx::{Column as _, Decode, Either, MySql, Row as _, Type, TypeInfo as _, ValueRef as _};
 
+use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, NULL, ResultRows};
+use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
+
+/// The responses to a query, as far as they have arrived.
+#[derive(Default)]
+pub(super) struct Responses {
+    rows: Vec<MySqlRow>,
+    affected: u64,
+    id: u64,
+    /// The number of statements that have ended.
+    pub(super) count: usize,
+}
+
+impl Responses {
+    pub(super) async fn receive(
+        &mut self,
+        mut results: BoxStream<'_, sqlx::Result<Either<MySqlQueryResult, MySqlRow>>>,
+        fetch: bool,
+    ) -> sqlx::Result<()> {
+        while let Some(result) = results.try_next().await? {
+            match result {
+                Either::Left(done) => {
+                    self.count += 1;
+                    self.affected += done.rows_affected();
+                    self.id = self.id.max(done.last_insert_id());
+                }
+                Either::Right(row) if fetch => self.rows.push(row),
+                Either::Right(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// `read` gets the rows and the generated id.
+    pub(super) fn into_outcome(self, read: impl FnOnce(Vec<MySqlRow>, u64) -> Fetched) -> Outcome {
+        let Self { rows, affected, id, .. } = self;
+        Outcome { rows: read(rows, id), affected, id, has_star: false, writes: false }
+    }
+}
 
 impl ResultRows for Vec<MySqlRow> {
     fn len(&self) -> usize {
@@ -38,7 +78,13 @@ impl ResultRows for Vec<MySqlRow> {
                         },
                     }
                 }
-                "TIME" => Content::Signed(microseconds(MySqlTime::decode(value)?)),
+                "TIME" => {
+                    // From a text, sqlx loses the sign of less than an hour.
+                    let has_minus =
+                        <&[u8] as Decode<MySql>>::decode(value.clone())?.starts_with(b"-");
+                    let micros = microseconds(MySqlTime::decode(value)?);
+                    Content::Signed(if has_minus { -micros.abs() } else { micros })
+                }
                 _ => Content::Bytes(Decode::<MySql>::decode(value)?),
             }
         }))

@@ -22,6 +22,8 @@ pub(super) struct Server {
     /// There is at least one.
     pub(super) addresses: Vec<Arc<Address>>,
     pub(super) allows_unsafe_topology: bool,
+    /// Whether a write can share a query with its read, and with the steps of its transaction.
+    pub(super) combines: bool,
     /// Whether the server supports the guard of a predicted row.
     pub(super) predicts_rows: bool,
 }

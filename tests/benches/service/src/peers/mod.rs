@@ -24,7 +24,8 @@ use crate::svc::Draft;
 const POOL_SIZE: usize = 10;
 
 const READ: &str = "SELECT id, title, price, created_at, updated_at FROM book WHERE id = ?";
-const PAGE: &str = "SELECT id, title, price, created_at, updated_at FROM book WHERE id > ? ORDER BY id LIMIT 20";
+const PAGE: &str =
+    "SELECT id, title, price, created_at, updated_at FROM book WHERE id > ? ORDER BY id LIMIT 20";
 const ADD: &str = "INSERT INTO book (title, price) VALUES (?, ?) \
     RETURNING id, title, price, created_at, updated_at";
 /// MySQL has no `RETURNING`, so [`READ`] follows, without a transaction.

@@ -5,7 +5,9 @@ use conduit::articles::svc::List;
 use mysql_async::Pool;
 use mysql_async::prelude::Queryable as _;
 
-use super::{ARTICLES, ArticleRow, BookRow, COUNT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list};
+use super::{
+    ARTICLES, ArticleRow, BookRow, COUNT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list,
+};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;

@@ -20,6 +20,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use doudou_schema::mysql::model::Server;
 use sea_query::Value;
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, SqlSafeStr as _, SqlStr};
 
@@ -42,6 +43,12 @@ const GUARD: &str = "@doudou_guard = 1";
 const DISARM: &str =
     "SET @doudou_guard = 0, @doudou_wait = @@lock_wait_timeout, lock_wait_timeout = 1";
 const ARM: &str = "SET @doudou_guard = 1.25, lock_wait_timeout = @doudou_wait";
+
+/// Returns whether the guard is tested on a server's release series, by `tests/run --soak mysql-…`.
+/// MySQL doesn't document its fourth step.
+pub(super) fn is_tested(server: &Server) -> bool {
+    !server.is_mariadb() && matches!(server.version, (8, 0, 22..) | (8, 4, _) | (9, 6, _))
+}
 
 /// The inspections of one connection.
 pub(super) struct Inspections {

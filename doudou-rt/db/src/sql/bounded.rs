@@ -1,0 +1,76 @@
+//! Recognizes the queries whose cost doesn't grow with their table.
+
+use doudou_schema::declared::{Index, IndexKind};
+use sea_query::BinOper;
+
+use super::tree::{Node, Projection, Right, Select, Sort, Term};
+
+/// The largest bounded page. A cursor's page of 100 rows reads one more.
+const MAX_ROWS: u64 = 101;
+
+impl Node {
+    /// Returns whether it only compares columns with values, and each comparison passes a test.
+    fn only_compares(&self, test: &impl Fn(usize, BinOper) -> bool) -> bool {
+        match self {
+            Self::Absent | Self::Constant(true) => true,
+            Self::Compare(Term { column, function: None }, operator, Right::Value(_)) => {
+                test(*column, *operator)
+            }
+            Self::List(BinOper::And, nodes) => nodes.iter().all(|node| node.only_compares(test)),
+            _ => false,
+        }
+    }
+}
+
+impl Select {
+    /// Returns whether it reads one row by a unique key, or a short page straight from an index.
+    /// `tenant` is the column that its handle compares.
+    pub(crate) fn is_bounded(&self, tenant: Option<usize>) -> bool {
+        !self.rows.shape.table().is_view
+            && matches!(self.projection, Projection::Row | Projection::Terms(_))
+            && self.groups().is_none()
+            && self.owners.is_none()
+            && self.sorts.iter().all(|sort| sort.path.is_empty())
+            && self.rows.node.only_compares(&|_, _| true)
+            && self.rows.shape.indexes().any(|index| self.is_bounded_by(index, tenant))
+    }
+
+    fn is_bounded_by(&self, index: &Index, tenant: Option<usize>) -> bool {
+        let (shape, node) = (self.rows.shape, &self.rows.node);
+        let columns = || index.columns().filter_map(|name| shape.position(name));
+        if index.condition.is_some() || index.columns().count() < index.parts.len() {
+            return false;
+        }
+        let is_fixed = |column: &usize| {
+            tenant == Some(*column)
+                || !node
+                    .only_compares(&|own, operator| (own, operator) != (*column, BinOper::Equal))
+        };
+        let fixed = columns().take_while(is_fixed).count();
+        if fixed == index.parts.len() && index.kind <= IndexKind::Unique {
+            return true;
+        }
+        let Some(first) = self.sorts.first() else { return false };
+        let mut rest = columns().zip(&index.parts).skip(fixed);
+        let is_next = |sort: &Sort| {
+            rest.next().is_some_and(|(column, part)| {
+                sort.term == Term::column(column)
+                    && !self.is_nullable(column)
+                    && (sort.descending == part.descending)
+                        == (first.descending == index.parts[fixed].descending)
+            })
+        };
+        // Any other condition could skip any number of rows.
+        let is_in_prefix = |column| columns().take(fixed).any(|own| own == column);
+        let narrows = |column, operator| {
+            operator != BinOper::NotEqual && (column == first.term.column || is_in_prefix(column))
+        };
+        self.limit.is_some_and(|limit| limit.saturating_add(self.offset) <= MAX_ROWS)
+            && index.kind <= IndexKind::default()
+            && index.method.as_ref().is_none_or(|method| method.eq_ignore_ascii_case("btree"))
+            && self.sorts.iter().all(is_next)
+            && node.only_compares(&narrows)
+            && tenant.is_none_or(is_in_prefix)
+            && (shape.deleted.is_none() || self.rows.with_deleted)
+    }
+}

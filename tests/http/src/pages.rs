@@ -7,6 +7,8 @@
 mod guides_cluster {}
 #[doc = include_str!("../../../docs/guides/errors.md")]
 mod guides_errors {}
+#[doc = include_str!("../../../docs/guides/events.md")]
+mod guides_events {}
 #[doc = include_str!("../../../docs/guides/middleware.md")]
 mod guides_middleware {}
 #[doc = include_str!("../../../docs/guides/overload.md")]

@@ -11,6 +11,8 @@ pub mod chores;
 pub mod covers;
 pub mod desk;
 pub mod domain;
+#[cfg(test)]
+mod excerpts;
 pub mod greeter;
 pub mod orders;
 pub mod quotes;

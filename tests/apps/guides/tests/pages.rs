@@ -28,7 +28,18 @@ const PAGES: [&str; 17] = [
     "doudou-rt/README.md",
 ];
 
-fn read(file: &str) -> String {
+/// Returns the pages that show files of this package.
+pub(crate) fn pages_with_files() -> impl Iterator<Item = &'static str> {
+    PAGES.into_iter().chain(["docs/guides/tenants.md", "docs/guides/webhooks.md"])
+}
+
+/// Returns whether a block begins with a comment that names its file.
+pub(crate) fn names_a_file(block: &str) -> bool {
+    let line = block.lines().next().unwrap_or_default();
+    line.starts_with("// ") && line.trim_end_matches(", continued").ends_with(".rs")
+}
+
+pub(crate) fn read(file: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).unwrap()
 }
 
@@ -40,12 +51,12 @@ fn blocks(page: &str, language: &str) -> Vec<String> {
 }
 
 /// A block begins with `// FILE` or `// FILE, continued`, or with `// In FILE` for an excerpt.
-/// Blocks without `ignore` are doctests of `tests/http`.
+/// `examples.rs` checks the other blocks.
 #[test]
 fn the_code_of_the_pages_is_that_of_this_package() {
-    for page in PAGES.into_iter().chain(["docs/guides/tenants.md", "docs/guides/webhooks.md"]) {
+    for page in pages_with_files() {
         let mut files = BTreeMap::<String, Vec<String>>::new();
-        for block in blocks(page, "rust,ignore") {
+        for block in blocks(page, "rust,ignore").iter().filter(|block| names_a_file(block)) {
             let (comment, code) = block.split_once('\n').unwrap();
             if let Some(file) = comment.strip_prefix("// In ") {
                 assert!(read(file).contains(code), "{page}: {file} lacks\n{code}");

@@ -1,0 +1,1 @@
+//! Excerpts from the pages on tables and migrations.

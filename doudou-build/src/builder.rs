@@ -58,6 +58,13 @@ impl Builder {
     /// The file is left unchanged while the service has errors, and in a published package. It is
     /// an error if the file exists and was not generated.
     ///
+    /// The file, like those in an [`out_dir`](Self::out_dir), reflects the Cargo features of the
+    /// last build. An editor that builds with other features keeps rewriting it.
+    ///
+    /// ```no_run
+    /// doudou_build::configure().typescript("web/src/api.ts").compile("svc.rs");
+    /// ```
+    ///
     /// # Names
     ///
     /// A type name that the client needs itself gets the service's name as a prefix: `Response`
@@ -154,8 +161,12 @@ impl Builder {
         self
     }
 
-    /// Compares the OpenAPI document with a baseline: OpenAPI 3.0, 3.1 or Swagger 2.0, in JSON or
+    /// Compares the OpenAPI document with a baseline: OpenAPI 3.0 to 3.2 or Swagger 2.0, in JSON or
     /// YAML. The path is relative to the package. Default: no comparison.
+    ///
+    /// ```no_run
+    /// doudou_build::configure().compatible_with("api.json").compile("svc.rs");
+    /// ```
     ///
     /// Each change that breaks clients, by the rules of [`compat`](crate::compat()), is an error at
     /// the source line that causes it. The error includes the command that accepts the change by
@@ -171,6 +182,13 @@ impl Builder {
     ///   `password`.
     /// - Operations: a base path in `servers` or in the paths; a status, a range or `default` with
     ///   the same body; a media type or its range; OAuth 2 or bearer.
+    ///
+    /// # Limits
+    ///
+    /// - A `$ref` to another file is compared only by its text.
+    /// - Keywords such as `if` and `patternProperties` aren't analysed, so they must be identical
+    ///   in both documents.
+    /// - Callbacks, webhooks and links are ignored.
     pub fn compatible_with(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.compatible_with = Some(path.into());
         self
@@ -195,6 +213,9 @@ impl Builder {
     }
 
     /// Sets how paths are derived from method names. Default: [`RouteStyle::Words`].
+    ///
+    /// For `page_users` in the trait `Usersvc`, `Words` gives `/page/users`, and `Method` gives
+    /// `/usersvc/pageusers`.
     pub fn route_style(mut self, style: RouteStyle) -> Self {
         self.settings.options.route_style = style;
         self
@@ -244,6 +265,14 @@ impl Builder {
     /// build script itself sets, or the features of another package. Such an option counts as
     /// unset and causes a warning, unless it is given here or `main` sets it with an
     /// unconditional `println!`.
+    ///
+    /// A type of a path dependency may depend on a feature that the service's manifest doesn't
+    /// enable, directly or through other path dependencies. That causes a warning too, because
+    /// another package of the build could enable it. Enable the feature, or declare that it is off:
+    ///
+    /// ```no_run
+    /// doudou_build::configure().cfg(r#"feature = "units/metric""#, false).compile("svc.rs");
+    /// ```
     pub fn cfg(mut self, option: impl Into<String>, is_set: bool) -> Self {
         self.settings.cfg.push((option.into(), is_set));
         self
@@ -251,6 +280,20 @@ impl Builder {
 
     /// Describes the wire format of a type that the generator can't read. Give the full path
     /// without generic arguments, such as `chrono::DateTime`.
+    ///
+    /// The description is used even if the type's source can be read. A path that matches no type
+    /// causes a warning. [`ExternType::any`] is correct for every type, but tells clients nothing
+    /// about the value. [`configure`](crate::configure) has an example.
+    ///
+    /// # Validation
+    ///
+    /// The description doesn't affect validation. The server validates a parameter whenever its
+    /// type implements garde's `Validate`, in any crate, with a context type that implements
+    /// `Default`. This needs doudou-rt's default feature `garde`.
+    ///
+    /// If that feature or the `Default` is missing, the parameter isn't validated. The build reports
+    /// this only if it sees the implementation: as a derive in source that it reads, or as an `impl`
+    /// in the type's module.
     pub fn extern_type(mut self, path: impl Into<String>, ty: ExternType) -> Self {
         let path: String = path.into();
         let segments: Vec<_> = path.trim_start_matches("::").split("::").map(escape).collect();

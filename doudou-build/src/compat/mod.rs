@@ -78,8 +78,8 @@ use crate::document::read_document;
 const FREE_STEPS: usize = 500_000;
 
 /// Returns the breaking changes between two OpenAPI documents, sorted by their pointers in the new
-/// one. Each is OpenAPI 3.0, 3.1 or Swagger 2.0, in JSON or YAML. Pointers into Swagger 2.0 refer to
-/// its OpenAPI 3.0 form.
+/// one. Each is OpenAPI 3.0 to 3.2 or Swagger 2.0, in JSON or YAML. Pointers into Swagger 2.0 refer
+/// to its OpenAPI 3.0 form.
 ///
 /// Requests must not narrow and responses must not widen. The crate's README has examples.
 ///

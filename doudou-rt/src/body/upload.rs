@@ -10,7 +10,8 @@ use std::path::Path;
 ///
 /// An upload is fully received before the method runs. Up to 256 KiB stay in memory. A larger
 /// upload is stored in an anonymous file in the system's temporary directory, which is deleted when
-/// the last clone is dropped. Clones are cheap and share the content.
+/// the last clone is dropped. Clones are cheap and share the content. The content stays readable
+/// after the response, so a generated client can forward it to another service.
 ///
 /// ```
 /// use doudou_rt::Upload;
@@ -113,10 +114,23 @@ impl Upload {
 
     /// Writes all bytes to a file, which appears or is replaced only when it is complete.
     ///
-    /// The file is written under a temporary name in the same folder, and then renamed. A target
-    /// that can't be replaced in this way, such as a pipe or a mount point, is written in place.
+    /// The file is written under a temporary name in the same folder, and then renamed. So a
+    /// download in progress keeps the old version, and a failed save leaves that version in place.
+    /// Symbolic links are followed, and a replaced file keeps its owner and permissions.
+    ///
+    /// A target that a rename can't replace is written in place: a pipe, a mount point, a file of
+    /// another user, or a file in a read-only folder.
     ///
     /// When the future is dropped the writing goes on in the background.
+    ///
+    /// ```
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> std::io::Result<()> {
+    /// # let folder = tempfile::tempdir()?;
+    /// let path = folder.path().join("note.txt");
+    /// doudou_rt::Upload::new("a.txt", "text/plain", "hello").save_as(&path).await?;
+    /// assert_eq!(doudou_rt::Download::file(&path).await?.bytes().await?, "hello");
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     ///

@@ -8,7 +8,8 @@
 //!
 //! No Rust types are generated for the messages. serde reads the handler's own argument types from
 //! protobuf and writes its result directly, guided by the generator's tables ([`Rpc`], [`Message`]
-//! and [`Field`]), which map field numbers to serde's keys.
+//! and [`Field`]), which map field numbers to serde's keys. Only a value with a custom serializer or
+//! deserializer goes through JSON, so that this code gets the same input as on the REST route.
 //!
 //! connectrpc implements the three protocols, prost encodes the standard messages (health,
 //! reflection and error details), and prost-reflect writes responses in protobuf's JSON mapping.

@@ -29,6 +29,9 @@ const SMALLEST: u64 = 1024;
 /// responses with `cache-control: no-transform`. A strong `etag` becomes weak, because the bytes
 /// change. A 304 and a response to HEAD get the `etag` and `vary` of the full response.
 ///
+/// The level and the minimum size are fixed. tower-http's own `CompressionLayer` has options for
+/// both.
+///
 /// Compression runs on the thread that serves the request. If a response contains both a secret and
 /// text from the caller, its compressed length can leak the secret
 /// ([BREACH](https://www.breachattack.com/)).

@@ -20,7 +20,16 @@ use crate::{Body, BoxError, Problem};
 /// Serves at most `most` requests at once. Further requests get a 503 with `retry-after: 1`.
 ///
 /// A request counts until the last byte of its response is passed to the connection. Requests
-/// aren't queued, because a queue adds latency under overload.
+/// aren't queued, because a queue adds latency under overload. To queue them anyway, acquire a
+/// `tokio::sync::Semaphore` in the handler.
+///
+/// The layer changes the type of the response body, so tower's `option_layer` doesn't accept it.
+/// To turn it off, pass `usize::MAX`:
+///
+/// ```
+/// # let configured: Option<usize> = None;
+/// let limit = doudou_rt::layer::concurrency_limit(configured.unwrap_or(usize::MAX));
+/// ```
 pub fn concurrency_limit(most: usize) -> ConcurrencyLimitLayer {
     let permits = most.min(Semaphore::MAX_PERMITS);
     ConcurrencyLimitLayer { permits: Arc::new(Semaphore::new(permits)) }

@@ -15,7 +15,9 @@ use crate::config::origin::canonical;
 /// the list. Browsers cache the preflight for ten minutes. Cookies and HTTP authentication need
 /// `.allow_credentials(true)`, which can't be combined with `*`.
 ///
-/// The setting `GDD_CORS_ORIGINS` does the same without code.
+/// The setting `GDD_CORS_ORIGINS` does the same without code. Use the layer instead for a rule that
+/// a list can't express, such as a wildcard for subdomains: its `allow_origin` accepts a function as
+/// an `AllowOrigin::predicate`. Leave `GDD_CORS_CREDENTIALS` off in that case.
 ///
 /// The layer answers preflight requests itself. Add it after layers that could reject them.
 ///

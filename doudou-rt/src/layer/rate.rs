@@ -27,6 +27,18 @@ const SHARDS: usize = 16;
 const MIN_SWEEP_SIZE: usize = 1024;
 
 /// A sustained request rate and a burst size.
+///
+/// The algorithm is GCRA, which acts like a token bucket, not like a fixed or sliding window. The
+/// default burst is 1. A limit can't be changed, reset or turned off at run time. For several
+/// limits, add one layer for each.
+///
+/// ```
+/// use doudou_rt::layer::Rate;
+///
+/// let one_every_six_seconds = Rate::per_minute(10);
+/// let ten_at_once = Rate::per_minute(10).burst(10);
+/// let hourly = Rate::new(100, std::time::Duration::from_secs(3600)).burst(100);
+/// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
     /// Time between requests at the sustained rate, in nanoseconds.
@@ -90,6 +102,9 @@ pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
 
 /// Limits the request rate for each key that `key` returns. Excess requests get a 429 with
 /// `retry-after`. Requests without a key aren't limited.
+///
+/// The key can be a route's name from [`Service::find`](crate::Service::find), a header that a
+/// gateway has verified, or a value that includes the client's `request.body().peer().ip()`.
 ///
 /// A key uses memory until its burst allowance has recovered. Don't use a key that callers can
 /// choose freely: they could bypass the limit by changing it.

@@ -40,6 +40,8 @@ pub(super) enum Command {
 
 /// A handle to observe and stop a server. Clones refer to the same server.
 ///
+/// A server can't be paused or started again; create a new one.
+///
 /// ```
 /// # use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service, http};
 /// # #[derive(Clone)] struct UsersvcServer;

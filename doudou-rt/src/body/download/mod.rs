@@ -68,6 +68,9 @@ impl Download {
     /// The entity tag is derived from the size and the modification time, which is also sent as
     /// `last-modified`. No file name is set.
     ///
+    /// The file is opened at once. So on Linux, it can be removed before the download is returned,
+    /// and the response still has all of its content.
+    ///
     /// # Errors
     ///
     /// When the file can't be opened or isn't a regular file.
@@ -86,6 +89,18 @@ impl Download {
     /// A download of a stream. If `size` is given, the stream must yield exactly that many bytes.
     ///
     /// A stream error is logged, and aborts the response, whose status has already been sent.
+    ///
+    /// The stream needs a standard error such as [`io::Error`]; convert an [`Error`](crate::Error)
+    /// with `to_string()`. Wrap an `AsyncRead` in tokio-util's `ReaderStream`. To relay a download
+    /// from another server, pass reqwest's `bytes_stream()`, which needs its feature `stream`.
+    ///
+    /// ```
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> std::io::Result<()> {
+    /// let lines = (1..=2).map(|number| std::io::Result::Ok(format!("{number}\n")));
+    /// let download = doudou_rt::Download::stream(futures_util::stream::iter(lines), None);
+    /// assert_eq!(download.bytes().await?, "1\n2\n");
+    /// # Ok(()) }
+    /// ```
     pub fn stream<S, B, E>(stream: S, size: Option<u64>) -> Self
     where
         S: Stream<Item = Result<B, E>> + Send + 'static,
@@ -104,7 +119,7 @@ impl Download {
         Self { source, file_name, is_inline: false, content_type, etag, modified: None }
     }
 
-    /// Sets the file name suggested to the receiver.
+    /// Sets the file name that `Content-Disposition` suggests. A non-ASCII name is encoded.
     #[must_use]
     pub fn with_file_name(mut self, file_name: impl Into<String>) -> Self {
         self.file_name = Some(file_name.into());

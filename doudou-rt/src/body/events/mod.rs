@@ -127,6 +127,10 @@ impl<T> EventStream<T> {
     /// An id must be usable as a header. One that is empty, has control characters or surrounding
     /// spaces, or is the reserved `doudou-end`, is logged and ends the stream with a 500.
     ///
+    /// A browser's `EventSource` also reconnects after a stream has finished. To stop that, the last
+    /// event, `end` or `error`, has the id `doudou-end`. A request with that `Last-Event-ID` gets a
+    /// 204 without a call of the method, which closes the `EventSource`.
+    ///
     /// ```
     /// use doudou_rt::EventStream;
     ///

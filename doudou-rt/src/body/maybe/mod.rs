@@ -9,7 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error};
 /// A field that is absent, `null` or a value, as in a JSON merge patch (RFC 7396).
 ///
 /// The field needs both serde options shown below; the build script checks them. garde's rules
-/// apply to the value.
+/// apply to the value. A rule that needs a Cargo feature of garde, except for `pattern`, must be
+/// wrapped, as in `inner(email)`. `Maybe` is allowed only as the type of a named field in JSON.
 ///
 /// ```
 /// use doudou_rt::Maybe;

@@ -3,7 +3,8 @@
 //! serde buffers tagged enums, untagged enums and flattened fields. [`strict`](super::strict) can't
 //! reach into these buffers, where serde takes an array for a struct and a number for a tag, and
 //! rejects `1.0` as an integer. serde also knows nothing of `#[schema(required)]` and
-//! `nullable = false`. The generator adds this pass only for types that have one of these.
+//! `nullable = false`. The generator adds this pass only for types that have one of these or a
+//! `Duration`. The rewrite for a `#[lenient]` service is one more pass over the body.
 
 mod fault;
 mod lenient;

@@ -37,6 +37,15 @@ static INSTALLED: OnceLock<Config> = OnceLock::new();
 ///
 /// The settings come from [`Config::from_env`]. If they are invalid, this function does nothing,
 /// and `run` reports the error.
+///
+/// The ORM, and a cluster node that warns about its settings, may log before any subscriber is
+/// installed. Those lines go to standard error and to the log file, with the format and the level
+/// that the environment or `.env` sets. **Secrets in them are not redacted.**
+///
+/// ```
+/// doudou_rt::init_logging();
+/// tracing::info!("connecting to the database");
+/// ```
 pub fn init_logging() {
     if let Ok(config) = Config::from_env() {
         let _ = init(&config, Arc::new(SecretNames::new(&config.log_redact, &[])));

@@ -1,1 +1,43 @@
-//! Excerpts from the pages on services and their clients.
+//! Excerpts of the pages on HTTP services.
+
+mod axum_handler;
+pub mod conduit_svc;
+pub mod http_tables;
+mod imported;
+pub mod notes_svc;
+
+use doudou_rt::{Result, Server, Service};
+
+doudou_rt::include_tables!(mod dao, "http_tables");
+doudou_rt::include_service!(mod conduit_api, "excerpts_http_conduit_svc");
+doudou_rt::include_service!(mod notes_api, "excerpts_http_notes_svc");
+
+#[doudou_rt::service]
+pub trait Prices {
+    #[expose]
+    async fn get_price(&self) -> Result<u32>;
+
+    #[callers("orders")]
+    async fn get_cost(&self) -> Result<u32>;
+}
+
+async fn serve_with_middleware(service: impl Service) -> Result<()> {
+    let server = Server::new(service);
+    use doudou_rt::http::{Request, Response};
+    use doudou_rt::server::Incoming;
+    use tower::{ServiceExt, layer::layer_fn, service_fn};
+
+    let server = server.layer(layer_fn(|next| {
+        service_fn(move |request: Request<Incoming>| {
+            let next = Clone::clone(&next);
+            async move {
+                let start = std::time::Instant::now();
+                let mut response: Response<_> = ServiceExt::oneshot(next, request).await?;
+                let millis = start.elapsed().as_millis() as u64;
+                response.headers_mut().insert("x-time-ms", millis.into());
+                Ok::<_, std::convert::Infallible>(response)
+            }
+        })
+    }));
+    Ok(server.run().await?)
+}

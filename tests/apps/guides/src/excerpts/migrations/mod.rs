@@ -1,1 +1,24 @@
-//! Excerpts from the pages on tables and migrations.
+//! Examples of the pages on tables and schema migrations.
+
+use doudou_rt::db::{self, Db};
+
+use self::dao::customer;
+use self::migration_tables::Address;
+
+pub mod migration_tables;
+
+doudou_rt::include_tables!(mod dao, "migration_tables");
+
+async fn release(db: &Db) -> db::Result<()> {
+    use crate as bookshop;
+
+    let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+    db.release(bookshop::dao::TABLES, name, version).await?;
+    Ok(())
+}
+
+async fn json_column(db: &Db, address: Address) -> db::Result<()> {
+    let row = db.insert(customer::New { address: db::Json(address) }).await?;
+    let local = db.list(customer::ADDRESS.member_eq(&["city"], &row.address.city)).await?;
+    Ok(())
+}

@@ -26,6 +26,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// let users = Client::builder("Usersvc")
 ///     .discover(nodes)
 ///     .balance(Balance::LeastLatency)
+///     .zone("eu-1")
+///     .concurrency(200)
 ///     .timeout(Duration::from_secs(10))
 ///     .retries(Retries { attempts: 2, ..Retries::default() })
 ///     .hedge(Hedge::After(Duration::from_millis(50)))
@@ -120,6 +122,8 @@ impl ClientBuilder {
     }
 
     /// Prefers nodes in this zone. Default: no preference.
+    ///
+    /// If the zone has less than the average capacity, part of the calls go to other zones.
     pub fn zone(mut self, zone: &str) -> Self {
         self.options.zone = zone.into();
         self

@@ -104,7 +104,23 @@ type MaybeOutbox = Option<Arc<std::convert::Infallible>>;
 /// Calls made inside a handler inherit its request id, trace and deadline (see
 /// [`layer`](crate::layer)).
 ///
-/// Clones are cheap and share connections.
+/// Clones are cheap and share one pool of connections, also between threads. The pool has no size
+/// limit, and keeps an idle connection for 30 s.
+///
+/// # Credentials
+///
+/// A credential replaces an earlier one that is sent in the same place under the same name.
+/// `Debug` shows none of them.
+///
+/// ```
+/// use doudou_rt::client::Client;
+///
+/// // Both use the `Authorization` header, so only the token is sent.
+/// let users = Client::new("http://ada:hunter2@localhost:6060/api/")?.with_bearer("t-123");
+/// assert_eq!(users.base_url(), "http://localhost:6060/api");
+/// assert!(!format!("{users:?}").contains("t-123"));
+/// # Ok::<(), doudou_rt::client::AddressError>(())
+/// ```
 ///
 /// # Timeouts
 ///
@@ -213,7 +229,24 @@ impl Client {
 
     /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies,
     /// headers, certificates and redirect policy. They replace the defaults, but not the options of
-    /// a call.
+    /// a call. So there is no timeout unless you set one, and a call's timeout replaces reqwest's
+    /// total timeout.
+    ///
+    /// Turn its redirects off. By default, reqwest turns a redirected POST into a GET, and sends
+    /// headers with API keys to other origins.
+    ///
+    /// ```
+    /// use doudou_rt::client::{Client, reqwest};
+    ///
+    /// let http = reqwest::Client::builder()
+    ///     .redirect(reqwest::redirect::Policy::none())
+    ///     .retry(reqwest::retry::never())
+    ///     .timeout(std::time::Duration::from_secs(10))
+    ///     .build()?;
+    /// let users = Client::with_http("http://localhost:6060", http)?;
+    /// assert_eq!(users.base_url(), "http://localhost:6060");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     ///

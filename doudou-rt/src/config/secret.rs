@@ -5,6 +5,19 @@ use std::fmt;
 use doudou_text::secret;
 
 /// A string that `Debug` does not print.
+///
+/// ```
+/// let key = doudou_rt::config::Secret::from("k-1");
+/// assert_eq!(key.expose(), "k-1");
+/// assert!(!format!("{key:?}").contains("k-1"));
+/// ```
+///
+/// As a field of [`Settings`](trait@crate::Settings), it is read from the variable `NAME`, or from
+/// the file that `NAME_FILE` names. The file must be text of at most 1 MiB. Trailing line breaks
+/// and a byte-order mark are removed.
+///
+/// If both variables are set, the source with the higher precedence wins, so `NAME_FILE` in the
+/// environment overrides `NAME` in `.env`. Setting both in the same source is an error.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Secret(String);
 

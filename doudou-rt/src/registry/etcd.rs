@@ -24,9 +24,11 @@ use crate::config::{Config, Secret};
 ///
 /// `host` and `port` are required. `weight` defaults to 1 and the other fields to `false`, empty or
 /// 0. An IPv6 address may be in brackets. Unknown fields are ignored. Invalid values are skipped,
-/// logged and counted in `gdd_discover_failures_total`.
+/// logged and counted in `gdd_discover_failures_total`. While a readiness check of the node fails,
+/// its value also has `"unready":true`.
 ///
-/// Requests go to the first etcd member that responds, and move to another when it fails.
+/// Requests go to the first etcd member that responds. If it fails, a request is retried on the
+/// others for up to 5 s. The etcd client is not exposed for other keys.
 ///
 /// The provider connects lazily and retries forever, with delays of up to 5 seconds. It keeps the
 /// last endpoints during an outage. A node that is missing afterwards stays as a suspect for two

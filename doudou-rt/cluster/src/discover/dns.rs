@@ -24,6 +24,8 @@ const SERVICE: &str = "{service}";
 /// logged once; `gdd_discover_failures_total` counts every failure.
 ///
 /// A name that does not exist or has no address means no endpoints, and is queried every 5 seconds.
+/// So write the name in full, with a trailing dot. Otherwise the system also tries its search
+/// domains, and may then report a lost response as a name that does not exist.
 ///
 /// With HTTPS, the nodes need certificates for their IP addresses.
 ///
@@ -31,8 +33,8 @@ const SERVICE: &str = "{service}";
 /// # mod doudou_rt { pub use doudou_cluster as registry; }
 /// use doudou_rt::registry::Dns;
 ///
-/// let users = Dns::new("http://users.default.svc.cluster.local:6060/api")?;
-/// let any = Dns::new("http://{service}.default.svc.cluster.local:6060/api")?;
+/// let users = Dns::new("http://users.default.svc.cluster.local.:6060/api")?;
+/// let any = Dns::new("http://{service}.default.svc.cluster.local.:6060/api")?;
 /// # Ok::<(), doudou_rt::registry::NameError>(())
 /// ```
 pub struct Dns(Polled<Addresses>);

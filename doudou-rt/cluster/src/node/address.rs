@@ -1,4 +1,7 @@
 //! Keeps the advertised address and host name of a node current.
+//!
+//! The local address is chosen again every second. A host name is resolved every minute, or every
+//! 3 s while it doesn't point to this machine.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

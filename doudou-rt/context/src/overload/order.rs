@@ -4,6 +4,10 @@
 //! queue is overloaded only if it stays long. It must also still grow, which neither a burst nor a
 //! fixed number of patient callers makes it do. A lane that is overloaded keeps only its newest
 //! waiters. The others are shed, or else served last.
+//!
+//! A request that has already used a connection and needs another goes before new requests of its
+//! method. Queries without a tenant don't earn this priority for a tenant's queries. Otherwise the
+//! query for authentication would give priority to every request of a busy tenant.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

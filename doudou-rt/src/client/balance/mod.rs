@@ -33,19 +33,37 @@ use snapshot::Snapshot;
 
 /// The load-balancing strategy of a client.
 ///
-/// With every strategy, a suspect node gets a tenth of its share, unready, draining and
-/// zero-weight nodes are only fallbacks, and failing nodes are ejected temporarily. New nodes have
-/// a [slow start](super::ClientBuilder::slow_start).
+/// ```
+/// use doudou_rt::client::{Balance, Client};
+/// use doudou_rt::registry::StaticList;
 ///
-/// A node is ejected after a failed connection, after five failures in a row, or when it fails much
-/// more often than the others. The ejection lasts 1 s and doubles up to 32 s. At most half of the
-/// nodes are ejected. A node also loses most calls of a method that keeps failing, timing out or
-/// being cancelled there, but not on the others.
+/// // The second node is a canary, which gets one call in 21.
+/// let nodes = StaticList::new(["http://localhost:6060;weight=20", "http://localhost:6061"])?;
+/// let users = Client::builder("Usersvc").discover(nodes);
+/// assert!(users.balance(Balance::WeightedRoundRobin).build().is_ok());
+/// # Ok::<(), doudou_rt::registry::ListError>(())
+/// ```
+///
+/// With every strategy, a node that the gossip cluster suspects gets a tenth of its share, and new
+/// nodes have a [slow start](super::ClientBuilder::slow_start). Some nodes get calls only if no
+/// other is available: first those with weight 0, then unready ones, and then draining ones.
 ///
 /// `LeastLatency` compares nodes per method, for up to 64 methods; further ones share their
 /// statistics. It avoids a node for 250 ms after a failure, or for its `Retry-After` up to 5 s. A
-/// node that looks slow gets a probe after at most 2 s and eight skipped turns, and one fast
-/// response restores its share.
+/// fast error, even a 4xx response, doesn't raise a node's share. A node that looks slow gets a
+/// probe after at most 2 s and eight skipped turns, and one fast response restores its share.
+///
+/// # Circuit breaker
+///
+/// A node is ejected after a failed connection, after five failures in a row, or when it fails much
+/// more often than the others. The ejection lasts 1 s and doubles up to 32 s. One trial call then
+/// decides whether the node is used again. At most half of the nodes are ejected. A response with
+/// `x-overloaded` doesn't count, because the other nodes would then get that node's load too.
+///
+/// Failures are also counted per method, including shed calls, timeouts and cancelled calls. If a
+/// node has five more recent failures of a method than another node, it keeps only about one in 32
+/// of its usual calls of that method, until one succeeds. A call that hangs counts only when it
+/// times out or is cancelled; until then, only `LeastLatency` avoids its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum Balance {

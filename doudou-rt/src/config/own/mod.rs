@@ -40,10 +40,22 @@ static READ: Mutex<Vec<Setting>> = Mutex::new(Vec::new());
 /// # Ok::<(), doudou_rt::ConfigError>(())
 /// ```
 ///
-/// A field reads the variable of its name in upper case. Its type is a `Duration`, a `bool`, a
-/// [`Secret`](super::Secret) or any type with `FromStr`, or an `Option` or a comma-separated `Vec`
-/// of those. Any other field than an `Option` or a `Vec` needs a value or a `#[default]`. A `Secret`
-/// can also come from the file that `NAME_FILE` names.
+/// A field reads the variable of its name in upper case. A blank value counts as unset.
+///
+/// | Field type | Accepted values |
+/// |---|---|
+/// | `Duration` | `500ms`, `1m30s`, `24h`, or whole seconds |
+/// | `bool` | `on` or `off`, also `true`, `false`, `1`, `0` |
+/// | [`Secret`](super::Secret) | any text, or the contents of the file that `NAME_FILE` names |
+/// | any other type with `FromStr` | whatever `FromStr` accepts |
+/// | `Option<T>` | as for `T`; `None` if the variable is unset |
+/// | `Vec<T>` | items separated by commas or line ends, or `["a", "b"]`; empty if it is unset |
+///
+/// Any other field than an `Option` or a `Vec` needs a value or a `#[default]`. That attribute
+/// takes a string in the same form as the variable's value, a number, or a `bool`.
+///
+/// Several structs may read the same variable, and each reports only the errors of its own fields.
+/// If a variable is unset and one whose name differs by one letter is set, the server warns.
 pub trait Settings: Sized {
     /// Reads every field, and returns `None` if the reader has noted a mistake.
     #[doc(hidden)]

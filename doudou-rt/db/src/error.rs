@@ -19,6 +19,19 @@ pub struct Index {
 /// The failure of a database operation. The first four variants are caused by the data.
 ///
 /// `Debug` prints the message, as `main` should show it.
+///
+/// The variants are the same on every database, so match them instead of the server's error number.
+/// An error does not include the failing SQL, which the log target `doudou_db::statements` shows at
+/// the level `debug`.
+///
+/// ```
+/// # use doudou_db::*;
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+/// # let db = Db::connect("sqlite::memory:").await?;
+/// let result = db.query::<i64>("SELECT NULL", ()).await;
+/// assert!(matches!(result, Err(Error::Decode { .. })));
+/// # Ok(()) }
+/// ```
 #[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -33,6 +46,9 @@ pub enum Error {
     #[error("duplicate value in the unique index `{}` of `{}`", .0.name, .0.table)]
     Duplicate(Index),
     /// The row refers to a missing row, or other rows still refer to it.
+    ///
+    /// Insert a parent before its children, and delete the children first. For a row without a
+    /// parent, make the foreign key an `Option`, and store `None`, not 0.
     #[error("foreign key violation{}", constraint.as_ref().map(|name| format!(" in `{name}`")).unwrap_or_default())]
     #[non_exhaustive]
     ForeignKey {
@@ -56,6 +72,8 @@ pub enum Error {
         message: String,
     },
     /// A trigger or a stored routine failed with `RAISE` or `SIGNAL`.
+    ///
+    /// It aborts a transaction. A SQLSTATE that has a variant of its own yields that variant.
     #[error("{message}")]
     #[non_exhaustive]
     Raised {
@@ -71,6 +89,8 @@ pub enum Error {
     #[error("{0}")]
     Unsupported(String),
     /// A stored value cannot be converted to its Rust type.
+    ///
+    /// A nullable column needs an `Option`. In raw SQL, cast the column to the expected type.
     #[error("cannot read the column `{column}`: {reason}")]
     #[non_exhaustive]
     Decode {
@@ -125,7 +145,8 @@ pub enum Error {
     /// The transaction has ended, or cannot continue after a failed or cancelled statement.
     #[error("the transaction has ended, or was aborted by a failed or cancelled statement")]
     Aborted,
-    /// Any other error of the database or the driver.
+    /// Any other error of the database or the driver, such as a syntax error in raw SQL. It aborts
+    /// a transaction.
     #[error(transparent)]
     Other(BoxError),
 }

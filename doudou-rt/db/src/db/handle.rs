@@ -86,12 +86,25 @@ impl Db {
     }
 
     /// Connects to a URL with the default [`Options`].
+    ///
+    /// It ignores settings such as `DB_PREFIX`, `DB_POOL_SIZE`, `DB_TIMEOUT_MS`, `DB_SYNC`,
+    /// `DB_TENANT_ROLE` and `GDD_ENV`.
     pub async fn connect(url: &str) -> Result<Self> {
         Self::connect_with(Options::new(url)?).await
     }
 
     /// Connects with the given options. Fails at once with [`Error::Connection`] if the database is
     /// not reachable.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+    /// let mut options = Options::new("sqlite::memory:")?;
+    /// options.timeout = Some(std::time::Duration::from_secs(30));
+    /// let db = Db::connect_with(options).await?;
+    /// assert_eq!(db.backend(), Backend::Sqlite);
+    /// # Ok(()) }
+    /// ```
     pub async fn connect_with(options: Options) -> Result<Self> {
         let pool = backend::open(&options).await?;
         crate::options::settings::publish(&options);
@@ -156,15 +169,26 @@ impl Db {
 
     /// Returns a readiness check for `Server::ready_check`.
     ///
-    /// The check fails if the database does not respond. It fails with [`Error::ReadOnly`] if a
-    /// server that accepted writes no longer does. A read replica that never accepted writes
-    /// passes.
+    /// The check fails if the database does not respond, or is a Galera node that is disconnected
+    /// from its cluster. It fails with [`Error::ReadOnly`] if a server that accepted writes no
+    /// longer does. A read replica passes if it never accepted writes, or if `target_session_attrs`
+    /// in the URL asks for a replica.
     ///
-    /// If all connections stay in use, it opens one more, so a busy pool doesn't make it fail. After
-    /// half a second, a busy pool also passes if an operation has ended within the last 10 seconds.
+    /// If all connections stay in use, it uses the extra one for cancellations, so a busy pool
+    /// doesn't make it fail. After half a second, a busy pool also passes if an operation has ended
+    /// within the last 10 seconds.
     ///
     /// On a server, this call starts to open the pool's connections, up to 10, and the check waits
-    /// for them. If a login is refused or slow, they are opened on demand instead.
+    /// for them. If a login is refused or takes a second, they are opened on demand instead.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+    /// # let db = Db::connect("sqlite::memory:").await?;
+    /// let check = db.ready();
+    /// assert!(check().await.is_ok());
+    /// # Ok(()) }
+    /// ```
     pub fn ready(&self) -> impl Fn() -> Check + Clone + Send + Sync + use<> {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(boxed(Arc::clone(&self.0.shared.pool).warm()));

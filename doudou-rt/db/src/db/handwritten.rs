@@ -23,11 +23,28 @@ fn is_one_write(sql: &str) -> bool {
 }
 
 impl Db {
-    /// Runs raw SQL with a `?` for each argument, and returns its rows.
+    /// Runs raw SQL with a `?` for each argument, and returns its rows. The rules of
+    /// [`execute`](Self::execute) apply.
     ///
-    /// A table's struct is read by the names of its columns, and any other value by position. The
-    /// rules of [`execute`](Self::execute) apply. If the rows of a write, or of a stored function
-    /// that may write, cannot be read, the error is `Error::Unreturned`.
+    /// A single value or a tuple is read by position. A tuple of table structs reads a join, such
+    /// as `(User, Option<Team>)` for a left join. sqlx's `FromRow` is not used.
+    ///
+    /// A table's struct is read by the names of its columns. Extra columns are ignored, and a
+    /// missing one is an error, even for an `Option`. If the statement lists all columns in the
+    /// order of the fields, a column whose name matches no field is read by position, and a warning
+    /// suggests adding `AS field`.
+    ///
+    /// If the rows of a write, or of a stored function that may write, cannot be read, the error is
+    /// `Error::Unreturned`, and the write is not undone.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+    /// # let db = Db::connect("sqlite::memory:").await?;
+    /// let rows: Vec<(i64, String)> = db.query("SELECT ? + 1, upper(?)", (1, "ada")).await?;
+    /// assert_eq!(rows, [(2, "ADA".to_owned())]);
+    /// # Ok(()) }
+    /// ```
     #[doc(alias("raw SQL", "query_as"))]
     pub async fn query<R: Read>(&self, sql: &str, arguments: impl Arguments) -> Result<Vec<R>> {
         let outcome = self.run_script("query", sql, arguments.into_arguments(), true).await?;
@@ -64,6 +81,19 @@ impl Db {
     /// open transaction. If the SQL leaves a transaction open, that transaction is rolled back, and
     /// the call fails with the same error. On a cluster, a single `INSERT`, `UPDATE` or `DELETE`
     /// outside a transaction is retried after a conflict.
+    ///
+    /// PostgreSQL, MySQL and MariaDB accept one statement per call. SQLite accepts a script, and
+    /// runs it atomically unless it contains `PRAGMA`, `VACUUM`, `ATTACH`, `DETACH` or a
+    /// transaction statement such as `BEGIN`, `COMMIT` or `SAVEPOINT`.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+    /// # let db = Db::connect("sqlite::memory:").await?;
+    /// db.execute("CREATE TABLE tag (name text)", ()).await?;
+    /// assert_eq!(db.execute("INSERT INTO tag VALUES (?), (?)", ("a", "b")).await?, 2);
+    /// # Ok(()) }
+    /// ```
     #[doc(alias("raw SQL"))]
     pub async fn execute(&self, sql: &str, arguments: impl Arguments) -> Result<u64> {
         Ok(self.run_script("execute", sql, arguments.into_arguments(), false).await?.affected)

@@ -69,6 +69,10 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
 impl<S: Tenancy> Db<S> {
     /// Inserts a row and returns it as stored, with its generated key and defaults.
     ///
+    /// The row is the table's `New`, or a reference to a whole row. A whole row sets all columns,
+    /// but an `auto` column whose value is 0 gets a new id. So
+    /// `db.insert(&User { id: 0, ..original })` copies a row, without its related rows.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
@@ -86,6 +90,21 @@ impl<S: Tenancy> Db<S> {
     /// Inserts all rows in order, or none. Returns their number.
     ///
     /// Consecutive rows that set the same columns share a statement, within the server's limits.
+    ///
+    /// An empty list inserts nothing. To get the stored rows, use
+    /// [`upsert_many`](Self::upsert_many). To skip duplicates, call
+    /// [`insert_or_ignore`](Self::insert_or_ignore) for each row.
+    ///
+    /// Generated columns are not read back, so a generated value that is too large for its field
+    /// goes unnoticed. Give such a field a type that holds every possible result.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
+    /// let rows = ["Emma", "Dune"].map(|title| Insert::new([TITLE.set(title)]));
+    /// let inserted = db.insert_many(rows).await?;
+    /// # Ok(()) }
+    /// ```
     #[doc(alias("bulk insert", "batch insert"))]
     pub fn insert_many<I: IntoInsert, R: IntoIterator<Item = I>>(
         &self,

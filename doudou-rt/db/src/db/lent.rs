@@ -56,9 +56,30 @@ impl Db {
     /// Lends the connection to sqlx. In a transaction, its statements are a part of that, and other
     /// operations of the transaction wait until it is dropped.
     ///
-    /// These statements get no timeout, table prefix or metrics. Inside a transaction of this
-    /// crate, they must not begin or end a transaction; otherwise the outer one fails with
-    /// [`Error::Aborted`]. Outside a transaction, one that they leave open is rolled back.
+    /// `C` is `PgConnection`, `MySqlConnection` or `SqliteConnection`. This crate re-exports sqlx
+    /// without its macros and derives; for those, add the same version of sqlx to your
+    /// dependencies. For PostgreSQL's `COPY`, call `copy_in_raw` or `copy_out_raw` on the
+    /// connection.
+    ///
+    /// These statements get no timeout, table prefix, soft-delete filter, tenant's condition or
+    /// metrics. Inside a transaction of this crate, they must not begin or end a transaction;
+    /// otherwise the outer one fails with [`Error::Aborted`], but committed changes stay. On
+    /// PostgreSQL, any statement that fails aborts it too. Outside a transaction, one that they
+    /// leave open is rolled back.
+    ///
+    /// Each call resets the session. That adds one round trip on PostgreSQL, and three on MySQL and
+    /// MariaDB, so run related statements on one borrowed connection.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), BoxError> {
+    /// # let db = Db::connect("sqlite::memory:").await?;
+    /// let mut lent = db.sqlx::<sqlx::SqliteConnection>().await?;
+    /// let sum: i64 = sqlx::query_scalar("SELECT 1 + 2").fetch_one(lent.connection()).await?;
+    /// drop(lent);
+    /// assert_eq!(sum, 3);
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     /// [`Error::Unsupported`] if `C` is the connection type of another database, and outside a

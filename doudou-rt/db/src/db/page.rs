@@ -41,6 +41,18 @@ impl<S: Tenancy> Db<S> {
     /// rows and the total.
     ///
     /// A number or size of 0 is [`Error::Invalid`]. A page past the end is empty.
+    ///
+    /// The query may have a `join`, a `select` or aggregates. A `limit` or an `offset` is
+    /// [`Error::Unsupported`]. The filter's arguments are bound twice, so they count double towards
+    /// the database's limit.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let page = db.page(PRICE.lt(1000).sort(PRICE.asc()), 1, 20).await?;
+    /// let pages = page.total.div_ceil(20);
+    /// # Ok(()) }
+    /// ```
     #[doc(alias("pagination", "paginate", "offset pagination"))]
     pub fn page<Q: IntoQuery>(
         &self,
@@ -61,6 +73,16 @@ impl<S: Tenancy> Db<S> {
     ///
     /// Earlier pages are not read. A malformed cursor, or one of another sort order, is
     /// [`Error::Invalid`].
+    ///
+    /// The query must return whole rows of one table, and cannot sort by `of_parent` or
+    /// `of_children`. A `limit` or an `offset` is [`Error::Unsupported`].
+    ///
+    /// A deep page is as fast as the first one if an index matches the sort order. On SQLite, no
+    /// index can be used to sort by an enum or a decimal.
+    ///
+    /// MySQL and MariaDB sort by only the first 1,024 bytes of a value, so a cursor could skip rows
+    /// that differ only after that. On these, the call fails with [`Error::Unsupported`] if a page
+    /// ends between two sort values whose first 256 characters are the same.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -86,6 +108,22 @@ impl<S: Tenancy> Db<S> {
     /// Streams the rows of a query, reading 500 at a time by key.
     ///
     /// No connection is held between batches. Outside a transaction, batches see later changes.
+    ///
+    /// It uses no server-side cursor and borrows nothing, so a function can return it, and other
+    /// queries can run meanwhile. The limits of [`page_after`](Self::page_after) apply. To stream
+    /// raw SQL, use [`Db::sqlx`].
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// use futures_util::TryStreamExt;
+    ///
+    /// let mut books = std::pin::pin!(db.stream(PRICE.gt(0)));
+    /// while let Some(book) = books.try_next().await? {
+    ///     // Process one book.
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn stream<T: Keyed, Q: IntoQuery<Table = T, Row = T>>(
         &self,
         query: Q,

@@ -22,7 +22,7 @@ fn first_only(select: Select) -> Select {
 }
 
 impl<S: Tenancy> Db<S> {
-    /// Returns the row with this key, or [`Error::NotFound`].
+    /// Returns the row with this primary key, or [`Error::NotFound`]. A composite key is a tuple.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -44,6 +44,16 @@ impl<S: Tenancy> Db<S> {
     }
 
     /// Returns the first row of a query, if there is one.
+    ///
+    /// Like [`one`](Self::one), it does not fail if several rows match. To require exactly one,
+    /// [`list`](Self::list) the query with `limit(2)`.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
+    /// let emma: Option<Book> = db.find(TITLE.eq("Emma")).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn find<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Option<Q::Row>>> {
         let db = admit!(self, Q::Table);
         async move { db.select("find", &first_only(db.prepare(query))).await?.first() }
@@ -62,6 +72,8 @@ impl<S: Tenancy> Db<S> {
 
     /// Returns all rows of a query, in key order unless it is sorted.
     ///
+    /// It logs a warning if a query without a `limit` returns more than 10,000 rows.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
@@ -79,6 +91,16 @@ impl<S: Tenancy> Db<S> {
     }
 
     /// Returns the number of rows that [`list`](Self::list) would return.
+    ///
+    /// It respects the query's `limit` and `offset`, so for a total, count before you add them. For
+    /// a grouped query, it returns the number of groups.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let total = db.count(PRICE.lt(1000)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn count<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<u64>> {
         let db = admit!(self, Q::Table);
         async move { db.count_rows("count", &db.prepare(query)).await }

@@ -51,6 +51,15 @@ impl<S: Tenancy> Db<S> {
     ///
     /// On other databases, its operations fail with [`Error::Unsupported`].
     ///
+    /// Under row-level security:
+    ///
+    /// - Writing a row that a policy forbids is [`Error::Denied`], and a hidden row is
+    ///   [`Error::NotFound`].
+    /// - If the role may insert a row but not read it, use [`insert_many`](Self::insert_many),
+    ///   which does not read rows back.
+    /// - [`set_links`](Self::set_links) locks the parent row, so it is `NotFound` if the role may
+    ///   read that row but not update it.
+    ///
     /// ```
     /// # fn f(db: &doudou_db::Db, user: u64) {
     /// let db = db.with_setting("app.user_id", user).with_setting("role", "member");

@@ -81,6 +81,20 @@ impl Transaction {
     /// Each attempt runs a clone of the closure. So the closure can move and change the values that
     /// it owns: a retry starts from their original state, just as the database does after the
     /// rollback.
+    ///
+    /// Return results from the closure, which cannot change variables outside. Its handle has the
+    /// plain type `Db`; [`Db::transaction_with`] keeps the type `Db<Tenant>`.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+    /// # let db = Db::connect("sqlite::memory:").await?;
+    /// # db.execute("CREATE TABLE seat (id int)", ()).await?;
+    /// let settings = Transaction::new().isolation(Isolation::Serializable).retries(3);
+    /// let reserve = async |db: Db| db.execute("INSERT INTO seat VALUES (?)", (7,)).await;
+    /// assert_eq!(settings.run(&db, reserve).await?, 1);
+    /// # Ok(()) }
+    /// ```
     pub async fn run<T, E, F>(self, db: &Db, body: impl FnOnce(Db) -> F + Clone) -> Result<T, E>
     where
         F: Future<Output = Result<T, E>>,
@@ -126,6 +140,13 @@ impl<S: Tenancy> Db<S> {
     ///
     /// `Ok` commits. An error, a panic or dropping the future rolls back. The closure must use the
     /// handle that it receives; using the outer handle there fails with [`Error::Outside`].
+    ///
+    /// The closure runs once, so it may move and change its captures. Its error can have any type
+    /// that implements `From<Error>`; write the return type where Rust cannot infer it.
+    ///
+    /// The closure can clone its handle for a spawned task, or use it in `tokio::join!`. Such
+    /// queries share one connection, so they do not run in parallel. Await them all inside the
+    /// closure: a handle that is kept after the commit fails with [`Error::Aborted`].
     ///
     /// ```
     /// # use doudou_db::*;

@@ -50,6 +50,10 @@ pub(super) fn mark(shape: &Shape) -> Option<Changes> {
 impl<S: Tenancy> Db<S> {
     /// Sets some columns of the row with this key and returns the row, or [`Error::NotFound`].
     ///
+    /// It succeeds even if `sets` is empty or changes no value. Unlike [`update`](Self::update), it
+    /// can change the primary key. For the old values, read the row with `for_update()` first, in
+    /// the same transaction.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>) -> Result<()> {
@@ -73,6 +77,18 @@ impl<S: Tenancy> Db<S> {
     ///
     /// Generated columns and those with `on_update` are left to the database. To keep
     /// concurrent changes of the row, use [`update_changed`](Self::update_changed).
+    ///
+    /// It writes every other field, including zero, `false` and an empty string, because the ORM
+    /// does not track which fields have changed.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db) -> Result<()> {
+    /// let book: Book = db.get(7).await?;
+    /// // Change its fields, and then:
+    /// db.update(&book).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn update<T: Keyed>(&self, row: &T) -> impl Future<Output = Result<()>> {
         let db = admit!(self, mut T);
         async move { db.update_row(T::shape(), whole_row(row)).await }
@@ -94,6 +110,9 @@ impl<S: Tenancy> Db<S> {
     }
 
     /// Sets columns of all matching rows. Returns the number of matches, changed or not.
+    ///
+    /// Like [`insert_many`](Self::insert_many), it does not notice a generated value that is too
+    /// large for its field.
     ///
     /// ```
     /// # use doudou_db::*;

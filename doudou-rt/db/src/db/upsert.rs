@@ -69,6 +69,48 @@ impl<S: Tenancy> Db<S> {
     /// As in [`update`](Self::update), the `on_update` columns of a whole row are left to the
     /// database. A conflict with another row in another index is [`Error::Duplicate`].
     ///
+    /// It does not report whether it inserted or updated, and takes no condition for the update.
+    /// For either purpose, call [`insert_or_ignore`](Self::insert_or_ignore), and then
+    /// [`update_where`](Self::update_where) if that returns `None`.
+    ///
+    /// # Indexes
+    ///
+    /// The index can be composite, partial, or on an expression such as `lower(email)`. For an
+    /// index on an expression or a generated column, the row must set each column that the
+    /// expression reads, or leave it `NULL`. Index a generated column instead of the expression on
+    /// MariaDB, and for `md5(…)` on MySQL, which may not use that index to find the row.
+    ///
+    /// On MySQL and MariaDB, text keys ignore case by default. Matching another spelling logs a
+    /// warning, unless the field or its struct declares a `collation`.
+    ///
+    /// # Gaps in the ids
+    ///
+    /// Updating a row uses up an auto-increment id in two cases:
+    ///
+    /// - The index is partial, unless its condition only excludes soft-deleted rows.
+    /// - The transaction is serializable, on MySQL or MariaDB.
+    ///
+    /// # Concurrency
+    ///
+    /// Concurrent upserts of one key wait for each other instead of failing, even under MariaDB's
+    /// snapshot isolation. A transaction still needs [retries](crate::Transaction::retries) in
+    /// these cases:
+    ///
+    /// - It writes several keys.
+    /// - On MySQL, the transaction that inserted the key first may roll back.
+    /// - On PostgreSQL, the isolation level is higher than `ReadCommitted`.
+    ///
+    /// # Triggers
+    ///
+    /// If a trigger changes the key of a new row, for example to lower case, the row with the
+    /// changed key is updated. To find it, the ORM runs inserts and rolls them back, which uses up
+    /// ids. On MySQL and MariaDB, this needs a primary key of one integer column.
+    ///
+    /// On PostgreSQL, one upsert may fire the `FOR EACH STATEMENT` triggers of both `INSERT` and
+    /// `UPDATE`, as `ON CONFLICT` does.
+    ///
+    /// # Example
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>, TITLE_IDX: Index) -> Result<()> {
@@ -91,6 +133,18 @@ impl<S: Tenancy> Db<S> {
 
     /// Like [`upsert`](Self::upsert), but an existing row gets `sets` instead of the values of
     /// `row`. With `increase`, the increment is atomic, so concurrent calls lose no update.
+    ///
+    /// A new row does not get `sets`, so give it its first value.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(
+    /// #     db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>, TITLE_IDX: Index,
+    /// # ) -> Result<()> {
+    /// let row = Insert::new([TITLE.set("Emma"), PRICE.set(100)]);
+    /// db.upsert_with(row, TITLE_IDX, PRICE.increase(100)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn upsert_with<I: IntoInsert>(
         &self,
         row: I,
@@ -108,6 +162,22 @@ impl<S: Tenancy> Db<S> {
     /// Inserts a row and returns it, or returns `None` if a unique index has its values already.
     ///
     /// Other errors are not ignored. A soft-deleted row with the values stays deleted.
+    ///
+    /// Except on SQLite, a call that inserts nothing still uses up an auto-increment id.
+    ///
+    /// The example finds or creates a row. In a transaction on MySQL, add `for_update()` to its
+    /// query, because a plain read may not see a row that another request has just inserted. A
+    /// soft-deleted row is `NotFound` unless the filter has `with_deleted()`.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
+    /// let book = match db.insert_or_ignore(Insert::new([TITLE.set("Emma")])).await? {
+    ///     Some(created) => created,
+    ///     None => db.one(TITLE.eq("Emma")).await?,
+    /// };
+    /// # Ok(()) }
+    /// ```
     pub fn insert_or_ignore<I: IntoInsert>(
         &self,
         row: I,

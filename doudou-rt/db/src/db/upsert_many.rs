@@ -29,6 +29,25 @@ impl<S: Tenancy> Db<S> {
     /// none. Returns the stored rows in the same order.
     ///
     /// Up to 200 consecutive rows that set the same columns share four statements.
+    ///
+    /// The rows are written one by one, which is slower, in these cases:
+    ///
+    /// - The index is on an expression or a generated column.
+    /// - A row sets a column to a computed value.
+    /// - A value of the key is `NULL` or generated.
+    /// - Another transaction inserts one of the batch's keys at the same time.
+    /// - The batch has two spellings of one key, such as `Ada` and `ADA` under a case-insensitive
+    ///   collation.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(
+    /// #     db: Db, TITLE: Column<Book, String>, TITLE_IDX: Index,
+    /// # ) -> Result<()> {
+    /// let rows = ["Emma", "Dune"].map(|title| Insert::new([TITLE.set(title)]));
+    /// let books = db.upsert_many(rows, TITLE_IDX).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn upsert_many<I: IntoInsert, R: IntoIterator<Item = I>>(
         &self,
         rows: R,

@@ -18,6 +18,23 @@ use crate::value::{Bound, Field, Number, argument};
 ///
 /// It has all comparisons of [`Expr`], and serves in `sort`, `select` and `set_from`.
 ///
+/// The operators, `select` and `set_from` take ownership of it. It uses the columns of one table,
+/// so it has no `of_parent` or `of_children`. In an insert it cannot refer to columns, because the
+/// row does not exist yet.
+///
+/// # Arithmetic
+///
+/// `+`, `-`, `*` and `/` give the same result on every database, as long as values stay within the
+/// range of `i64`. The left operand is a column or a computed value. Both operands need the same
+/// Rust type; see [`Expr::to`].
+///
+/// - For integers, `/` drops the remainder. An intermediate result may exceed the range of its
+///   column. If the final result does not fit its Rust type, reading or storing it fails.
+/// - Decimals are exact, and are rounded half away from zero when they are stored. SQLite fails if
+///   a result has more than 18 digits, and MySQL keeps at most 30 decimal places. They have no `/`;
+///   multiply by a fraction, such as 0.25.
+/// - The result is `None` if an operand is `NULL`, or the divisor is zero.
+///
 /// ```
 /// # use doudou_db::{Column, Db, Result, Table};
 /// # async fn f<Item: Table>(db: Db, STOCK: Column<Item, i32>, SOLD: Column<Item, i32>) -> Result<()> {
@@ -41,6 +58,13 @@ impl<T, V> Deref for Computed<T, V> {
 ///
 /// The database does not check `V`: a result that it cannot read is `Error::Decode`. Use an `Option`
 /// if the result can be `NULL`. Values from outside belong in `inputs`, never in the text.
+///
+/// A column among the inputs always refers to the row of the outer query, even inside a subquery on
+/// the same table. MySQL rejects an update or delete whose subquery reads the same table; wrap that
+/// subquery in a derived table, such as `FROM (SELECT DISTINCT score FROM player) AS p`.
+///
+/// The database may evaluate the expression several times for one row, so it must not call a
+/// function with side effects, such as `nextval`.
 ///
 /// ```
 /// # use doudou_db::{Column, Db, Result, Table, sql};

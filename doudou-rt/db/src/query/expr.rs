@@ -21,6 +21,16 @@ use crate::value::{Bound, Document, Field, Value};
 /// As in SQL, `NULL` matches no comparison, not even `ne`.
 ///
 /// The third parameter lets a [`Computed`](super::Computed) value share these comparisons.
+///
+/// ```
+/// # use doudou_db::*;
+/// # async fn f<Book: Keyed<Key = u64>>(
+/// #     db: Db, PRICE: Column<Book, u32>, TITLE: Column<Book, String>,
+/// # ) -> Result<()> {
+/// let classics = TITLE.lower().is_in(["emma", "dune"]);
+/// let books = db.list(classics.and(PRICE.between(500, 1000))).await?;
+/// # Ok(()) }
+/// ```
 pub struct Expr<T, V, O = ()>(pub(super) Term, pub(super) Marker<(T, V)>, pub(super) O);
 
 impl<T, V, O: Copy> Copy for Expr<T, V, O> {}
@@ -115,6 +125,8 @@ impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
             => |term, value| Node::Compare(term, BinOper::GreaterThanOrEqual, value.into_right());
         /// Matches rows where this expression equals one of the values. An empty list matches no
         /// row.
+        ///
+        /// The result does not keep the order of the list.
         is_in, is_in_some(IntoIterator<Item: Operand<T, V::Plain>>)
             => |term, values| Node::In(term, values.into_iter().map(Operand::into_right).collect());
     }

@@ -47,6 +47,8 @@ impl<T: Table> FullText<T> {
     /// How well a row [`matches`](Self::matches) a text; more is better.
     ///
     /// It only compares the matches of one search. Each database has its own scale.
+    ///
+    /// Sorting by it computes the rank of every matching row, so it is slower if many rows match.
     pub fn relevance(&self, text: impl AsRef<str>) -> Computed<T, f64> {
         Computed::new(Source::Relevance(Search::new(self.0, text.as_ref())))
     }

@@ -21,6 +21,17 @@ use crate::table::Table;
 use crate::value::{Field, Read};
 
 /// A query on the table `T` whose result rows have the type `R`.
+///
+/// It is a plain value that holds no connection. No method removes a clause, so clone it to run it
+/// twice or in several variants.
+///
+/// ```
+/// # use doudou_db::*;
+/// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+/// let prices = PRICE.gt(0).select((PRICE, count())).having(count().gt(1));
+/// let most_common: Vec<(u32, u64)> = db.list(prices.sort(count().desc()).limit(3)).await?;
+/// # Ok(()) }
+/// ```
 #[must_use]
 pub struct Query<T, R = T>(pub(super) Select, Marker<(T, R)>);
 wrapper!(Query<T, R>);
@@ -83,7 +94,7 @@ impl<T, R> Query<T, R> {
         self
     }
 
-    /// Returns at most this many rows.
+    /// Returns at most this many rows. `limit(0)` returns none.
     pub fn limit(mut self, rows: u32) -> Self {
         self.0.limit = Some(rows.into());
         self
@@ -96,6 +107,8 @@ impl<T, R> Query<T, R> {
     }
 
     /// Locks the rows against other writers until the transaction ends.
+    ///
+    /// Outside a transaction it holds no lock, and logs a warning.
     pub fn for_update(mut self) -> Self {
         self.0.for_update = true;
         self
@@ -103,12 +116,26 @@ impl<T, R> Query<T, R> {
 
     /// Like [`for_update`](Self::for_update), but omits the rows that another transaction has
     /// locked instead of waiting for them. Workers take different rows of a queue with it.
+    ///
+    /// On MariaDB, it needs version 10.6 or later. On SQLite it has no effect, because only one
+    /// transaction runs at a time.
     pub fn skip_locked(mut self) -> Self {
         self.0.skips_locked = true;
         self.for_update()
     }
 
-    /// Returns the statement that `Db::list` runs, without a table prefix.
+    /// Returns the statement that `Db::list` runs, without a table prefix or the tenant's
+    /// condition.
+    ///
+    /// A full-text search is written for MySQL, and does not work with MariaDB's `ngram` index.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {
+    /// let sql = PRICE.lt(1000).limit(10).to_sql(db.backend())?;
+    /// println!("{} {:?}", sql.text, sql.arguments);
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     /// As `Db::list`, if a value or the query is invalid.
@@ -136,6 +163,10 @@ impl<T, R> Query<T, R> {
 
 impl<T: Table> Query<T> {
     /// Returns only the given values. With an aggregate among them, the others form the groups.
+    ///
+    /// For more than 12 values, nest tuples. The values decide the type of the result, so they
+    /// cannot be chosen at run time. A whole row cannot be selected with a computed value: list its
+    /// columns, or read raw SQL as `(User, i64)`.
     pub fn select<S: Selection<T>>(mut self, selection: S) -> Query<T, S::Row> {
         selection.add_to(&mut self.0);
         Query(self.0, PhantomData)

@@ -203,6 +203,28 @@ impl<R: Read> Read for Option<R> {
 }
 
 /// The values for the `?` of raw SQL: `()`, a tuple of up to 12 values, or a `Vec<Bound>`.
+///
+/// Arguments are bound by position. To use one twice, bind it twice, or repeat `$1` on PostgreSQL.
+///
+/// - An `Option` binds `None` as `NULL`.
+/// - A time or a decimal is compared by its value on every database.
+/// - A `Uuid` is sent as 16 bytes, or as the type `uuid` on PostgreSQL. If the column stores UUIDs
+///   as text, pass `id.to_string()`.
+///
+/// In an expression such as `greatest(?, ?)`, PostgreSQL would infer `text`. An integer or `bool`
+/// then keeps its own type if the statement is valid with it. Otherwise it is sent as text, such as
+/// `7` or `true`, and the server logs the rejected first attempt once per connection. In a
+/// `Vec<Bound>`, write a boolean as [`Bound::Bool`].
+///
+/// ```
+/// # use doudou_db::*;
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
+/// # let db = Db::connect("sqlite::memory:").await?;
+/// let arguments: Vec<Bound> = vec![7.into(), "Ada".into()];
+/// let rows: Vec<(i64, String)> = db.query("SELECT ?, ?", arguments).await?;
+/// assert_eq!(rows, [(7, "Ada".to_owned())]);
+/// # Ok(()) }
+/// ```
 #[diagnostic::on_unimplemented(note = "pass a tuple of values: `()`, `(a,)` or `(a, b)`")]
 pub trait Arguments {
     #[doc(hidden)]

@@ -24,6 +24,31 @@ impl Db {
     /// It fails with [`Error::Unsupported`], and deletes nothing, in a transaction, if `id` doesn't
     /// have the type of each tenant column, or if the deletion would remove or orphan a row of
     /// another tenant.
+    ///
+    /// A shared row that references one of the tenant's rows makes it fail too, unless its foreign
+    /// key has `cascade` and no table references its table; it is then deleted. A foreign key with
+    /// `set null`, in a shared row or another tenant's, is set to `NULL`.
+    ///
+    /// The call reads all rows of doudou's own tables, including those of other tenants, and
+    /// deletes:
+    ///
+    /// - the jobs and events that were stored through the tenant's handle. An event stays as a row
+    ///   without content until it expires, so that other readers keep their positions in the topic;
+    /// - a recorded response, if `caller_tenant` named the tenant or its method used the tenant's
+    ///   handle;
+    /// - sessions, only if the program has created its `Sessions` on the same connection pool.
+    ///   Without that, an API key is still deleted if its account belonged to the tenant when the
+    ///   key was created.
+    ///
+    /// On SQLite, it also merges each full-text index, to remove the words of the deleted rows. It
+    /// skips views, and does not touch backups, logs or other tables.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f(db: Db, TABLES: Tables) -> Result<()> {
+    /// db.delete_tenant(TABLES, 7_u64).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn delete_tenant(&self, tables: Tables, id: impl Into<Bound>) -> Result<()> {
         let id = id.into();
         Box::pin(self.tenant(id.clone()).erase(tables, id)).await

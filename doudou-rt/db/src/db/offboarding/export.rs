@@ -34,7 +34,23 @@ impl Db {
     ///
     /// It fails with [`Error::Unsupported`] in a transaction, or if `id` doesn't have the type of
     /// each tenant column, and with [`Error::Other`] if `output` fails. The output is then incomplete.
-    /// More than 100,000 rows in a table without a primary key are `Unsupported` too.
+    /// More than 100,000 rows in a table without a primary key are `Unsupported` too, because such a
+    /// table must be sorted again for each batch.
+    ///
+    /// A line has every field, **including password hashes**. Binary data is in Base64, and
+    /// decimals and times are strings. Views are skipped. A batch has at most 4 MiB of values, or
+    /// one row if that is larger.
+    ///
+    /// With PostgreSQL's table inheritance (`inherits`), the rows of a child table also appear
+    /// under the parent table. Their primary keys must differ from those of the parent's own rows.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f(db: Db, TABLES: Tables) -> Result<()> {
+    /// let mut output = Vec::new();
+    /// let rows = db.export_tenant(TABLES, 7_u64, &mut output).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn export_tenant(
         &self,
         tables: Tables,

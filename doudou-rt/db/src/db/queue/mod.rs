@@ -10,6 +10,9 @@
 //!
 //! Sharing only the flush would not do. If each write committed without one, readers would see rows
 //! that a power failure can still take back.
+//!
+//! One write loses the whole transaction through `OR ROLLBACK`, a trigger's `RAISE`, a full disk, a
+//! timeout, or a future that is dropped while its statement runs.
 
 mod write;
 

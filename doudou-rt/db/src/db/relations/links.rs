@@ -21,6 +21,18 @@ impl<S: Tenancy> Db<S> {
     ///
     /// The two columns must be the primary key or a unique index, and all others need defaults. The
     /// row that `key` refers to is locked meanwhile; if it is missing, that is [`Error::NotFound`].
+    ///
+    /// It inserts and deletes links in one transaction, and never creates or deletes the linked
+    /// rows. An empty list clears the relation. Concurrent calls for one key run one after another.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>, BookTag: Table, Tag: Table>(
+    /// #     db: Db, BOOK_ID: Column<BookTag, u64, Book>, TAG_ID: Column<BookTag, u64, Tag>,
+    /// # ) -> Result<()> {
+    /// db.set_links(BOOK_ID, 7, TAG_ID, [1, 2]).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn set_links<Link: Table, V, T: Table, W, R>(
         &self,
         from: Column<Link, V, T>,

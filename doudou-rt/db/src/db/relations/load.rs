@@ -25,6 +25,9 @@ type Values<V> = BoxFuture<'static, Result<Vec<Option<V>>>>;
 type KeyOf<'a> = &'a dyn Fn(usize, usize) -> Result<Bound>;
 
 /// A value of type `V` that [`Db::load`] reads from other tables for each row of `T`.
+///
+/// A relation's `select`, `count`, `exists` and `with` return it. Use it as the return type of a
+/// function that builds a relation for several queries.
 #[must_use]
 pub struct Related<T, V> {
     /// The positions of the columns of `T` at which the relation starts.
@@ -309,6 +312,19 @@ impl<S: Tenancy> Db<S> {
     /// query itself reads parents that have no filter, and the `count` or `exists` of children whose
     /// foreign key starts an index. A row whose required parent is deleted is omitted before the
     /// offset and the limit apply.
+    ///
+    /// A parent that selects a function such as `upper()` needs its own statement. So does every
+    /// relation if the query has `for_update`, if the table has no primary key, or if
+    /// [`select_with`](Self::select_with) selects a computed value.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>, Author: Table>(
+    /// #     db: Db, AUTHOR_ID: Column<Book, u64, Author>,
+    /// # ) -> Result<()> {
+    /// let rows: Vec<(Book, Author)> = db.list_with(Filter::all(), parent(AUTHOR_ID)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn list_with<L: Load>(
         &self,
         query: impl IntoQuery<Table = L::Table, Row = L::Table>,
@@ -355,6 +371,19 @@ impl<S: Tenancy> Db<S> {
     /// It runs one query for each relation and 10,000 rows, or 500 with a limit or a key of several
     /// columns. As in a join, a row is omitted if
     /// its [`parent`](super::parent) is required but deleted.
+    ///
+    /// It runs one more query if a text foreign key is spelled differently from its parent's key,
+    /// such as `DE` for `de` under a case-insensitive collation.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>, Author: Table>(
+    /// #     db: Db, AUTHOR_ID: Column<Book, u64, Author>,
+    /// # ) -> Result<()> {
+    /// let page = db.page(Filter::<Book>::all(), 1, 20).await?;
+    /// let rows: Vec<(Book, Author)> = db.load(page.items, parent(AUTHOR_ID)).await?;
+    /// # Ok(()) }
+    /// ```
     #[doc(alias("eager loading", "preload", "include"))]
     pub fn load<L: Load>(
         &self,

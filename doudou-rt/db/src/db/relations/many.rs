@@ -18,6 +18,16 @@ use crate::value::{Field, Read};
 /// The rows of `R` that belong to a row of `T`, made by [`children`] or [`linked`].
 ///
 /// [`Db::load`] reads them as a `Vec<R>`, in key order unless they are sorted.
+///
+/// ```
+/// # use doudou_db::*;
+/// # async fn f<Book: Keyed<Key = u64>, Author: Table>(
+/// #     db: Db, PRICE: Column<Book, u32>, AUTHOR_ID: Column<Book, u64, Author>,
+/// # ) -> Result<()> {
+/// let cheapest = children(AUTHOR_ID).sort(PRICE.asc()).limit(3).select(PRICE);
+/// let rows: Vec<(Author, Vec<u32>)> = db.list_with(Filter::all(), cheapest).await?;
+/// # Ok(()) }
+/// ```
 #[must_use]
 pub struct Many<T, R> {
     /// The step to the children, or to the join table.
@@ -85,6 +95,8 @@ impl<T: Table, R: Table> Many<T, R> {
     }
 
     /// Loads only the given values. With an aggregate among them, the others form the groups.
+    ///
+    /// An aggregate such as `sum()` is still a `Vec`: `[3]`, or `[]` without related rows.
     pub fn select<S>(self, selection: S) -> Related<T, Vec<S::Row>>
     where
         S: Selection<R, Row: Read + Send + 'static>,

@@ -1,4 +1,12 @@
 //! The handle that reads from replicas.
+//!
+//! The response to a request that has written has a new bookmark, which is a random number. An
+//! instance that first meets a bookmark reads the primary's log position (its GTID set or LSN), and
+//! then serves that bookmark only from replicas that have reached the position.
+//!
+//! Each instance compares every replica with the primary twice a second, and whenever a read has a
+//! new bookmark. Concurrent reads share a comparison. A read that takes more than 250 ms is looked
+//! up in the replica's process list, to tell whether the replica is working on it.
 
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(super) mod routing;

@@ -21,9 +21,8 @@ jobs:
       - name: Add the API documentation under /api
         run: |
           cargo doc --locked --no-deps --lib --all-features
-          mv target/doc target/book/api
-          rm -f target/book/api/.lock
-          echo '<meta http-equiv="refresh" content="0; url=doudou_rt/">' > target/book/api/index.html
+          python3 tests/tools/site/api.py target/book target/doc
+      - run: python3 tests/tools/site/check.py target/book
       - uses: actions/upload-pages-artifact@v4
         with:
           path: target/book

@@ -8,6 +8,7 @@ COMPILING=(command packages typescript deploy defaults)
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
 # The tests of timeouts and overload come after those, because the compilers would starve them.
+# `site` waits for the API pages of `doc`, so it must come later.
 QUEUED=(doc orm releases simulator migrations growth distributed processes runtime contract orm-sqlx import apps
     schemathesis clients tokens grpc documents site repository deny workflows)
 PARTS=("${FIRST[@]}" "${COMPILING[@]}" "${QUEUED[@]}")
@@ -23,7 +24,7 @@ programs_of() {
     core | defaults | deny | simulator) echo cc ;;
     clippy | contract | doc) echo "$build" ;;
     documents) echo python3 ;;
-    site) echo chromium python3 ;;
+    site) echo "$build chromium python3" ;;
     growth) echo "$build valgrind" ;;
     clients | import | packages | repository | schemathesis) echo "$build $basic" ;;
     grpc) echo "$build $basic nginx" ;;
@@ -210,7 +211,8 @@ part_deploy() {
 }
 
 part_doc() {
-    RUSTDOC=$PWD/tests/tools/rustdoc cargo test "${WORKSPACE[@]}" --doc --no-fail-fast
+    DOUDOU_API_PAGES=$scratch/api RUSTDOC=$PWD/tests/tools/rustdoc \
+        cargo test "${WORKSPACE[@]}" --doc --no-fail-fast
 }
 
 part_documents() {
@@ -228,7 +230,9 @@ part_documents() {
 part_site() {
     PATH=$mdbook/bin:$PATH
     if command -v mdbook >/dev/null || conda_install "$mdbook" "mdbook=$MDBOOK"; then
+        if is_selected doc; then await_part doc >/dev/null; else part_doc; fi
         mdbook build --dest-dir "$target/book"
+        python3 -B tests/tools/site/api.py "$target/book" "$scratch/api"
         python3 -B tests/tools/site/check.py "$target/book"
         python3 -B tests/tools/site/searchbox.py "$target/book"
     else

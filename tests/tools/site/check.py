@@ -5,6 +5,7 @@ usage: check.py FOLDER
 """
 
 import sys
+from functools import cache
 from html.parser import HTMLParser
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -21,25 +22,28 @@ class Page(HTMLParser):
     def handle_starttag(self, tag, attributes):
         for name, value in attributes:
             if name == "id":
-                self.anchors.add(value)
+                self.anchors.add(unquote(value))
             elif (tag, name) in [("a", "href"), ("img", "src")]:
                 self.links.append(value)
 
 
 def main(folder: Path) -> int:
-    # The page for printing repeats all others.
-    pages = {path: Page(path) for path in folder.rglob("*.html") if path.name != "print.html"}
+    # The page for printing repeats all others, and rustdoc checks the links of the API pages.
+    skipped = ["print.html", "api"]
+    pages = [path for path in folder.rglob("*.html") if path.relative_to(folder).parts[0] not in skipped]
+    read = cache(Page)
     broken, count = [], 0
-    for path, page in pages.items():
-        for link in page.links:
+    for path in pages:
+        for link in read(path).links:
             url = urlsplit(link)
             if url.scheme or url.netloc:
                 continue
             count += 1
             target = (path.parent / unquote(url.path)).resolve() if url.path else path
+            if target.is_dir():
+                target /= "index.html"
             anchor = unquote(url.fragment)
-            has_anchor = not anchor or target not in pages or anchor in pages[target].anchors
-            if not (target.exists() and has_anchor):
+            if not target.exists() or (anchor and anchor not in read(target).anchors):
                 broken.append(f"{path.relative_to(folder)}: {link}")
     print(f"{len(pages)} pages, {count} links, {len(broken)} broken", *broken, sep="\n")
     return 1 if broken or not count else 0

@@ -112,8 +112,10 @@ impl fmt::Debug for Job {
 
 /// A job that is stored when this value is awaited.
 ///
-/// The result is the id of the job, or `None` if its [`unique`](Self::unique) key is taken.
-/// Arguments above 1 MiB of JSON fail with `Error::Invalid`.
+/// The result is the id of the job, a UUID, or `None` if its [`unique`](Self::unique) key is taken.
+///
+/// Arguments above 1 MiB of JSON fail with `Error::Invalid`. A value that couldn't be read back
+/// from JSON, such as NaN, fails with `Error::Unsupported`. Neither error aborts the transaction.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -155,30 +157,60 @@ impl Later {
         Self { due: Due::At(since_1970(time.into())), ..self }
     }
 
-    /// Stores nothing if a job of the same method with this key is waiting or running. Only the
-    /// running job itself can pass its key on, by storing its next run with a delay or a time. For
-    /// a job that must see every change, use [`debounce`](Self::debounce).
+    /// Stores nothing if a job of the same method with this key is waiting or running. For a job
+    /// that must see every change, use [`debounce`](Self::debounce).
     ///
-    /// A key of more than 190 characters fails with `Error::Invalid`.
+    /// - The key is compared exactly, so case matters. A key of more than 190 characters fails with
+    ///   `Error::Invalid`.
+    /// - Arguments aren't compared, so build the key from those that identify the job. A duplicate
+    ///   doesn't replace the existing job's arguments or time.
+    /// - The key can be used again as soon as its job has completed, has failed permanently, or was
+    ///   cancelled. Uniqueness has no period or TTL.
     ///
-    /// Two open transactions with the same key wait for each other, as with any unique index, so
-    /// take several keys in a fixed order; `store_all` does.
+    /// # Passing the key to the next run
     ///
-    /// On MySQL and MariaDB, a duplicate locks the existing job until its transaction ends. There,
-    /// a key also has a row in `doudou_keys` for up to two days. If the transaction that creates
-    /// that row is rolled back, one that waited for it can delay other new keys, and two can
-    /// deadlock.
+    /// A running job can enqueue its own next run with its own unique key and a
+    /// [`delay`](Self::delay) or [`at`](Self::at). The key then passes to the new job. Do that
+    /// last, because in a `Db` parameter it locks the running job's row. Without a delay, the call
+    /// is dropped as a duplicate and logs a warning, since it could cause an endless loop. A task
+    /// that the job spawns can't pass the key on.
+    ///
+    /// # Locks
+    ///
+    /// If two open transactions enqueue the same key, the second waits until the first ends. To
+    /// avoid deadlocks, enqueue several keys in the same order in every transaction, as
+    /// [`store_all`] does. MySQL and MariaDB take more locks:
+    ///
+    /// - A transaction whose job was dropped as a duplicate keeps the existing job locked until the
+    ///   transaction ends.
+    /// - Each key also gets a row in `doudou_keys`, which stays for up to two days. If the
+    ///   transaction that creates this row rolls back, a transaction that was waiting for the row
+    ///   can delay other new keys. Two transactions that were waiting for it can deadlock.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
     pub fn unique(self, key: impl fmt::Display) -> Self {
         Self { unique: Some(key.to_string()), is_debounced: false, ..self }
     }
 
-    /// Like [`unique`](Self::unique), but only a waiting job counts as a duplicate, and that job
-    /// doesn't start before the caller's transaction ends. So a run always follows the caller's
-    /// changes. The key is also the default of [`key`](Self::key), so that runs don't overlap.
+    /// Runs the job after every change, but only once for a burst of changes. The key serves as the
+    /// [`unique`](Self::unique) key and, unless you set another one, as the [`key`](Self::key).
     ///
-    /// It locks the existing job. To avoid a deadlock with that job, call it after the
-    /// transaction's other writes.
+    /// - If a job with this key is waiting, nothing is stored. That job keeps its arguments and its
+    ///   time, but doesn't start before the caller's transaction ends, so it sees the change.
+    /// - If a job with this key is running, it may have read the old data. So the new job is
+    ///   stored, and starts after the running one.
+    ///
+    /// Transactions with the same key wait for each other, and lock the existing job. To avoid a
+    /// deadlock with that job, enqueue after the transaction's other writes.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use doudou_jobs as jobs;
+    /// # struct ChoresJobs;
+    /// # impl ChoresJobs { fn reindex(id: u64) -> jobs::Job { jobs::Job::new("", &id) } }
+    /// # async fn f(db: doudou_db::Db, book: u64) -> doudou_db::Result<()> {
+    /// ChoresJobs::reindex(book).later(&db).debounce(book).delay(Duration::from_secs(5)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn debounce(self, key: impl fmt::Display) -> Self {
         let later = self.unique(key);
         Self { key: later.key.or_else(|| later.unique.clone()), is_debounced: true, ..later }
@@ -200,8 +232,9 @@ impl Later {
         Self { key: Some(key.to_string()), ..self }
     }
 
-    /// Sets the priority among the due jobs of the method. It doesn't change the order within a
-    /// key.
+    /// Sets the priority among the due jobs of the method. A job waits for as long as jobs with a
+    /// higher priority are due, so it can starve. It keeps its priority when it is retried.
+    /// Priority doesn't change the order within a [`key`](Self::key).
     pub fn priority(self, priority: Priority) -> Self {
         Self { priority, ..self }
     }
@@ -255,7 +288,8 @@ pub(crate) fn check_name(what: &str, name: Option<&str>, kind: &str) -> Result<(
 /// Stores many jobs with few statements, all or none. Returns the result of each, in order.
 ///
 /// It has the errors of [`Later`], and fails with `Error::Unsupported` unless all jobs have the same
-/// `db`. A job with a [`unique`](Later::unique) key takes statements of its own.
+/// `db`. One statement inserts up to 256 jobs, but a job with a [`unique`](Later::unique) key takes
+/// statements of its own.
 ///
 /// ```
 /// # use doudou_jobs as jobs;
@@ -311,8 +345,8 @@ impl IntoFuture for Later {
 /// Removes a job by its id. Returns whether it existed. A tenant's handle finds only its own jobs.
 ///
 /// A running attempt is not interrupted, but its transaction is rolled back, and the job is not
-/// retried. On a database with one writer, this call waits for that transaction, and returns `false`
-/// if the job has completed in it.
+/// retried. On a database with one writer, such as SQLite, this call waits for that transaction,
+/// and returns `false` if the job has completed in it.
 pub async fn cancel(db: &Db, id: &str) -> Result<bool> {
     let store = Store::of(db);
     match db.tenant_id() {

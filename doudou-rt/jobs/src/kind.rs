@@ -160,7 +160,8 @@ impl Attempt {
         self.number
     }
 
-    /// Returns the time for which a schedule stored the job. The job may run much later.
+    /// Returns the time at which a cron job was due, although it may start much later. Other jobs
+    /// get `None`; pass them the time as an argument if they need it.
     pub fn tick(&self) -> Option<SystemTime> {
         Some(SystemTime::UNIX_EPOCH + Duration::from_millis(self.tick?.try_into().ok()?))
     }

@@ -38,9 +38,9 @@ pub struct Schedule {
 
 #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
 impl Job {
-    /// Runs the job at each tick of a cron expression. It replaces the method's schedule of the
-    /// same `name`. If `db` is a transaction, the schedule is stored if and only if the transaction
-    /// commits.
+    /// Runs the job at each future tick of a cron expression. It replaces the method's schedule of
+    /// the same `name`, and no tick is lost in the change. If `db` is a transaction, the schedule
+    /// is stored if and only if the transaction commits.
     pub fn schedule(self, db: &Db, name: impl Display, cron: &str) -> Schedule {
         let recurrence = Recurrence {
             name: name.to_string(),
@@ -53,7 +53,8 @@ impl Job {
     }
 
     /// Removes the method's schedule of this `name`, whatever its arguments are. Returns whether it
-    /// existed. Ticks that are already stored as jobs still run.
+    /// existed. Ticks that are already stored as jobs still run. If `db` is a transaction, the
+    /// schedule is removed if and only if the transaction commits.
     pub async fn unschedule(self, db: &Db, name: impl Display) -> Result<bool> {
         let name = name.to_string();
         let (kind, payload) = self.call?;

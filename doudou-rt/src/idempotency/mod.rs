@@ -4,16 +4,11 @@
 //! provides its database with `impl AsRef<Db>`. A method with authentication distinguishes its
 //! callers with [`CallerId`]. The manual's guide to idempotency keys has an example.
 //!
-//! A key has 1 to 255 printable ASCII characters, with or without quotes. Expired keys are deleted
-//! from the table `doudou_keys` while new ones are written.
+//! Expired keys are deleted from the table `doudou_keys` while new ones are written.
 //!
 //! If the method rejected a request, a retry with the same key gets the same error. A retry with
 //! the header `Idempotent-Rerun-Refused: N` runs the method again, unless the rejected request had
 //! the same or a higher number `N`. The transactional outbox numbers its retries in this way.
-//!
-//! The build fails if the attribute is on a GET or HEAD method, or on a method with a multipart
-//! form, a download or an event stream. If a response is larger than 1 MiB, the transaction is
-//! rolled back and the caller gets a 500.
 
 mod fingerprint;
 pub(crate) mod lasting;

@@ -22,75 +22,87 @@
 //! # }
 //! ```
 //!
-//! The guide `docs/guides/jobs.md` in the repository states each guarantee and its limit.
+//! In the repository, `docs/guides/jobs.md` lists the guarantees, and `docs/reference/jobs.md` has
+//! the rules for retries, crashes and ordering.
 //!
-//! # Warnings about cron schedules
+//! # Enqueueing options
 //!
-//! A warning is logged if a cron expression never matches in the future, if a step is larger than
-//! the range of its field (`*/90`), or if the expression has a different meaning in Vixie cron
-//! (`0 0 */2 * 1`) or Quartz (`0 0 12 ? * 2`).
+//! The methods of [`Later`] decide whether and when a job runs:
 //!
-//! # Lost workers
+//! ```
+//! # use doudou_rt::{Result, db::{Db, Tables}};
+//! # use std::time::Duration;
+//! use doudou_rt::jobs::{self, Priority, TestWorker};
 //!
-//! A job "loses its worker" when the process that runs it dies or stops renewing the job's lease.
-//! The job itself may be the cause, so these rules apply:
+//! #[doudou_rt::jobs]
+//! trait Search {
+//!     async fn reindex(&self, book: u64) -> Result<()>;
+//! }
+//! # struct App;
+//! # impl Search for App { async fn reindex(&self, _: u64) -> Result<()> { Ok(()) } }
 //!
-//! - A process runs only one job at a time among those that have lost two workers in a row.
-//! - A job fails permanently when it has lost five workers in a row. If a fifth of its `attempts`
-//!   is more than five, that number is the limit instead.
-//! - A job also fails permanently if it loses a worker when it has already begun at least
-//!   `attempts` + 3 attempts.
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() -> doudou_rt::Result<()> {
+//! # let db = Db::test_on("sqlite::memory:", Tables::new(&[]).with_jobs()).await;
+//! let worker = TestWorker::new(SearchWorker::new(App), &db).await;
+//! let reindex = |book| SearchJobs::reindex(book).later(&db);
 //!
-//! # Compatibility with version 0.1.7
+//! // Three changes within the delay cause one run.
+//! for _ in 0..3 {
+//!     reindex(7).debounce(7).delay(Duration::from_secs(5)).await?;
+//! }
+//! assert_eq!(worker.advance(Duration::from_secs(5)).await.len(), 1);
 //!
-//! A worker of 0.1.7 can share the tables, and keeps its guarantees for plain jobs. Use the
-//! following features only when you will no longer roll back to 0.1.7.
+//! let id = reindex(7).unique(7).await?.unwrap();
+//! assert_eq!(reindex(7).unique(7).await?, None);
+//! assert!(jobs::cancel(&db, &id).await?);
 //!
-//! - Keys: a 0.1.7 worker runs a job that has already been admitted as the next one of its key, but
-//!   it never admits one. After a pause, a database crash or a cancellation, its attempt can
-//!   overlap the key's next job, and a cancelled attempt can still commit. A job that fails
-//!   permanently on such a worker is retried outside its key's queue. The `--prune` of 0.1.7
-//!   doesn't spare the table `doudou_turns`.
-//! - High and low priority, and schedules created at run time: a 0.1.7 worker leaves them waiting.
-//! - A pause, `keep` and `on_failure`: a 0.1.7 worker ignores them for the jobs that it runs. Its
-//!   management page lists pauses, kept jobs and schedules as waiting jobs.
-//! - Transactional outbox: as the caller, 0.1.7 takes any successful response as the method's
-//!   result. As the callee, it replays a recorded rejection to every retry.
-//! - `.unique` on outbox calls: 0.1.7 doesn't see the calls that a later version stored, so it can
-//!   store a duplicate. A later version sees the calls of both.
+//! let ids = jobs::store_all([reindex(8), reindex(9).priority(Priority::High)]).await?;
+//! assert_eq!(Some(&worker.run_due().await[0].id), ids[1].as_ref());
+//! # Ok(()) }
+//! ```
 //!
-//! # The stored format
+//! # Storage format
 //!
-//! Later versions of doudou will keep reading the stored rows, and a worker ignores rows whose
-//! `format` it doesn't know. Times are milliseconds since 1970. `doudou_jobs` has these columns:
+//! Later releases of doudou will keep reading rows in this format. Times are milliseconds since
+//! 1970. `doudou_jobs` has these columns:
 //!
-//! - `id`, `kind`: a UUID, and the job's name.
-//! - `format`: 1 for a job; 10 and 11 for a job with high and low priority; 12 for a job in the
-//!   queue of its key, and 13 before it joins that queue; 14 for a schedule, 15 for an ended job,
-//!   16 for a pause.
-//! - `payload`: a JSON object with a member per argument.
-//! - `context`: a JSON object with any of `request_id`, `traceparent`, `tracestate`, `tick`,
-//!   `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures`,
-//!   `has_snoozed`, `tenant` and `is_shared`.
-//! - `unique_key`: the unique key, or `NULL`; for an outbox call, a digest of its route and key.
-//! - `created_at`: the time at which the job was stored.
-//! - `due_at`: the time of the next attempt, or the end of the lease; `NULL` if the job has failed.
-//! - `lease`: a random number while a worker holds the job, otherwise `NULL`.
-//! - `attempts`: the number of attempts that have begun.
-//! - `errors`: `NULL`, or a JSON array of objects with `attempt`, `at` and `error`.
+//! | Column | Contents |
+//! |---|---|
+//! | `id`, `kind` | A UUID, and the job's name. |
+//! | `format` | The type of the row; see the next table. A worker ignores rows whose `format` it doesn't know. |
+//! | `payload` | A JSON object with one member per argument. |
+//! | `context` | A JSON object with any of `request_id`, `traceparent`, `tracestate`, `tick`, `tick_of`, `key`, `unique`, `priority`, `failure`, `schedule`, `tally`, `failures`, `has_snoozed`, `tenant` and `is_shared`. |
+//! | `unique_key` | The unique key, or `NULL`. For an outbox call, it is a hash of the call's route and unique key. |
+//! | `created_at` | The time at which the job was enqueued. |
+//! | `due_at` | For a waiting job, the time of its next attempt. For a running job, the end of its lease. For a failed job, `NULL`. |
+//! | `lease` | A random number while a worker is running the job, otherwise `NULL`. |
+//! | `attempts` | The number of attempts that have started. |
+//! | `errors` | `NULL`, or a JSON array of objects with `attempt`, `at` and `error`. |
 //!
-//! `doudou_turns` has a row per job in a key's queue. Workers remove the rows of deleted jobs.
-//! `doudou_schedules` has a row per declared schedule: `kind`, `cron`, `zone` and `stored_until`. A
-//! second row, whose `kind` begins with `current `, has the rule of the latest version.
-//! A third, whose `kind` begins with `siblings `, has the job's name in `zone`, and the digests of
-//! all job names of its trait in `cron`.
+//! | `format` | The row is |
+//! |---|---|
+//! | 1, 10, 11 | a job with normal, high or low priority |
+//! | 12 | a job that waits in the queue of its key |
+//! | 13 | a delayed or failed job with a key, which isn't in that key's queue yet |
+//! | 14 | a schedule that was created at run time |
+//! | 15 | a completed job that is kept, or a cancelled job whose attempt is still running |
+//! | 16 | the marker of a paused method |
 //!
-//! `doudou_events` and `doudou_subscriptions` have the format version 1. An event has its `topic`,
-//! its JSON as `payload`, and its key, tenant and trace as `context`. Its `place` is `NULL` until
-//! it is numbered, and with its random `mark` forms its id. The last expired event of a topic stays
-//! as an empty row, and so does each event of a deleted tenant, with the `line` `erased`.
-//! Don't delete or change rows by hand. A subscription has the id of its
-//! `last_event`.
+//! - `doudou_turns` has one row for each job in a key's queue. Workers remove the rows of deleted
+//!   jobs.
+//! - `doudou_schedules` has one row for each `#[schedule]`, with `kind`, `cron`, `zone` and
+//!   `stored_until`. A second row, whose `kind` begins with `current `, has the expression and zone
+//!   of the latest version. A third, whose `kind` begins with `siblings `, has the job's name in
+//!   `zone`, and digests of all job names of its trait in `cron`.
+//! - `doudou_events` has one row per event, in format version 1. `topic` is the topic's name,
+//!   `payload` the event's JSON, and `context` its key, tenant and trace. `place` is its position
+//!   in the topic, or `NULL` until it gets one. The event's id consists of `place` and the random
+//!   number `mark`.
+//! - Two kinds of event stay in `doudou_events` as rows without content: the last expired event of
+//!   each topic, and the events of a deleted tenant. The latter have `erased` in the column `line`.
+//! - `doudou_subscriptions`, also in format version 1, has one row per subscription. `last_event`
+//!   is the id of the last event that it has received.
 
 mod arguments;
 mod metrics;

@@ -66,16 +66,26 @@ use token::Token;
 /// # }
 /// ```
 ///
-/// Clones are cheap and share their keys, and a cache of up to 10,000 accepted tokens. The signature
-/// of a cached token is not computed again while its key is in use. All other checks run every time.
+/// Clones are cheap, and share their keys and their cache.
+///
+/// # Cache of verified tokens
+///
+/// A signature costs far more than the rest of a small request, so it is computed once per token
+/// and key. The cache keeps the last 10,000 accepted tokens, up to a total length of 4 MiB. A token
+/// above 16 KiB isn't kept. A rejected token is never added, so it can't evict valid ones.
+///
+/// All other checks, roles, scopes and hooks run for each request. After each fetch of a provider's
+/// keys, the signature is verified again. A withdrawn key therefore stops working as soon as it
+/// would without the cache.
 ///
 /// # The keys of a provider
 ///
 /// If the key set's URL in the provider's metadata begins with the issuer URL, the keys are first
-/// fetched from the same path under `JWT_PROVIDER`. The numbers in a key may have padding, standard
-/// Base64 and leading zeros. Encryption keys, symmetric keys and keys of unsupported types (P-521,
-/// Ed448) are skipped. Redirects aren't followed. A provider without `https` causes a warning,
-/// unless it is on loopback.
+/// fetched from the same path under `JWT_PROVIDER`. That helps if the service can't reach the
+/// public address in `jwks_uri`. The numbers in a key may have padding, standard Base64 and leading
+/// zeros. Encryption keys, symmetric keys and keys of unsupported types (P-521, Ed448) are skipped.
+/// Redirects aren't followed. A provider without `https` causes a warning, unless it is on
+/// loopback.
 ///
 /// # ID tokens
 ///
@@ -84,9 +94,10 @@ use token::Token;
 ///
 /// - If the header's `typ` is other than `JWT`, `JWS` or `JOSE`, it must be `at+jwt` (RFC 9068).
 /// - If the token has the claim `typ` or `token_use`, that claim must be `Bearer` or `access`.
-/// - It has no `at_hash`, and one of `scope`, `scp`, `client_id`, `gty`, `appid`, `azpacr` and
-///   `kubernetes.io`, or `session_id` with `aal`, or no `aud`. `client_id` doesn't count if `azp`
-///   is among the audiences and the token has `auth_time`, `nonce` or `amr`.
+/// - Otherwise it must have no `at_hash`. It must also have one of the claims `scope`, `scp`,
+///   `client_id`, `gty`, `appid`, `azpacr` and `kubernetes.io`; or both `session_id` and `aal`; or
+///   no `aud`. `client_id` doesn't count if `azp` is among the audiences and the token has
+///   `auth_time`, `nonce` or `amr`, because some ID tokens look like that.
 #[doc(alias("OIDC", "OpenID Connect", "OAuth", "JWKS", "bearer token"))]
 pub struct Jwt<C> {
     shared: Arc<Shared>,
@@ -199,7 +210,33 @@ impl<C> Jwt<C> {
     /// Returns an instance with the same keys, for tokens of one purpose, such as `"invitation"`.
     /// It accepts no token of another purpose, and no other instance accepts its tokens.
     ///
-    /// Tokens without a purpose, and all tokens of a provider, have the purpose `"login"`.
+    /// The purpose is appended to the audience, as in `shop#invitation`. So other services, and
+    /// older versions of this one, also reject such a token as a login.
+    ///
+    /// Tokens without a purpose, and all tokens of a provider, have the purpose `"login"`. Pass
+    /// that to read login tokens into a second claims type.
+    ///
+    /// ```
+    /// # use doudou_rt::Jwt;
+    /// # #[derive(serde::Deserialize)]
+    /// # struct Login {}
+    /// # #[derive(serde::Serialize, serde::Deserialize)]
+    /// # struct Invitation { team: u64 }
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> doudou_rt::Result<()> {
+    /// let logins = Jwt::<Login>::test();
+    /// let invitations = logins.for_purpose::<Invitation>("invitation");
+    /// let token = invitations.issue(&Invitation { team: 7 })?;
+    /// assert_eq!(invitations.verify(&token).await?.team, 7);
+    /// assert!(logins.verify(&token).await.is_err());
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// A `Jwt<Login>` and a `Jwt<Invitation>` without purposes have a weaker protection. Each
+    /// rejects the other's tokens, but only if both claims types are in the same crate, and the
+    /// same process has created both instances with the same audiences. A warning is logged in this
+    /// case, because other processes don't distinguish the tokens, and neither does this one for
+    /// tokens that were issued before a type was renamed.
     #[must_use]
     pub fn for_purpose<D>(&self, purpose: &str) -> Jwt<D> {
         let mut issuers = self.shared.issuers.clone();
@@ -255,6 +292,9 @@ impl<C> Jwt<C> {
     /// Signs a token that is valid for `JWT_LIFETIME`. It adds the claims `iss`, `aud`, `iat` and
     /// `exp`, unless `claims` has them. The holder of the token can read all claims.
     ///
+    /// To give one token a different lifetime, give `C` a field `exp` with the expiry time in
+    /// seconds since 1970.
+    ///
     /// # Errors
     ///
     /// Fails if there is no secret or private key, or if `C` is no struct or map.
@@ -283,7 +323,8 @@ impl<C> Jwt<C> {
     }
 
     /// Returns a [readiness check](crate::Server::ready_check), which keeps requests away from a
-    /// replica that has no keys yet. A later outage of the provider doesn't fail it.
+    /// replica that hasn't yet fetched the keys of all providers. A later outage of a provider
+    /// doesn't fail it.
     pub fn ready(&self) -> impl Fn() -> BoxFuture<Result<(), String>> + Send + Sync + use<C> {
         let shared = self.shared.clone();
         move || {

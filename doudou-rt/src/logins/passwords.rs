@@ -129,6 +129,23 @@ where
     /// is neither empty nor Argon2. If it returns `true`, the login replaces that value with Argon2.
     ///
     /// `verify` runs on the hashing threads, so it may block.
+    ///
+    /// - The replacement counts as a password change, so it ends the account's earlier sessions and
+    ///   single-use tokens.
+    /// - If the password has 72 bytes or more, its bcrypt hash is not replaced. bcrypt checks only
+    ///   the first 72 bytes, so a typo after them would otherwise become part of the stored
+    ///   password.
+    ///
+    /// This example uses the crate `bcrypt`:
+    ///
+    /// ```
+    /// # use doudou_rt::{Result, db::{Column, Db, Keyed}, logins::Passwords};
+    /// # mod bcrypt { pub fn verify(_: &str, _: &str) -> Result<bool, ()> { Err(()) } }
+    /// # fn f<Account: Keyed>(db: Db, HASH: Column<Account, String>) -> Result<()> {
+    /// let passwords = Passwords::from_env(&db, HASH)?
+    ///     .with_legacy_verifier(|password, hash| bcrypt::verify(password, hash).unwrap_or(false));
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn with_legacy_verifier(
         self,
@@ -155,9 +172,14 @@ where
     /// Returns the row that `account` selects, if the password matches its hash. A hash that was
     /// made with other parameters than the current ones is replaced.
     ///
-    /// An unknown account causes the same work and the same errors as a wrong password. Call this
-    /// method outside of `Db::transaction`. In a method with `#[idempotency_key]`, a failed attempt
-    /// counts although the method is rolled back.
+    /// It accepts hashes of every Argon2 variant that need up to 1 GiB of memory. An account whose
+    /// hash is empty can't log in with any password, and needs a password reset.
+    ///
+    /// An unknown account costs one hash with the current parameters, and has the same limits and
+    /// errors as a wrong password. An outdated hash takes as long as its own parameters require.
+    ///
+    /// This method fails inside `Db::transaction`. It works in a method with `#[idempotency_key]`,
+    /// where a failed attempt counts although the method is rolled back.
     ///
     /// # Errors
     ///

@@ -20,18 +20,6 @@
 //! ```
 //!
 //! The page `docs/reference/events.md` in the repository states each guarantee and its limit.
-//!
-//! # Operating limits
-//!
-//! - A replica that can't reach the primary for 30 seconds interrupts its streams.
-//! - Expired events are deleted within a minute while any topic of the database is in use.
-//! - A slow reader holds at most 512 KiB of events, and catches up from the table.
-//! - An event id that doesn't have the format of a topic's ids is rejected with 400.
-//! - If a process is paused while it commits a subscription's position, the subscription is
-//!   blocked: for 30 seconds on PostgreSQL, and on other databases until the process continues or
-//!   is killed.
-//! - On PostgreSQL, a transaction that stays open for long keeps vacuum from removing old index
-//!   entries, which slows the numbering.
 
 mod subscribe;
 mod topic;

@@ -44,7 +44,8 @@ impl<T> Topic<T> {
         Self { untyped, events: PhantomData }
     }
 
-    /// Sets the time for which new events are kept. Default: 7 days.
+    /// Sets the time for which new events are kept. Default: 7 days. Expired events are deleted
+    /// within a minute, provided that any topic of the database is in use.
     ///
     /// ```
     /// # use doudou_rt::topics::Topic;
@@ -79,8 +80,8 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
     ///
     /// # Errors
     ///
-    /// `db::Error::Invalid` for more than 64 KiB of JSON, or a key of more than 190 characters.
-    /// `db::Error::Unsupported` for a value that couldn't be read back, such as NaN.
+    /// `db::Error::Invalid` for more than 64 KiB of JSON, or a key with more than 190 characters or
+    /// a NUL. `db::Error::Unsupported` for a value that couldn't be read back, such as NaN.
     pub async fn publish(self, db: &Db, key: impl Display, event: &T) -> db::Result<()> {
         let readable = |json: String| serde_json::from_str::<T>(&json).map(|_| json);
         let payload = serde_json::to_string(event).and_then(readable).map_err(|error| {
@@ -115,8 +116,26 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
     /// Like [`stream`](Self::stream), with the events of up to 256 keys in the order of the topic. A
     /// browser opens only six HTTP/1.1 connections to a host, so a page should have one stream.
     ///
-    /// An id is a position in the whole topic, so a caller may resume with other keys. An event
-    /// doesn't name its key; put that into `T` if the caller needs it.
+    /// An id is a position in the whole topic, so a caller may resume with other keys. The events
+    /// of an added key start at that position. An event doesn't name its key; put that into `T` if
+    /// the caller needs it.
+    ///
+    /// ```
+    /// # use doudou_rt::{db::{Db, Tables}, topics::Topic};
+    /// # use futures_util::StreamExt;
+    /// const PRICES: Topic<u32> = Topic::new("shop.prices");
+    ///
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> doudou_rt::Result<()> {
+    /// # let db = Db::test_on("sqlite::memory:", Tables::new(&[]).with_topics()).await;
+    /// let start = PRICES.position(&db).await?;
+    /// PRICES.publish(&db, "Dune", &900).await?;
+    /// PRICES.publish(&db, "Emma", &500).await?;
+    ///
+    /// let mut prices = PRICES.stream_keys(&db, ["Emma", "Ulysses"], Some(start)).await?;
+    /// assert_eq!(prices.next().await.unwrap()?, 500);
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     ///

@@ -25,8 +25,8 @@ const GENERATION: usize = 25_000;
 
 /// A rate limit per user, API key or tenant, which all replicas share through the database.
 ///
-/// While the database is slow or unavailable, each process applies the rate by itself. Create a
-/// quota once: it opens up to three connections of its own. Clones are cheap, and share them.
+/// Create a quota once. It opens up to three connections beyond `DB_POOL_SIZE`, so that a flood
+/// can't crowd it out, and keeps at most 50,000 keys in memory. Clones are cheap, and share both.
 ///
 /// ```
 /// use doudou_rt::{Authenticate, db::Db, layer::Rate, logins::Quota};
@@ -36,6 +36,31 @@ const GENERATION: usize = 25_000;
 ///     users.and_then(async move |user| quota.check(user).await.map(|()| user))
 /// }
 /// ```
+///
+/// # Batches
+///
+/// Each key has a token bucket in one row of `doudou_logins`. A replica takes tokens from it in
+/// batches, and spends them in memory. A batch starts at one token, and grows with the key's
+/// traffic to about 3% of the burst, or up to 10% if the burst refills within two seconds. When the
+/// bucket is empty, the replica remembers for how long, and rejects requests without a query. The
+/// row expires when the bucket is full again.
+///
+/// A key's first ten requests on a replica cost a write each, unless they arrive together. So does
+/// every admitted request under a low rate with a burst below 64. For example, three replicas on
+/// MySQL got 3,000 requests for a key with a quota of 100 per day. They admitted 100, with fewer
+/// than 25 writes.
+///
+/// On SQLite, a quota uses the service's pool. There, [`check`](Self::check) inside a transaction
+/// doesn't wait for a batch, which that transaction would block.
+///
+/// # Database outages
+///
+/// If a batch doesn't arrive within [the timeout](Self::with_timeout), the replica admits the
+/// request, and logs a warning. After an error, or three times the timeout without a timely
+/// response, requests stop waiting until the database responds in time again, which the replica
+/// tests every second. Meanwhile, each replica allows the whole rate by itself. It reports those
+/// requests with the key's next batch, so a caller who has exceeded the quota waits longer
+/// afterwards.
 #[derive(Clone)]
 #[non_exhaustive]
 #[doc(alias("rate limit", "throttle"))]

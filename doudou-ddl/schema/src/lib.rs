@@ -11,19 +11,15 @@
 mod capacity;
 #[cfg(feature = "connect")]
 pub mod connection;
-pub mod declared;
 #[cfg(feature = "connect")]
 mod dialect;
 mod fills;
 #[cfg(feature = "connect")]
 pub mod jobs;
-mod kind;
-pub mod lexer;
 pub mod matching;
 pub mod mysql;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod network;
-pub mod parallel;
 pub mod plan;
 pub mod postgres;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -35,11 +31,13 @@ pub mod reverse;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 #[cfg(feature = "connect")]
+mod storage;
+#[cfg(feature = "connect")]
 pub mod target;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub mod topology;
 
 #[cfg(feature = "connect")]
 pub use connection::Connection;
+pub use doudou_model::{Kind, declared, is_required, lexer, parallel};
 pub use fills::{Fill, fills};
-pub use kind::{Kind, is_required};

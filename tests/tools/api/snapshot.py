@@ -16,9 +16,9 @@ from pathlib import Path
 
 # Public paths of foreign items that are not exported as `crate::Name` or `std::module::Name`.
 FOREIGN = {
-    "doudou_schema::Schema": "doudou_ddl::model::Schema",
-    "doudou_schema::Server": "doudou_ddl::model::Server",
-    "doudou_schema::Table": "doudou_ddl::model::Table",
+    "doudou_model::Schema": "doudou_ddl::model::Schema",
+    "doudou_model::Server": "doudou_ddl::model::Server",
+    "doudou_model::Table": "doudou_ddl::model::Table",
     "futures_core::BoxFuture": "futures_util::future::BoxFuture",
     "futures_core::Stream": "futures_util::Stream",
     "http::Parts": "http::request::Parts",

@@ -1,4 +1,4 @@
-//! MySQL and MariaDB: their model of a table, its SQL, its comparison, and a session.
+//! MySQL and MariaDB: the comparison of tables, and a session. The model is in doudou-model.
 
 #[cfg(feature = "connect")]
 pub(crate) mod capacity;
@@ -11,11 +11,7 @@ pub mod describe;
 mod dialect;
 #[cfg(feature = "mysql-diff")]
 pub mod diff;
-pub(crate) mod limits;
-pub mod lower;
-pub mod model;
-pub mod normalise;
-pub mod sql;
 
 #[cfg(feature = "mysql")]
 pub use connection::Connection;
+pub use doudou_model::mysql::{limits, lower, model, normalise, sql};

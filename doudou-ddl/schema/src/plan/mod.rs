@@ -13,14 +13,14 @@ mod run;
 pub(crate) mod wording;
 mod wrapper;
 
-pub use crate::declared::Kept;
+pub use crate::declared::{Conflict, Kept};
 #[cfg(feature = "connect")]
 pub use blocking::Blocking;
 pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
-pub use options::{Conflict, Options};
+pub use options::Options;
 pub use policy::{admit, refused};
 #[cfg(feature = "connect")]
 pub(crate) use run::AdvisoryLock;
@@ -175,21 +175,4 @@ impl Allow {
     /// All permissions. A change that is refused with them may not run by any route.
     #[doc(hidden)]
     pub const ALL: &[Self] = &[Self::Drop, Self::DataLoss];
-}
-
-impl Kept {
-    /// Describes a table of an installation under another prefix.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn foreign(table: String, prefix: &str) -> Self {
-        let reason = format!(
-            "the structs seem to be installed as `{prefix}` too; add \"{prefix}*\" to \
-             `ignore-tables`, or drop the table with `--drop-table`"
-        );
-        Self { table, reason }
-    }
-
-    pub(crate) fn undeclared(kind: &str, name: &str) -> String {
-        format!("no struct declares the {kind} `{name}`; `doudou-ddl sync` would drop it")
-    }
 }

@@ -108,22 +108,3 @@ impl Options {
         self.fields.get(&(table.to_owned(), column.to_owned()))
     }
 }
-
-/// A problem that prevents planning.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("table `{table}`: {message}")]
-pub struct Conflict {
-    /// The table.
-    pub table: String,
-    /// The problem and a suggested fix.
-    pub message: String,
-}
-
-impl Conflict {
-    /// Reports a struct that would create a table under the name of a view.
-    pub(crate) fn view(table: String) -> Self {
-        let message =
-            "a view with this name exists: add `#[dd(view)]` to read it, or rename the struct";
-        Self { table, message: message.to_owned() }
-    }
-}

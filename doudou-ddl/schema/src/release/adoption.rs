@@ -9,6 +9,7 @@ use super::usage::zero;
 use super::{Mode, Release, Survey, Verdict};
 use crate::declared::{Column, DefaultValue, IndexKind, Table};
 use crate::plan::{Conflict, Error, Progress};
+use crate::storage::Storage as _;
 use crate::{Connection, is_required};
 
 impl Survey {

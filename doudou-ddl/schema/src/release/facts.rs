@@ -20,6 +20,7 @@ use crate::declared::{Column, IndexKind, Table, TableName};
 use crate::dialect::Health;
 use crate::matching::{Fate, Name, Scope};
 use crate::plan::Error;
+use crate::storage::Storage as _;
 use crate::{Connection, Kind};
 
 /// A table name prefix that matches no table.

@@ -15,6 +15,7 @@ use super::{Pass, Release, Role, Survey, history};
 use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
+use crate::storage::Storage as _;
 use crate::{Connection, Kind};
 
 pub(super) async fn review(

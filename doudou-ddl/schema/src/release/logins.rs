@@ -9,6 +9,7 @@ use crate::capacity::Capacity;
 use crate::declared::names::{LOGINS, same_name};
 use crate::declared::{Table, TableName};
 use crate::plan::{Change, Edit, Error, Object};
+use crate::storage::Storage as _;
 use crate::{Connection, Kind};
 
 pub(super) async fn review(

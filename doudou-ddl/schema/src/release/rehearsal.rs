@@ -9,6 +9,7 @@ use crate::capacity::Capacity;
 use crate::declared::{Table, Type};
 use crate::dialect::Dialect;
 use crate::dialect::trigger::{Filling, Formula};
+use crate::storage::Storage as _;
 
 /// A dry run of a backfill, on a table that the pass hasn't changed yet.
 pub(super) struct Rehearsal<'a> {

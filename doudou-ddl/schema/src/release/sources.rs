@@ -14,6 +14,7 @@ use crate::declared::names::same_name;
 use crate::declared::{Table, Type};
 use crate::dialect::trigger::{Filling, Formula};
 use crate::plan::{Allow, Change, Edit, Error, Object, Progress};
+use crate::storage::Storage as _;
 
 /// Words that can give an expression another result for an unchanged row.
 const VOLATILE: &str = "select nextval now sysdate current_timestamp current_date current_time \

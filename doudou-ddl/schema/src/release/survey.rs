@@ -15,6 +15,7 @@ use super::{Recording, Release};
 use crate::Connection;
 use crate::declared::{Column, Table};
 use crate::plan::Error;
+use crate::storage::Storage as _;
 
 /// The state of a database, with the verdict on each difference from the structs.
 #[derive(Debug)]

@@ -15,6 +15,7 @@ use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
 use crate::plan::{Cause, Change, Edit, Effect, Error, Object, Sign};
+use crate::storage::Storage as _;
 use crate::{Connection, Kind, is_required};
 
 /// The statements of a plan for one existing table.

@@ -12,6 +12,7 @@ use super::rule::Rule;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Column, DefaultValue, Table, TableName, Type};
+use crate::storage::Storage as _;
 use crate::{Kind, is_required};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

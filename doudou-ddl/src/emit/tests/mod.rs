@@ -3,8 +3,8 @@
 mod declared;
 mod golden;
 mod random;
-#[allow(dead_code, reason = "the other fixtures are for doudou-schema")]
-#[path = "../../../schema/src/mysql/normalise/servers.rs"]
+#[allow(dead_code, reason = "the other fixtures are for doudou-model")]
+#[path = "../../../model/src/mysql/normalise/servers.rs"]
 mod servers;
 #[cfg(feature = "cli")]
 mod sqlite;

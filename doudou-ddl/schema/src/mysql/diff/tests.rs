@@ -1,11 +1,15 @@
 //! Plans between tables written as SQL, without a server.
 
+#[allow(dead_code, reason = "the other fixtures are for doudou-model")]
+#[path = "../../../../model/src/mysql/normalise/servers.rs"]
+mod servers;
+
 use super::{Options, diff};
-use crate::mysql::model::{Schema, Server};
-use crate::mysql::normalise::servers::{mariadb1011, mysql9};
+use crate::mysql::model::{Charsets, Flavor, Schema, Server};
 use crate::mysql::sql::read_table;
 use crate::plan::Risk;
 use crate::plan::rendered::Plan;
+use servers::{mariadb1011, mysql9};
 
 fn schema(tables: &[&str]) -> Schema {
     let tables = tables.iter().map(|text| read_table(text).unwrap()).collect();

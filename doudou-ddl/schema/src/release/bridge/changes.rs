@@ -11,6 +11,7 @@ use crate::release::meaning::{self, Aspect};
 use crate::release::rule::mentions;
 use crate::release::usage::Inserts;
 use crate::release::version::Version;
+use crate::storage::Storage as _;
 
 impl<'a> TableDiff<'a> {
     pub(super) fn columns(&mut self) {

@@ -12,6 +12,7 @@ use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::link::{Action, Link, Purpose, Stage, Task};
 use crate::release::rule::{mentions, without_other_tables};
 use crate::release::version::Version;
+use crate::storage::Storage as _;
 
 impl<'a> TableDiff<'a> {
     /// Returns the running versions that may write a row without a value for the column.

@@ -9,6 +9,7 @@ use crate::release::difference::{Difference, Verdict, cost};
 use crate::release::link::{Action, Link, Stage, Task};
 use crate::release::usage::{ColumnUse, TableUse};
 use crate::release::version::Version;
+use crate::storage::Storage as _;
 
 /// The comparison of one struct (`own`) with its existing table (`actual`). The sibling modules add
 /// the methods for each kind of change.

@@ -14,6 +14,7 @@ use crate::release::link::{Action, Link, Purpose, Stage};
 use crate::release::meaning;
 use crate::release::rule::Rule;
 use crate::release::usage::former_name;
+use crate::storage::Storage as _;
 
 /// Returns the table definitions that all running versions can use now, and the verdict on each
 /// difference between the structs and the existing tables.

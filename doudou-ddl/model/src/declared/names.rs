@@ -1,0 +1,148 @@
+//! The names of indexes and constraints that a struct leaves unnamed.
+//!
+//! Databases hold these names, so the rules and the hash must never change.
+
+use super::{Index, IndexKey, IndexKind};
+
+/// Maximum length of an identifier, in characters.
+pub const LONGEST: usize = 64;
+
+/// The table in which versions record themselves.
+pub const VERSIONS: &str = "doudou_versions";
+
+/// The table of finished steps and unfinished changes.
+pub const STEPS: &str = "doudou_steps";
+
+/// The table of the statements that syncs have run.
+pub const HISTORY: &str = "doudou_history";
+
+/// The table of the locks that hold across the nodes of a Galera cluster.
+pub const LOCKS: &str = "doudou_locks";
+
+/// The table of sessions, API keys and failed logins, without the prefix.
+pub const LOGINS: &str = "doudou_logins";
+
+/// The table of jobs, without the prefix.
+pub const JOBS: &str = "doudou_jobs";
+
+/// The table of the schedules of jobs, without the prefix.
+pub const SCHEDULES: &str = "doudou_schedules";
+
+/// The table of idempotency keys, without the prefix.
+pub const KEYS: &str = "doudou_keys";
+
+/// The table that orders the jobs of each key, without the prefix.
+pub const TURNS: &str = "doudou_turns";
+
+/// The table of the events of topics, without the prefix.
+pub const EVENTS: &str = "doudou_events";
+
+/// The table of the subscriptions to topics, without the prefix.
+pub const SUBSCRIPTIONS: &str = "doudou_subscriptions";
+
+/// Our tables whose names take the prefix.
+const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCRIPTIONS];
+
+/// Whether a table holds our own records. It needs no struct, and is never pruned.
+#[must_use]
+pub fn is_ours(table: &str) -> bool {
+    [VERSIONS, STEPS, HISTORY, LOCKS].contains(&table)
+        || PREFIXED.iter().any(|name| table.ends_with(name))
+}
+
+/// Compares column, index or constraint names, ignoring case.
+#[must_use]
+pub fn same_name(one: &str, other: &str) -> bool {
+    if one.is_ascii() && other.is_ascii() {
+        return one.eq_ignore_ascii_case(other);
+    }
+    one.to_lowercase() == other.to_lowercase()
+}
+
+/// Returns the default index name: `<column>_idx`.
+#[must_use]
+pub fn index_name<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
+    let mut name: String = columns.into_iter().flat_map(|column| [column, "_"]).collect();
+    name.push_str("idx");
+    name
+}
+
+/// Returns the default foreign key name: `fk_<column>_<table>_<referenced column>`.
+#[must_use]
+pub fn foreign_key_name(columns: &[String], table: &str, references: &[String]) -> String {
+    format!("fk_{}_{table}_{}", columns.join("_"), references.join("_"))
+}
+
+/// Whether a name is short enough.
+#[must_use]
+pub fn fits(name: &str) -> bool {
+    name.chars().count() <= LONGEST
+}
+
+/// Returns the FNV-1a hash of the parts.
+pub fn hash<'a>(parts: impl IntoIterator<Item = &'a str>) -> u32 {
+    let bytes = parts.into_iter().flat_map(|part| part.bytes().chain([0]));
+    bytes.fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
+}
+
+/// Appends `suffix` to as much of `stem` as an identifier has room for.
+pub fn with_suffix(stem: &str, suffix: &str) -> String {
+    stem.chars().take(LONGEST - suffix.len()).chain(suffix.chars()).collect()
+}
+
+/// Returns the names for an index, best first: `a_idx`, `a_fulltext_idx`, and `a_<hash>_idx`. The
+/// last one always fits. A part is its key, its prefix length and whether it descends.
+pub(crate) fn of_index<'a>(
+    kind: IndexKind,
+    parts: impl Iterator<Item = (&'a IndexKey, Option<u32>, bool)> + Clone,
+    more: Option<&str>,
+) -> [String; 3] {
+    let kind = match kind {
+        IndexKind::Primary | IndexKind::Unique => "unique",
+        IndexKind::Plain => "plain",
+        IndexKind::Fulltext => "fulltext",
+        IndexKind::Spatial => "spatial",
+    };
+    let columns = parts.clone().filter_map(|(key, ..)| match key {
+        IndexKey::Column(name) => Some(&**name),
+        IndexKey::Expression(_) => None,
+    });
+    let parts =
+        parts.map(|(IndexKey::Column(key) | IndexKey::Expression(key), prefix, descends)| {
+            format!("{key} {} {descends}", prefix.unwrap_or(0))
+        });
+    let parts: Vec<String> = parts.collect();
+    let hash = hash(parts.iter().map(String::as_str).chain([kind]).chain(more));
+    let stem: String = columns.clone().flat_map(|column| [column, "_"]).collect();
+    [
+        index_name(columns.clone()),
+        index_name(columns.chain([kind])),
+        with_suffix(stem.trim_end_matches('_'), &format!("_{hash:08x}_idx")),
+    ]
+}
+
+impl Index {
+    /// Returns the names for this index if it has none, best first. The last one always fits, and
+    /// differs between different indexes.
+    #[must_use]
+    pub fn default_names(&self) -> [String; 3] {
+        let options = self.parts.iter().flat_map(|part| part.collation.iter().chain(&part.ops));
+        let more = options.chain(&self.include).chain(&self.condition).map(String::as_str);
+        let more: String = more.chain(self.special_method()).collect();
+        let parts = self.parts.iter().map(|part| (&part.key, part.prefix, part.descending));
+        of_index(self.kind, parts, Some(&*more).filter(|more| !more.is_empty()))
+    }
+}
+
+/// Returns a foreign key's default name with the key's own table in it: `fk_<owner>_<column>_…`.
+#[must_use]
+pub fn qualified(default: &str, owner: &str) -> String {
+    default.replacen("fk_", &format!("fk_{owner}_"), 1)
+}
+
+/// Returns a foreign key name that always fits: `stem`, shortened if necessary, and a hash of the
+/// key's columns and of `owner`.
+#[must_use]
+pub fn hashed<'a>(stem: &str, columns: impl Iterator<Item = &'a String>, owner: &'a str) -> String {
+    with_suffix(stem, &format!("_{:08x}", hash(columns.map(String::as_str).chain([owner]))))
+}

@@ -1,0 +1,12 @@
+//! Table definitions, and the checks that need no server.
+//!
+//! This crate is an implementation detail of doudou-ddl and doudou-db. Use their interfaces: this
+//! one can change in any release.
+
+pub mod declared;
+mod kind;
+pub mod lexer;
+pub mod mysql;
+pub mod parallel;
+
+pub use kind::{Kind, is_required};

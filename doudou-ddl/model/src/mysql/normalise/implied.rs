@@ -1,0 +1,107 @@
+//! The collation of text for which the struct states none.
+//!
+//! The server would use the *implied* collation: that of the database, or the default of a stated
+//! `utf8mb4`. It is replaced if its charset lacks characters or it takes all emoji for equal.
+
+use std::collections::HashMap;
+
+use super::effective_collation;
+use crate::mysql::model::Server;
+
+/// The case-insensitive collation that tells emoji apart on all supported servers.
+pub const PORTABLE: &str = "utf8mb4_unicode_520_ci";
+const BINARY: &str = "utf8mb4_bin";
+
+/// The case-insensitive collations of utf8mb4 that are not for a particular language.
+const GENERAL: [&str; 5] = [
+    "utf8mb4_0900_ai_ci",
+    "utf8mb4_general_ci",
+    "utf8mb4_uca1400_ai_ci",
+    PORTABLE,
+    "utf8mb4_unicode_ci",
+];
+
+#[derive(Debug)]
+pub struct Defaults<'a> {
+    server: &'a Server,
+    /// The default collation of the database.
+    pub database: String,
+    /// The default collation of utf8mb4.
+    pub utf8mb4: String,
+    /// The number of columns that have or state each collation.
+    uses: HashMap<String, usize>,
+}
+
+impl<'a> Defaults<'a> {
+    pub fn new(server: &'a Server) -> Self {
+        let of = |charset, collation| {
+            effective_collation(Some(charset), collation, &server.collation, server)
+        };
+        let database = of(&server.charset, Some(&*server.collation));
+        Self { server, database, utf8mb4: of("utf8mb4", None), uses: HashMap::new() }
+    }
+
+    pub fn count_use(&mut self, collation: String) {
+        *self.uses.entry(collation).or_default() += 1;
+    }
+
+    fn uses(&self, collation: &str) -> usize {
+        self.uses.get(collation).copied().unwrap_or(0)
+    }
+
+    /// Returns the collation for new text. Servers refuse to compare two case-insensitive
+    /// collations of one charset, so the one that other columns have wins.
+    pub fn for_new<'s>(&'s self, implied: &'s str) -> &'s str {
+        if holds_all_characters(implied) {
+            let uses = self.uses(implied);
+            let better = self.successor(implied).filter(|it| uses == 0 || self.uses(it) > uses);
+            return better.unwrap_or(implied);
+        }
+        if !implied.ends_with("_ci") {
+            return BINARY;
+        }
+        let used = GENERAL.into_iter().filter(|it| self.uses(it) > 0);
+        used.max_by_key(|it| self.uses(it)).unwrap_or_else(|| self.for_new(&self.utf8mb4))
+    }
+
+    /// Whether existing text keeps its collation: it is the implied one, or one that
+    /// [`for_new`](Self::for_new) may have chosen.
+    pub fn keeps(&self, implied: &str, existing: &str) -> bool {
+        existing == implied
+            || match (holds_all_characters(implied), implied.ends_with("_ci")) {
+                (true, _) => self.successor(implied) == Some(existing),
+                (false, true) => GENERAL.contains(&existing),
+                (false, false) => existing == BINARY,
+            }
+    }
+
+    /// Whether a column may have got its collation in a table with `of_table`, under any default of
+    /// the database.
+    pub fn may_have_chosen(&self, of_table: &str, existing: &str) -> bool {
+        self.keeps(of_table, existing) || GENERAL.contains(&of_table) && GENERAL.contains(&existing)
+    }
+
+    /// Returns the replacement for a collation in which all characters above U+FFFF are equal.
+    pub fn successor(&self, collation: &str) -> Option<&'static str> {
+        let successor = match collation {
+            "utf8mb4_general_ci" | "utf8mb4_unicode_ci" => PORTABLE,
+            "utf8mb4_general_nopad_ci" | "utf8mb4_unicode_nopad_ci" => {
+                "utf8mb4_unicode_520_nopad_ci"
+            }
+            _ => return None,
+        };
+        self.server.charsets.collations.contains_key(successor).then_some(successor)
+    }
+}
+
+/// Whether a table without a stated collation may get another one than the database's default,
+/// although that is of utf8mb4.
+pub fn replaces_default_collation(server: &Server) -> bool {
+    let defaults = Defaults::new(server);
+    defaults.successor(&defaults.database).is_some()
+}
+
+fn holds_all_characters(collation: &str) -> bool {
+    let charset = collation.split('_').next();
+    matches!(charset, Some("utf8mb4" | "utf16" | "utf16le" | "utf32" | "gb18030" | "binary"))
+}

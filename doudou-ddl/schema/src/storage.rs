@@ -1,0 +1,46 @@
+//! The methods of [`Kind`] that need the types of this crate.
+
+use crate::Kind;
+use crate::capacity::Capacity;
+use crate::declared::{self, Table};
+use crate::matching::Case;
+
+/// A database's rules for stored values and names.
+pub(crate) trait Storage {
+    /// Returns the values that a column can hold.
+    fn capacity(self, table: &Table, column: &declared::Column) -> Capacity;
+
+    /// Returns the rule for the names of columns.
+    fn case(self) -> Case;
+
+    /// Returns an expression in the form in which a column of this capacity stores its result.
+    fn stored(self, sql: &str, capacity: &Capacity) -> String;
+}
+
+impl Storage for Kind {
+    fn capacity(self, table: &Table, column: &declared::Column) -> Capacity {
+        match self {
+            Self::MySql | Self::Sqlite => crate::mysql::capacity::capacity(table, column),
+            Self::Postgres => crate::postgres::capacity::capacity(table, column),
+        }
+    }
+
+    fn case(self) -> Case {
+        match self {
+            Self::MySql => Case::Insensitive,
+            Self::Postgres => Case::Sensitive,
+            Self::Sqlite => Case::AsciiInsensitive,
+        }
+    }
+
+    fn stored(self, sql: &str, capacity: &Capacity) -> String {
+        match capacity {
+            Capacity::Decimal(_, scale) if self.has_decimals_as_text() => {
+                format!(
+                    "iif(typeof({sql}\n) IN ('integer', 'real'), printf('%.{scale}f', {sql}\n), {sql}\n)"
+                )
+            }
+            _ => sql.to_owned(),
+        }
+    }
+}

@@ -7,11 +7,9 @@ extern crate self as doudou_ddl;
 #[cfg(feature = "commands")]
 #[doc(hidden)]
 pub mod cli;
-mod dao;
 pub mod emit;
-pub mod parse;
 
-pub use dao::compile;
+pub use doudou_ddl_codegen::{ParseError, Parsed, compile, parse};
 pub use doudou_macros::Table;
 #[cfg(feature = "mysql")]
 pub use doudou_schema::mysql::database::{self, apply, inspect};
@@ -23,4 +21,3 @@ pub use doudou_schema::plan::{Allow, Conflict, Estimate, Kept, Options, Risk, Si
 #[cfg(feature = "sqlite")]
 pub use doudou_schema::sqlite;
 pub use emit::emit;
-pub use parse::{ParseError, Parsed, parse};

@@ -31,6 +31,7 @@ FOREIGN = {
     "tower_http::Predicate": "tower_http::compression::Predicate",
 }
 FACADES = {
+    "doudou_ddl_codegen": "doudou_ddl::parse",
     "doudou_jobs": "doudou_rt::jobs",
     "serde_core": "serde",
     "sqlx_core": "sqlx",

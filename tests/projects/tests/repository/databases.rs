@@ -9,10 +9,11 @@ use super::source::{Sources, code, crates, paths};
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
 /// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
 /// released functions, which take MySQL's model. `production` chooses a Compose container.
-const SELECTORS: [(&str, &[&str]); 6] = [
+const SELECTORS: [(&str, &[&str]); 7] = [
     ("doudou", &["new/database/source", "production/compose", "production/database"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
-    ("doudou-ddl", &["", "emit", "parse"]),
+    ("doudou-ddl", &["", "emit"]),
+    ("doudou-ddl-codegen", &["parse"]),
     ("doudou-jobs", &["store/dialect"]),
     ("doudou-model", &["", "kind"]),
     ("doudou-schema", &["", "connection", "storage", "target", "target/flags", "target/variables"]),

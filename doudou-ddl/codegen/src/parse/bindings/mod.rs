@@ -1,0 +1,300 @@
+//! The Rust side of each table: the paths, fields and types that generated code has to name.
+#![allow(missing_debug_implementations, reason = "only the `doudou` command uses these types")]
+
+mod deleted;
+mod types;
+
+use std::collections::{BTreeMap, HashSet};
+use std::path::{Path, PathBuf};
+
+use doudou_build::syntax::{ItemId, ModuleId, docs, hold, ident_text};
+use syn::Visibility;
+
+pub use deleted::starts_at_zero;
+pub(crate) use types::{Conversion, Storage, ValueType};
+
+use super::field::{Field, Member};
+use super::problem::{Problem, SourceSpan, locate_all};
+use super::reader::{Gaps, Reader};
+use super::registry::{Target, attribute_items};
+use super::syntax::Item;
+use super::{Diagnostics, ParseError, check, files, manifest, snake_case, sqlx, table};
+use doudou_model::declared::Table;
+use doudou_model::declared::names::same_name;
+
+/// Stands for the table prefix in names. The real prefix is known at run time only.
+pub const PREFIX: &str = "\0";
+
+/// A parsed domain. It is complete only if `diagnostics` has no errors.
+pub struct Bindings {
+    pub tables: Vec<TableBinding>,
+    /// The enums and newtypes that columns hold.
+    pub(crate) values: Vec<ValueType>,
+    pub diagnostics: Diagnostics,
+    /// The files that the result depends on.
+    pub(crate) inputs: Vec<PathBuf>,
+    /// Whether the package needs the tables of jobs too.
+    pub(crate) has_jobs: bool,
+    /// Whether it needs the table of logins beside those.
+    pub(crate) has_logins: bool,
+    /// Whether it needs the tables of topics beside those of jobs.
+    pub(crate) has_topics: bool,
+}
+
+/// A table and its struct.
+pub struct TableBinding {
+    /// The definition, with [`PREFIX`] in its names.
+    pub table: Table,
+    /// Name of the generated module, without `r#`.
+    pub module: String,
+    /// Whether the struct is `pub`.
+    pub(crate) public: bool,
+    /// The struct's `Debug` and `Clone` derives, if any. Its fields implement these traits too.
+    pub(crate) derives: Vec<String>,
+    pub(crate) docs: String,
+    pub layout: Layout,
+    /// One field per column, in column order.
+    pub fields: Vec<FieldBinding>,
+}
+
+/// A field that is a column.
+pub struct FieldBinding {
+    /// The identifier, with `r#` if it has one.
+    pub ident: String,
+    /// Name of the column's constant.
+    pub(crate) constant: String,
+    /// The path from the row to the field: `audit.created_at`.
+    pub access: String,
+    /// The column's Rust type, spelled so that it resolves anywhere in the crate.
+    pub ty: String,
+    pub(crate) conversion: Conversion,
+    pub(crate) docs: String,
+    /// Whether the field has `#[dd(deleted)]`.
+    pub deleted: bool,
+    /// The variant of the ORM's `Mark` for `deleted = …`, as code.
+    pub(crate) mark: Option<String>,
+    /// Whether the field has `local_time`.
+    pub local_time: bool,
+}
+
+/// A struct, and the source of each of its fields.
+pub struct Layout {
+    pub path: String,
+    pub(crate) fields: Vec<(String, Source)>,
+}
+
+/// The source of a field's value when a row is read.
+pub(crate) enum Source {
+    /// The field is read from the next column of the row.
+    Column(Conversion),
+    Embedded(Layout),
+    /// `Default::default()`: the field is skipped, or shadowed by a field of an outer struct.
+    Default,
+}
+
+/// Reads a domain as [`parse`](super::parse) does, with the details that code generation needs.
+pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
+    let mut reader = Reader::new(domain, files::Syntax::Keep)?;
+    let structs = reader.tables();
+    let mut drafts = table::assemble(&mut reader, &structs, "");
+    let rounds_decimals = manifest::rounds_decimals(domain);
+    check(&mut drafts, manifest::database(domain), rounds_decimals, &mut reader.problems);
+    let mut problems = std::mem::take(&mut reader.problems);
+    let drafts = table::assemble(&mut reader, &structs, PREFIX);
+    reader.problems.clear();
+
+    let mut binder = Binder { reader, values: BTreeMap::new(), columns: HashSet::new() };
+    let mut tables: Vec<TableBinding> = Vec::new();
+    let (mut modules, mut names) = (HashSet::new(), HashSet::new());
+    for ((id, _), draft) in structs.iter().zip(drafts) {
+        let syn::Item::Struct(item) = &*binder.reader.modules.item(*id) else { continue };
+        let span = SourceSpan::new(id.0, item.ident.span());
+        let module = snake_case(&draft.ident);
+        // Two structs for one table have been reported already.
+        let is_new_table = names.insert(draft.table.full_name());
+        if !modules.insert(module.clone()) && is_new_table {
+            let message = format!("two tables would share the generated module `{module}`");
+            binder.error(span, message, "rename one struct; `#[dd(name = \"…\")]` keeps its table");
+        }
+        let mut fields = Vec::new();
+        binder.columns.clear();
+        let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
+        let public = matches!(item.vis, Visibility::Public(_));
+        let (docs, derives) = (docs(&item.attrs), derives(&item.attrs));
+        tables.push(TableBinding {
+            table: draft.table,
+            module,
+            public,
+            derives,
+            docs,
+            layout,
+            fields,
+        });
+    }
+
+    // A table then has the same position among all structs as among those of a sync.
+    tables.sort_by_key(|binding| binding.table.is_view);
+    problems.append(&mut binder.reader.problems);
+    let inputs = binder.reader.modules.sources.watched().map(Path::to_owned).collect();
+    let mut modules = binder.reader.modules;
+    let found = locate_all(problems, &mut modules);
+    let diagnostics = Diagnostics::new(modules.sources, found);
+    Ok(Bindings {
+        has_jobs: manifest::has_jobs(domain),
+        has_logins: manifest::has_logins(domain),
+        has_topics: manifest::has_topics(domain),
+        tables,
+        values: binder.values.into_values().flatten().collect(),
+        diagnostics,
+        inputs,
+    })
+}
+
+fn derives(attributes: &[syn::Attribute]) -> Vec<String> {
+    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    let tokens =
+        lists.filter(|list| list.path.is_ident("derive")).flat_map(|list| list.tokens.clone());
+    tokens
+        .map(|token| token.to_string())
+        .filter(|name| name == "Debug" || name == "Clone")
+        .collect()
+}
+
+struct Binder {
+    reader: Reader,
+    /// The domain types seen in columns; `None` if no implementation is generated.
+    values: BTreeMap<ItemId, Option<ValueType>>,
+    /// The lower-case names of the current table's columns so far.
+    columns: HashSet<String>,
+}
+
+impl Binder {
+    fn error(&mut self, span: SourceSpan, message: String, help: &str) {
+        self.reader.problems.push(Problem::error(span, message).help(help));
+    }
+
+    /// Returns the path by which the rest of the crate names an item.
+    fn path(&mut self, id: ItemId, ident: &syn::Ident) -> String {
+        self.reader.modules.reach(id).unwrap_or_else(|| {
+            self.error(
+                SourceSpan::new(id.0, ident.span()),
+                format!("the generated ORM cannot name `{ident}`: it is private"),
+                "make it and its module `pub` or `pub(crate)`, or re-export it with `pub use`",
+            );
+            ident.to_string()
+        })
+    }
+
+    fn require_visible(&mut self, module: ModuleId, field: &syn::Field) {
+        if matches!(field.vis, Visibility::Inherited) {
+            self.error(
+                SourceSpan::new(module, syn::spanned::Spanned::span(&field.ty)),
+                "the generated ORM cannot use a private field".to_owned(),
+                "make the field `pub` or `pub(crate)`",
+            );
+        }
+    }
+
+    /// Describes the last struct of `chain` and appends its columns to `columns`.
+    ///
+    /// `chain` lists the embedding structs, outermost first. `shadowed` has their own columns.
+    fn layout(
+        &mut self,
+        chain: &[ItemId],
+        access: &str,
+        shadowed: &[&str],
+        columns: &mut Vec<FieldBinding>,
+    ) -> Option<Layout> {
+        let (&id, _) = chain.split_last().filter(|(id, outer)| !outer.contains(id))?;
+        let structure = self.reader.structure(id)?;
+        let syn::Item::Struct(item) = &*self.reader.modules.item(id) else { return None };
+        let mut layout = Layout { path: self.path(id, &item.ident), fields: Vec::new() };
+        if structure.gaps == Gaps::Columns {
+            // Fields and members no longer correspond.
+            return Some(layout);
+        }
+        let mut members = structure.members.iter();
+        for field in item.fields.iter().filter(|field| hold(&field.attrs)) {
+            let ident = field.ident.as_ref()?;
+            self.require_visible(id.0, field);
+            let items =
+                attribute_items(id.0, &field.attrs, Target::Field, &mut self.reader.problems);
+            let item = |name: &str| items.iter().find(|item| item.name == name);
+            let skipped = item("skip").is_some() || sqlx::child(&field.attrs).skip;
+            let source = match if skipped { None } else { members.next() } {
+                Some(Member::Embed(inner, _)) => {
+                    let own = structure.columns().map(|(_, column)| column);
+                    let shadowed: Vec<&str> = shadowed.iter().copied().chain(own).collect();
+                    let (chain, access) =
+                        ([chain, &[*inner]].concat(), format!("{access}{ident}."));
+                    let inner = self.layout(&chain, &access, &shadowed, columns);
+                    inner.map_or(Source::Default, Source::Embedded)
+                }
+                Some(Member::Column(member))
+                    if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
+                {
+                    let deleted = item("deleted");
+                    let mark = deleted.and_then(|item| self.mark(item, member, columns));
+                    let local_time =
+                        item("local_time").filter(|it| it.flag(&mut self.reader.problems));
+                    if let (Some(item), None) = (local_time, deleted) {
+                        item.refuse(
+                            "needs `deleted`",
+                            "move it to the field that has `deleted`",
+                            &mut self.reader.problems,
+                        );
+                    }
+                    let constant = ident_text(ident).to_uppercase();
+                    // Two fields for one column have been reported already.
+                    let is_new_column = self.columns.insert(member.column.name.to_lowercase());
+                    if is_new_column && columns.iter().any(|other| other.constant == constant) {
+                        self.error(
+                            SourceSpan::new(id.0, ident.span()),
+                            format!("two columns would share the generated constant `{constant}`"),
+                            "rename one field; `#[dd(name = \"…\")]` keeps its column",
+                        );
+                    }
+                    let (ty, conversion) = match member.is_refused() {
+                        true => (String::new(), Conversion::None),
+                        false => self.field_type(id.0, field),
+                    };
+                    columns.push(FieldBinding {
+                        ident: ident.to_string(),
+                        constant,
+                        access: format!("{access}{ident}"),
+                        ty,
+                        conversion: conversion.clone(),
+                        docs: docs(&field.attrs),
+                        deleted: deleted.is_some(),
+                        local_time: local_time.is_some(),
+                        mark,
+                    });
+                    Source::Column(conversion)
+                }
+                _ => Source::Default,
+            };
+            layout.fields.push((ident.to_string(), source));
+        }
+        Some(layout)
+    }
+
+    /// Checks a `deleted` attribute, and returns [`FieldBinding::mark`].
+    fn mark(&mut self, item: &Item, field: &Field, earlier: &[FieldBinding]) -> Option<String> {
+        let column = &field.column;
+        let span = item.place;
+        let mark = deleted::mark(item, column);
+        if let Err(help) = mark
+            && !field.is_refused()
+        {
+            let message = format!("`{}` cannot mark deleted rows", column.name);
+            self.error(span, message, help);
+        } else if earlier.iter().any(|field| field.deleted) {
+            self.error(
+                span,
+                "the table already has a `deleted` column".to_owned(),
+                "keep only one",
+            );
+        }
+        mark.ok().flatten()
+    }
+}

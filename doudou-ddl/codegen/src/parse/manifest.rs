@@ -1,0 +1,133 @@
+//! The settings of a domain in its package's `Cargo.toml`.
+
+use std::path::Path;
+
+use doudou_build::Diagnostic;
+use doudou_build::syntax::{Modules, dependency_features, dependency_names, package_settings};
+
+use super::files::package_of;
+use doudou_model::Kind;
+use doudou_model::mysql::model::Mapping;
+
+const WIDE_COLUMNS: &str = "wide-columns";
+const DISTRIBUTE_TENANTS: &str = "distribute-tenants";
+const IGNORE_TABLES: &str = "ignore-tables";
+
+/// Returns the names that the domain's package gives to the crates that export `Table`.
+pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
+    dependency_names(&package_of(domain), &["doudou-rt", "doudou-ddl", "doudou-macros"])
+}
+
+/// Returns the name of doudou-rt in the code of a domain, if its package depends on that.
+pub fn runtime_name(domain: &Path) -> Option<String> {
+    dependency_names(&package_of(domain), &["doudou-rt"]).pop()
+}
+
+/// Whether the package of a domain, or of one of its files, depends on a crate.
+pub fn depends_on(domain: &Path, name: &str) -> bool {
+    !dependency_names(&package_of(domain), &[name]).is_empty()
+}
+
+/// Returns the database by whose rules the build checks the domain.
+#[doc(hidden)]
+#[must_use]
+pub fn database(domain: &Path) -> Kind {
+    Kind::of_features(enabled_features(domain))
+}
+
+/// Whether the package of a domain can use a database that rounds decimals.
+pub(crate) fn rounds_decimals(domain: &Path) -> bool {
+    Kind::any_rounds_decimals(enabled_features(domain))
+}
+
+/// Returns a test for the features of doudou-rt that the package of a domain enables.
+fn enabled_features(domain: &Path) -> impl Fn(&str) -> bool {
+    let package = package_of(domain);
+    let mut features = dependency_features(&package, "doudou-rt");
+    features.extend(dependency_features(&package, "doudou-db").iter().map(|it| format!("db-{it}")));
+    move |name| features.iter().any(|feature| feature == name)
+}
+
+/// Whether the package of a domain enables doudou-rt's feature `jobs`, and so needs their tables.
+#[doc(hidden)]
+#[must_use]
+pub fn has_jobs(domain: &Path) -> bool {
+    has_feature(domain, "jobs") || has_logins(domain) || has_topics(domain)
+}
+
+/// Whether the package of a domain enables doudou-rt's feature `logins`, which includes `jobs`.
+#[doc(hidden)]
+#[must_use]
+pub fn has_logins(domain: &Path) -> bool {
+    has_feature(domain, "logins")
+}
+
+/// Whether the package of a domain enables doudou-rt's feature `topics`, which includes `jobs`.
+#[doc(hidden)]
+#[must_use]
+pub fn has_topics(domain: &Path) -> bool {
+    has_feature(domain, "topics")
+}
+
+fn has_feature(domain: &Path, name: &str) -> bool {
+    dependency_features(&package_of(domain), "doudou-rt").iter().any(|feature| feature == name)
+}
+
+/// Returns the mapping that the domain's package chooses.
+pub fn mapping(domain: &Path) -> Mapping {
+    if has_wide_columns(domain) { Mapping::Wide } else { Mapping::Narrow }
+}
+
+/// Whether the package of a domain sets `wide-columns = true`. The domain need not exist.
+#[must_use]
+pub fn has_wide_columns(domain: &Path) -> bool {
+    is_set(domain, WIDE_COLUMNS)
+}
+
+/// Whether the package of a domain sets `distribute-tenants = true`.
+pub(super) fn distributes_tenants(domain: &Path) -> bool {
+    is_set(domain, DISTRIBUTE_TENANTS)
+}
+
+fn is_set(domain: &Path, name: &str) -> bool {
+    let settings = package_settings(&package_of(domain));
+    settings.iter().any(|(key, value)| key == name && value == "true")
+}
+
+/// Returns the patterns of `ignore-tables` in the package of a domain. The domain need not exist.
+#[must_use]
+pub fn ignored_tables(domain: &Path) -> Vec<String> {
+    let settings = package_settings(&package_of(domain)).into_iter();
+    settings.filter(|(key, _)| key == IGNORE_TABLES).map(|(_, pattern)| pattern).collect()
+}
+
+/// Reports invalid settings, and records the manifest as an input of the build script.
+pub(super) fn check(domain: &Path, modules: &mut Modules) {
+    let package = package_of(domain);
+    let Ok(file) = modules.sources.read(&package.join("Cargo.toml")) else { return };
+    for (key, value) in package_settings(&package) {
+        let text = modules.sources.text(file);
+        let table = text.find("metadata").unwrap_or(0);
+        let start = text[table..].find(&key).map(|at| table + at);
+        let span = modules.sources.begin(file).part(start.map_or(0..0, |at| at..at + key.len()));
+        modules.diagnostics.push(match (&*key, &*value) {
+            (IGNORE_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ',']) => {
+                Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
+                    .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
+            }
+            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false") | (IGNORE_TABLES, _) => continue,
+            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
+                .with_help("write `true` or `false`"),
+            // After a mere warning, `--prune` would drop the tables.
+            _ if key.starts_with("ignore") && key.contains("table") => {
+                Diagnostic::error(format!("unknown setting `{key}`"), span, "")
+                    .with_help(format!("write `{IGNORE_TABLES}`"))
+            }
+            _ => Diagnostic::warning(
+                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
+                span,
+                "",
+            ),
+        });
+    }
+}

@@ -1,0 +1,259 @@
+//! Parses the structs of a domain into the tables that they declare.
+//!
+//! ```
+//! # use doudou_ddl_codegen as doudou_ddl;
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let file = std::env::temp_dir().join(format!("doudou-parse-{}.rs", std::process::id()));
+//! # std::fs::write(&file, r#"
+//! /// Accounts.
+//! #[derive(Table)]
+//! pub struct User {
+//!     #[dd(pk, auto)]
+//!     pub id: u64,
+//!     #[dd(unique, type = "varchar(64)")]
+//!     pub email: String,
+//!     pub nick: Option<String>,
+//! }
+//! # "#)?;
+//! let parsed = doudou_ddl::parse(&file, "app_")?;
+//! # std::fs::remove_file(&file)?;
+//! assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
+//! let user = parsed.schema.table("app_user").ok_or("no such table")?;
+//! assert_eq!(user.options.comment, "Accounts.");
+//! assert!(user.column("nick").is_some_and(|nick| nick.nullable));
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! A column has the name of its field, after `#[sqlx(rename)]` and `#[sqlx(rename_all)]`, because
+//! sqlx reads it by that name. The column type follows from the field type:
+//!
+//! | Rust | MySQL |
+//! |---|---|
+//! | `bool` | `tinyint(1)` |
+//! | `i8` to `i64`, `u8` to `u64` | `tinyint` to `bigint`, unsigned for `u…` |
+//! | `f32`, `f64` | `float`, `double` |
+//! | `String`, `char`, `Vec<u8>` | `varchar(255)`, `char(1)`, `blob` |
+//! | `rust_decimal::Decimal` | `decimal(6,2)` |
+//! | `NaiveDate`, `NaiveTime`, `TimeDelta`, `NaiveDateTime`, `DateTime<Utc>`, and time's | `date`, `time`, `time`, `datetime`, `timestamp` |
+//! | `Uuid` | `binary(16)` |
+//! | `IpAddr` | `varchar(45)` |
+//! | `serde_json::Value`, `Json<T>`, `#[sqlx(json)]`, any other `Vec<T>` | `json` |
+//! | an enum of the domain | `enum('…')`, or the integer of its `#[repr]` |
+//! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
+//! | anything else | what `#[dd(type = "…")]` says |
+//!
+//! With `wide-columns = true` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
+//! `decimal(18,4)`, a time of day or a duration is `time(6)`, and every date with a time is
+//! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
+//!
+//! Only `Option` fields are nullable. Doc comments become SQL comments.
+//!
+//! # Conditional code
+//!
+//! - The program `doudou-ddl` evaluates `#[cfg]` and `#[cfg_attr]` for this machine's system and
+//!   processor, with the package's default features. Another feature counts as off, with a warning
+//!   until you set `CARGO_FEATURE_<NAME>` to 1 or 0. Set these as the service is built: its tables
+//!   follow its own features. An option that only a build knows, such as `debug_assertions`, counts
+//!   as off, with a warning.
+//! - A feature that guards a type's derive of `Table`, `FromRow`, `Type` or `Value` counts as on in
+//!   each `cfg_attr` of that type, so that its table is never pruned by mistake. A file's `#![cfg]`
+//!   with an unknown option counts as true.
+
+#[doc(hidden)]
+pub mod bindings;
+mod definition;
+mod distribution;
+mod field;
+mod files;
+mod fills;
+mod index;
+mod key_part;
+mod keys;
+mod manifest;
+mod mysql;
+mod names;
+mod problem;
+mod reader;
+mod reference;
+mod registry;
+mod relations;
+mod resolve;
+mod settings;
+mod spans;
+mod sqlx;
+#[cfg(feature = "commands")]
+mod stored;
+mod syntax;
+mod table;
+#[doc(hidden)]
+pub mod tenants;
+mod types;
+mod unnamed;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+pub use doudou_build::{Diagnostic, Diagnostics, Severity};
+pub use files::ParseError;
+pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
+#[doc(hidden)]
+pub use manifest::{depends_on, mapping, runtime_name};
+pub use mysql::parse;
+pub use names::{column_name, snake_case};
+pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
+
+#[cfg(feature = "commands")]
+#[doc(hidden)]
+pub use stored::StoredTypes;
+#[doc(hidden)]
+pub use types::enum_type_name;
+
+pub use doudou_model::declared::names::{foreign_key_name, index_name};
+use doudou_model::mysql::model::Schema;
+use doudou_model::parallel;
+use doudou_model::{Kind, declared};
+
+/// The result of parsing a domain.
+#[derive(Debug, Default)]
+pub struct Parsed {
+    /// The declared tables. Complete only if there are no errors.
+    pub schema: Schema,
+    /// The tables in terms of no database.
+    #[doc(hidden)]
+    pub declared: Vec<declared::Table>,
+    /// The structs with `#[dd(view)]`, which `declared` lacks.
+    #[doc(hidden)]
+    pub views: Vec<declared::Table>,
+    /// The value for the plan's option of this name.
+    #[doc(hidden)]
+    pub reads_zero: BTreeMap<(String, String), bool>,
+    /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
+    pub places: BTreeMap<String, String>,
+    /// All errors and warnings.
+    pub diagnostics: Diagnostics,
+    /// Position of each table's struct, for editing it.
+    #[doc(hidden)]
+    pub sites: BTreeMap<String, Site>,
+    /// The files that were read.
+    #[doc(hidden)]
+    pub files: Vec<PathBuf>,
+}
+
+/// The position of a struct in its source file.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Site {
+    /// The source file.
+    pub file: PathBuf,
+    /// Byte offset of the struct's name.
+    pub at: usize,
+    /// The struct's name.
+    pub ident: String,
+    /// Pairs of field name (without `r#`) and column name. Embedded fields are omitted.
+    pub fields: Vec<(String, String)>,
+    /// Whether the struct has `shared`.
+    pub is_shared: bool,
+    /// Whether one of its fields has `deleted`, also in an embedded struct.
+    pub has_soft_delete: bool,
+}
+
+/// Checks the drafts against the rules of a database, and returns their tables.
+fn check(
+    drafts: &mut [table::Draft],
+    kind: Kind,
+    rounds_decimals: bool,
+    problems: &mut Vec<problem::Problem>,
+) -> Vec<declared::Table> {
+    tenants::check(drafts, kind, problems);
+    distribution::check(drafts, problems);
+    fills::check(drafts, problems);
+    for draft in &mut *drafts {
+        let rounds = rounds_decimals && !draft.table.has_wide_columns && !draft.table.is_view;
+        for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {
+            if rounds && column.ty == declared::Type::Decimal && column.sql_type.is_none() {
+                let message = format!(
+                    "`{}` is a `decimal(6,2)`, which rounds 0.075 to 0.08; state its digits with \
+                     `#[dd(type = \"decimal(6,2)\")]`, or set `wide-columns = true` under \
+                     `[package.metadata.doudou]`",
+                    column.name
+                );
+                problems.push(problem::Problem::warning(spans.whole, message));
+            }
+            if !column.renamed_labels.is_empty() && !kind.stores_labels(column) {
+                let message = format!(
+                    "`{}` is no enum in the database, so a variant's `rename_from` doesn't change its rows",
+                    column.name
+                );
+                problems.push(
+                    problem::Problem::warning(spans.whole, message)
+                        .help("update them in a step of the release"),
+                );
+            }
+        }
+    }
+    let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
+    problems.extend(spans::locate(kind.check(&tables), drafts));
+    tables
+}
+
+/// Like [`parse`], for any database. It fills `declared` and leaves `schema` empty.
+///
+/// A table with a namespace is `namespace.name` in [`Parsed::places`].
+#[doc(hidden)]
+pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseError> {
+    let mut reader = reader::Reader::new(domain, files::Syntax::Discard)?;
+    let structs = reader.tables();
+    let mut drafts = table::assemble(&mut reader, &structs, prefix);
+    let declared = check(&mut drafts, kind, kind.rounds_decimals(), &mut reader.problems);
+    // The block moves the whole reader, so that only `structs` still refers to the structs.
+    let reader::Reader { mut modules, problems, .. } = { reader };
+    let found = problem::locate_all(problems, &mut modules);
+    let names: Vec<_> = declared.iter().map(|table| table.full_name().to_string()).collect();
+    let spans: Vec<_> = structs.iter().map(|(_, it)| it.place.locate(&modules)).collect();
+    let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
+    let files: BTreeSet<PathBuf> = modules.ids().filter_map(path).collect();
+    let mut sites = BTreeMap::new();
+    for (((name, span), (_, structure)), draft) in
+        names.iter().zip(&spans).zip(&structs).zip(&drafts)
+    {
+        let Some(file) = path(structure.place.module) else { continue };
+        let fields =
+            structure.columns().map(|(field, column)| (field.to_owned(), column.to_owned()));
+        let (at, ident) = (span.range().start, structure.ident.clone());
+        sites.insert(
+            name.clone(),
+            Site {
+                file,
+                at,
+                ident,
+                fields: fields.collect(),
+                is_shared: structure.settings.is_shared,
+                has_soft_delete: draft.spans.columns.iter().any(|it| it.get("deleted").is_some()),
+            },
+        );
+    }
+    parallel::discard(structs);
+    let diagnostics = Diagnostics::new(modules.sources, found);
+    let mut reads_zero = BTreeMap::new();
+    for ((name, table), draft) in names.iter().zip(&declared).zip(&drafts) {
+        for (column, reads) in table.columns.iter().zip(&draft.reads_zero) {
+            reads_zero.extend(reads.map(|reads| ((name.clone(), column.name.clone()), reads)));
+        }
+    }
+    parallel::discard(drafts);
+    let places =
+        names.into_iter().zip(spans.into_iter().map(|it| diagnostics.locate(it))).collect();
+    let files = files.into_iter().collect();
+    let (declared, views) = declared::split_views(declared);
+    Ok(Parsed {
+        schema: Schema::default(),
+        declared,
+        views,
+        reads_zero,
+        places,
+        diagnostics,
+        sites,
+        files,
+    })
+}

@@ -1,0 +1,86 @@
+//! The source of each part of a table, for reporting the findings about it.
+
+use doudou_model::declared::{Finding, Part, Place};
+
+use super::problem::{Problem, SourceSpan};
+use super::reader::Gaps;
+use super::syntax::Item;
+use super::table::Draft;
+
+/// The source of one declaration and of its attributes.
+#[derive(Debug, Clone)]
+pub(super) struct Spans {
+    pub(super) whole: SourceSpan,
+    attributes: Vec<(String, SourceSpan)>,
+}
+
+impl Spans {
+    pub(super) fn new(whole: SourceSpan) -> Self {
+        Self { whole, attributes: Vec::new() }
+    }
+
+    pub(super) fn set(&mut self, attribute: &str, span: SourceSpan) {
+        self.attributes.push((attribute.to_owned(), span));
+    }
+
+    pub(super) fn record(&mut self, item: &Item) {
+        self.set(&item.name, item.value_place());
+    }
+
+    /// Adds the attributes of another declaration of the same thing.
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.attributes.extend_from_slice(&other.attributes);
+    }
+
+    pub(super) fn get(&self, attribute: &str) -> Option<SourceSpan> {
+        self.attributes.iter().find(|(name, _)| name == attribute).map(|(_, span)| *span)
+    }
+
+    /// Returns the span of an attribute, of the SQL that may stand for it, or of the whole.
+    pub(super) fn of(&self, attribute: &str) -> SourceSpan {
+        let in_sql = ["auto", "comment", "default", "on_update"].contains(&attribute);
+        let sql = || self.get("extra").or(self.get("options")).filter(|_| in_sql);
+        self.get(attribute).or_else(sql).unwrap_or(self.whole)
+    }
+}
+
+/// The source of a table, in the order of its parts.
+#[derive(Debug)]
+pub(super) struct TableSpans {
+    pub(super) table: Spans,
+    pub(super) columns: Vec<Spans>,
+    /// The primary key and the other indexes, each with its key parts.
+    pub(super) keys: Vec<(Spans, Vec<Spans>)>,
+    pub(super) foreign_keys: Vec<Spans>,
+    pub(super) checks: Vec<Spans>,
+}
+
+impl TableSpans {
+    fn of(&self, place: Place) -> SourceSpan {
+        let spans = match place.part {
+            Part::Table => None,
+            Part::Column(at) => self.columns.get(at),
+            Part::Index(at) => self.keys.get(at).map(|(index, _)| index),
+            Part::KeyPart(at, part) => self.keys.get(at).and_then(|(_, parts)| parts.get(part)),
+            Part::ForeignKey(at) => self.foreign_keys.get(at),
+            Part::Check(at) => self.checks.get(at),
+        };
+        spans.unwrap_or(&self.table).of(place.attribute)
+    }
+}
+
+/// Places the findings in the source, and omits those that follow from an earlier error.
+pub(super) fn locate(findings: Vec<Finding>, drafts: &[Draft]) -> impl Iterator<Item = Problem> {
+    let span = |place: Place| drafts[place.table].spans.of(place);
+    let is_own = |it: &Finding| it.misses_key_of.is_none_or(|at| drafts[at].gaps == Gaps::None);
+    findings.into_iter().filter(is_own).map(move |finding| {
+        let whole = span(finding.place);
+        let place = finding.within.map_or(whole, |range| whole.part(range));
+        let new = if finding.is_warning { Problem::warning } else { Problem::error };
+        let mut problem = new(place, finding.message).label(finding.label);
+        if let Some((other, label)) = finding.also {
+            problem = problem.also(span(other), label);
+        }
+        finding.help.into_iter().fold(problem, Problem::help)
+    })
+}

@@ -1,0 +1,54 @@
+//! Names the indexes and foreign keys that the structs leave unnamed.
+//!
+//! No name depends on the order of the source.
+
+use std::collections::HashSet;
+
+use super::table::Draft;
+use doudou_model::declared::Table;
+use doudou_model::declared::names::{fits, foreign_key_name, hashed, qualified, same_name};
+
+/// Gives each unnamed index the best of its default names that fits and is free.
+pub(super) fn name_indexes(table: &mut Table) {
+    let (named, unnamed): (Vec<_>, Vec<_>) = table.indexes.iter_mut().partition(|it| it.is_named);
+    let mut taken: HashSet<_> = named.iter().map(|index| index.name.to_lowercase()).collect();
+    let mut unnamed: Vec<_> = unnamed.into_iter().map(|it| (it.default_names(), it)).collect();
+    // Unique indexes choose first, because their names are constants of the ORM.
+    unnamed.sort_by_cached_key(|([.., hashed], it)| (it.kind, it.parts.len(), hashed.clone()));
+    let mut definitions = HashSet::new();
+    for ([plain, with_kind, hashed], index) in unnamed {
+        // A repeated declaration keeps the plain name, so that it is reported.
+        if definitions.insert(hashed.clone()) {
+            let mut names = [plain, with_kind].into_iter();
+            let free = names.find(|name| fits(name) && taken.insert(name.to_lowercase()));
+            index.name = free.unwrap_or(hashed);
+        }
+    }
+}
+
+/// Renames the unnamed foreign keys whose default name a named key has, or another key of their
+/// table. All other collisions depend on the database, so the plan resolves them.
+pub(super) fn name_foreign_keys(drafts: &mut [Draft]) {
+    let keys = drafts.iter().flat_map(|it| &it.table.foreign_keys);
+    let named: HashSet<_> =
+        keys.filter(|it| it.is_named).map(|it| it.name.to_lowercase()).collect();
+    for Draft { table, ident, .. } in drafts {
+        let keys = table.foreign_keys.clone();
+        for key in table.foreign_keys.iter_mut().filter(|key| !key.is_named) {
+            let yields = keys.iter().any(|other| {
+                same_name(&other.name, &key.name)
+                    && (&other.columns, &other.parent.namespace, &other.references)
+                        < (&key.columns, &key.parent.namespace, &key.references)
+            });
+            if named.contains(&key.name.to_lowercase()) {
+                let default = foreign_key_name(&key.columns, &key.parent.name, &key.references);
+                key.name = qualified(&default, &table.name);
+            } else if yields {
+                // Table names are left out: the build script doesn't know their prefix.
+                let columns =
+                    key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
+                key.name = hashed(&format!("fk_{}", key.columns.join("_")), columns, ident);
+            }
+        }
+    }
+}

@@ -21,6 +21,7 @@ pub(crate) const CRATES: &[(&str, &str)] = &[
     ("doudou-rt", "doudou-rt"),
     ("doudou-build", "doudou-build"),
     ("doudou-ddl", "doudou-ddl"),
+    ("doudou-ddl-codegen", "doudou-ddl/codegen"),
     ("doudou-link", "doudou-build/link"),
     ("doudou-cluster", "doudou-rt/cluster"),
     ("doudou-db", "doudou-rt/db"),

@@ -44,7 +44,7 @@ impl Source {
         let is_inherited = !is_new || existing.is_none() && present.is_none();
         let missing: Vec<_> = SHARED.into_iter().filter(|it| declared(it).is_none()).collect();
         if is_inherited && !missing.is_empty() {
-            let lines = declarations(&origin, &missing, &workspace.root);
+            let lines = declarations(&origin, &missing, &workspace.root, is_new);
             manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &lines)?;
         }
         Ok(Self { origin, is_inherited, is_new, folder: PathBuf::new() })
@@ -60,13 +60,13 @@ impl Source {
         if self.is_inherited {
             "workspace = true".to_owned()
         } else {
-            keys(&self.origin, name, &self.folder)
+            keys(&self.origin, name, &self.folder, self.is_new)
         }
     }
 
     /// Returns the lines of `[workspace.dependencies]`.
     pub(crate) fn declarations(&self) -> String {
-        declarations(&self.origin, &SHARED, &self.folder)
+        declarations(&self.origin, &SHARED, &self.folder, self.is_new)
     }
 
     /// Warns if the project now depends on a folder of this machine, or if its crates may be too
@@ -103,15 +103,21 @@ impl Source {
     }
 }
 
-fn keys(origin: &Origin, name: &str, folder: &Path) -> String {
+fn keys(origin: &Origin, name: &str, folder: &Path, is_new: bool) -> String {
+    // A build script needs only this part. The project's existing origin may be too old to have it.
+    if name == "doudou-ddl" && is_new {
+        let package = "doudou-ddl-codegen";
+        return format!("{}, package = {package:?}", origin.keys(package, folder).join(", "));
+    }
     let mut keys = origin.keys(name, folder);
     // The default feature of doudou-ddl is its program.
     keys.extend((name == "doudou-ddl").then(|| "default-features = false".to_owned()));
     keys.join(", ")
 }
 
-fn declarations(origin: &Origin, names: &[&str], folder: &Path) -> String {
-    let lines = names.iter().map(|name| format!("{name} = {{ {} }}", keys(origin, name, folder)));
+fn declarations(origin: &Origin, names: &[&str], folder: &Path, is_new: bool) -> String {
+    let lines =
+        names.iter().map(|name| format!("{name} = {{ {} }}", keys(origin, name, folder, is_new)));
     lines.collect::<Vec<_>>().join("\n")
 }
 

@@ -130,7 +130,7 @@ impl Package {
     }
 
     pub(crate) fn doudou_crates(&self) -> impl Iterator<Item = &Dependency> {
-        let names = ["doudou-rt", "doudou-build", "doudou-ddl"];
+        let names = ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-ddl-codegen"];
         self.dependencies.iter().filter(move |dependency| names.contains(&&*dependency.name))
     }
 

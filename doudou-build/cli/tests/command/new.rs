@@ -189,12 +189,13 @@ fn a_newcomer_compiles_one_driver_and_little_twice() {
     let tree = folder.run(0, "cargo tree");
     let crates = ["sqlx-sqlite", "sqlx-mysql", "sqlx-postgres", "rustls"];
     assert_eq!(crates.map(|name| tree.contains(name)), [true, false, false, false]);
-    // The build script's copy has no driver.
-    assert_eq!(compiled_twice(&folder, ""), ["doudou-schema"]);
+    // A planner in the build script would be a second copy of doudou-schema.
+    assert_eq!(compiled_twice(&folder, ""), [""; 0]);
+    assert!(!tree.contains("doudou-ddl v"), "the struct writer is compiled: {tree}");
 
     let command = format!("--locked --manifest-path '{}/Cargo.toml'", env!("CARGO_MANIFEST_DIR"));
     // The macros of protox need it with other features.
     assert_eq!(compiled_twice(&folder, &command), ["either"]);
     let example = format!("{command} --package example-svc");
-    assert_eq!(compiled_twice(&folder, &example), ["doudou-schema"]);
+    assert_eq!(compiled_twice(&folder, &example), [""; 0]);
 }

@@ -63,7 +63,7 @@ fn a_new_source_leaves_no_path_in_a_workspace() {
     folder.run(1, &find_path);
     folder.expect(0, "doudou source 'https://example.com/d#abc'", &["No manifest changed"]);
     folder.expect(2, "doudou source nowhere", &["neither a checkout"]);
-    assert_has(&folder.read("Cargo.toml"), &[r#"rev = "abc", default-features = false }"#]);
+    assert_has(&folder.read("Cargo.toml"), &[r#"rev = "abc", package = "doudou-ddl-codegen" }"#]);
 }
 
 #[test]

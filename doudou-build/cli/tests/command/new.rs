@@ -196,6 +196,8 @@ fn a_newcomer_compiles_one_driver_and_little_twice() {
     let command = format!("--locked --manifest-path '{}/Cargo.toml'", env!("CARGO_MANIFEST_DIR"));
     // The macros of protox need it with other features.
     assert_eq!(compiled_twice(&folder, &command), ["either"]);
-    let example = format!("{command} --package example-svc");
-    assert_eq!(compiled_twice(&folder, &example), [""; 0]);
+    for package in ["doudou-ddl", "example-svc"] {
+        let options = format!("{command} --package {package}");
+        assert_eq!(compiled_twice(&folder, &options), [""; 0], "{package}");
+    }
 }

@@ -1,5 +1,6 @@
 //! The migration history: which statements ran, when, and from which account and program. It is
-//! kept only in databases that record versions.
+//! kept only in databases that record versions. An entry is written before its statements run, so a
+//! killed sync leaves one too.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

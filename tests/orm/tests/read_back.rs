@@ -115,6 +115,18 @@ async fn an_id_from_a_trigger_neither_returns_nor_locks_an_older_row() {
     .await;
 }
 
+#[tokio::test]
+async fn legacy_columns_behave_as_with_bound_values() {
+    on_each(async |db, _, database| {
+        let legacy = "SET sql_mode = ''; ALTER TABLE user MODIFY email varchar(9) CHARSET latin1, \
+                      MODIFY updated_at datetime; INSERT INTO user (name, updated_at) VALUES ('a', 0)";
+        database.run(legacy).await.unwrap();
+        assert_eq!(db.patch(1, user::SCORE.set(1)).await.unwrap().times.updated_at, None);
+        fails!(db.patch(1, user::EMAIL.set("😀")), Error::Invalid { .. }, "such as an emoji");
+    })
+    .await;
+}
+
 /// Runs random writes and nested transactions. Returns the names that they leave.
 fn write_randomly(db: Db, seed: u64, depth: u32) -> BoxFuture<'static, Result<Vec<String>>> {
     Box::pin(async move {
@@ -122,7 +134,7 @@ fn write_randomly(db: Db, seed: u64, depth: u32) -> BoxFuture<'static, Result<Ve
         let mut names = Vec::new();
         for _ in 0..random.random_range(0..6) {
             let seed: u64 = random.random();
-            let name = seed.to_string();
+            let name = format!("word {seed}");
             match random.random_range(0..if depth < 3 { 9 } else { 6 }) {
                 0 => names.push(db.insert(new(name)).await?.name),
                 1 => names.push(db.insert_many([new(&name)]).await.map(|_| name)?),
@@ -149,8 +161,19 @@ async fn a_failure_undoes_exactly_its_own_writes() {
         let trigger = "ALTER TABLE team MODIFY name varchar(64); CREATE TRIGGER t BEFORE INSERT \
                        ON team FOR EACH ROW SET NEW.name = nullif(NEW.name, 'unreadable')";
         database.run(trigger).await.unwrap();
+        database.run("ALTER TABLE team ADD FULLTEXT (name)").await.unwrap();
         fails!(db.insert(new("unreadable")), Error::Decode { .. });
         let mut names = Vec::new();
+        let twice = async |db: Db, names: [&str; 2]| {
+            db.insert(new(names[0])).await?;
+            db.insert(new(names[1])).await
+        };
+        let kept = db.transaction(async |db| {
+            let kept = db.transaction(|db| twice(db, ["word a", "word b"])).await;
+            fails!(db.transaction(|db| twice(db, ["word c", "unreadable"])), Error::Decode { .. });
+            kept
+        });
+        names.extend(["word a".to_owned(), kept.await.unwrap().name]);
         for seed in 0..200 {
             match db.transaction(|db| write_randomly(db, seed, 0)).await {
                 Err(Error::Timeout) => {}
@@ -159,6 +182,8 @@ async fn a_failure_undoes_exactly_its_own_writes() {
         }
         let stored: Vec<Team> = db.list(team::all()).await.unwrap();
         assert!(names.len() > 100);
+        let search = "SELECT name FROM team WHERE MATCH (name) AGAINST ('word') ORDER BY id";
+        assert_eq!(database.column(search).await, names);
         assert_eq!(Vec::from_iter(stored.into_iter().map(|row| row.name)), names);
     })
     .await;

@@ -46,9 +46,7 @@ const GENERATION: usize = 25_000;
 /// row expires when the bucket is full again.
 ///
 /// A key's first ten requests on a replica cost a write each, unless they arrive together. So does
-/// every admitted request under a low rate with a burst below 64. For example, three replicas on
-/// MySQL got 3,000 requests for a key with a quota of 100 per day. They admitted 100, with fewer
-/// than 25 writes.
+/// every admitted request under a low rate with a burst below 64.
 ///
 /// On SQLite, a quota uses the service's pool. There, [`check`](Self::check) inside a transaction
 /// doesn't wait for a batch, which that transaction would block.

@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
-use doudou_context::overload::{Resource, Ticket, Verdict};
+use doudou_context::overload::{self, Resource, Verdict};
 use doudou_context::recording::{Kind, Outcome};
 use doudou_db::{Db, Error, Filter, Result};
 use doudou_test_support::counter::Counter;
@@ -238,7 +238,7 @@ async fn with_defaults(database: &Database) -> (Db, Counter) {
 
 /// Runs work as the server runs a handler. Returns whether it was shed.
 async fn is_shed(writes: bool, work: impl Future) -> bool {
-    let mut ticket = Ticket::new(Some(0), writes, true);
+    let mut ticket = overload::Ticket::new(Some(0), writes, true);
     let mut work = pin!(work);
     poll_fn(|context| {
         ticket.waits_harmlessly = false;

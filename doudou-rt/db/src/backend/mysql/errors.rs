@@ -81,6 +81,8 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
         1690 if message.contains("duplicate of another tenant") => {
             Error::invalid("a unique value is already in use by another tenant")
         }
+        // The same number stands for a malformed number. The message quotes the text.
+        1366 if message.starts_with("Incorrect string") => beyond_charset("error 1366", shape),
         // NULL, out of range, truncated, malformed, too long, or against a check.
         1048 | 1264 | 1265 | 1292 | 1366 | 1406 | 1416 | 1525 | 1690 | 3819 | 4025
         // Malformed or too deep JSON, and too many arguments.

@@ -42,7 +42,8 @@ pub(super) struct MySqlLink {
     prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
-    /// The begin and the savepoints that are sent with or before the next statement.
+    /// The steps that are sent with or before the next statement. A release may wait for the next
+    /// savepoint, but can't be omitted: a full-text index loses rows if a savepoint is replaced.
     pending: Vec<Step>,
     writes_latest: bool,
     /// Whether raw SQL has set a session variable. In another charset, an argument and a literal
@@ -201,7 +202,7 @@ impl MySqlLink {
             (Err(error), None) => self.failure(error, None),
         };
         if responses.count < steps {
-            // A rollback to the missing savepoint would find an older one of that name.
+            // The transaction or one of its savepoints is missing.
             failure.damage = failure.damage.max(Damage::Transaction);
         }
         Err(failure)
@@ -286,8 +287,9 @@ impl MySqlLink {
             Step::WriteLatest(_) if !self.variables.checks_snapshot => return None,
             Step::WriteLatest(true) => "SET innodb_snapshot_isolation = 0",
             Step::WriteLatest(false) => "SET innodb_snapshot_isolation = 1",
-            // Most writes in a transaction take this one.
+            // Most writes in a transaction take these two.
             Step::Savepoint(1) => "SAVEPOINT doudou_1",
+            Step::Release(1) => "RELEASE SAVEPOINT doudou_1",
             _ => return step.savepoint_sql().map(built),
         }))
     }
@@ -322,7 +324,9 @@ impl Link for MySqlLink {
             });
         }
         Box::pin(async move {
-            self.flush().await?;
+            if !self.pending.iter().all(|step| matches!(step, Step::Release(_))) {
+                self.flush().await?;
+            }
             let result = self.run_built(&statement, fetch).await;
             result.map_err(|error| self.failure_of(&statement, error))
         })
@@ -335,8 +339,7 @@ impl Link for MySqlLink {
         })
     }
 
-    /// A savepoint needs no release, because the next one of its name replaces it. After a loan,
-    /// the release tests whether the transaction is still open.
+    /// After a loan, the release of the savepoint tests whether the transaction is still open.
     fn defers(&self, step: Step) -> bool {
         let can_wait = match step {
             Step::Begin(level) => level.is_none() && self.fence.is_none(),
@@ -395,7 +398,9 @@ impl Link for MySqlLink {
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         if self.defers(step) {
             match step {
-                Step::Release(number) => self.pending.retain(|it| *it != Step::Savepoint(number)),
+                Step::Release(number) if self.pending.last() == Some(&Step::Savepoint(number)) => {
+                    self.pending.pop();
+                }
                 _ => self.pending.push(step),
             }
             self.note_step(step);

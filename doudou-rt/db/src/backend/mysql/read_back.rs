@@ -124,7 +124,12 @@ impl TextRow {
     /// `id`, so that the operation reads again.
     pub(super) fn verified(mut self, rows: Vec<MySqlRow>, id: u64) -> Fetched {
         self.rows = rows;
-        let is_exact = |at| self.floats.contains(&at) || !matches!(self.ty(at), "FLOAT" | "DOUBLE");
+        let is_exact = |at| match self.ty(at) {
+            "FLOAT" | "DOUBLE" => self.floats.contains(&at),
+            // In the binary protocol, a zero date is `NULL`.
+            "DATE" | "DATETIME" | "TIMESTAMP" => self.is_null(0, at) || self.cell(0, at).is_ok(),
+            _ => true,
+        };
         let has_id =
             |at| self.cell(0, at).and_then(Cell::integer).is_ok_and(|own| own == id.into());
         let is_certain = self.rows.len() == 1

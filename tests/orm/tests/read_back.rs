@@ -69,9 +69,9 @@ async fn random_values_are_stored_and_returned_as_bound_ones_are() {
                 json: text.into(),
                 ..Sample::default()
             };
-            db.insert_many([row.clone()]).await.unwrap();
+            db.insert_many([&row]).await.unwrap();
             let mut written = Sample::default();
-            let trips = counter.during(async { written = db.insert(row).await.unwrap() }).await;
+            let trips = counter.during(async { written = db.insert(&row).await.unwrap() }).await;
             fewest = fewest.min(trips);
             let patched = db.patch(written.id, sample::DOUBLE.set(written.double)).await.unwrap();
             for other in db.list(sample::all()).await.unwrap().into_iter().chain([patched]) {

@@ -56,7 +56,8 @@ async fn race(pool: &Db, name: &str, transaction: Option<Transaction>, commit: b
             });
         }
         let waiting = "SELECT count(*) FROM information_schema.PROCESSLIST \
-                       WHERE db = DATABASE() AND command = 'Execute' AND id <> CONNECTION_ID()";
+                       WHERE db = DATABASE() AND command IN ('Execute', 'Query') \
+                       AND info LIKE '%`user`%' AND id <> CONNECTION_ID()";
         while db.query::<u8>(waiting, ()).await? != [4] {
             assert!(tasks.try_join_next().is_none());
             tokio::time::sleep(Duration::from_millis(10)).await;

@@ -215,14 +215,14 @@ async fn tenants_in_one_round_trip_get_only_their_own_rows() {
 }
 
 #[tokio::test]
-async fn by_default_each_read_of_a_view_runs_once_in_a_round_trip_of_its_own() {
+async fn by_default_each_unbounded_read_runs_once_in_a_round_trip_of_its_own() {
     let database = servers()[0].database("unshared").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
     let db = start(&counter.url, &[&SMALL[..2], &SMALL[3..]].concat()).await.unwrap();
     for _ in 0..20 {
         let before = reads(&database).await;
-        let work = async { tokio::join!(read_many(&db), db.get::<Team>(FAILING)) };
+        let work = join_all((1..=20).chain([FAILING]).map(|id| db.list(team::ID.between(id, id))));
         assert!(counter.during(work).await >= 21);
         assert_eq!(reads(&database).await - before, 21);
     }

@@ -1,4 +1,4 @@
-//! Compares the ORM with sqlx, `SeaORM` and Diesel; see `docs/reference/performance.md`.
+//! Compares the ORM with sqlx, `SeaORM` and Diesel; see `tests/benches/README.md`.
 
 mod build_time;
 pub mod domain;

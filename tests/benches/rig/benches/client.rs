@@ -1,6 +1,6 @@
 //! Compares the generated client with a hand-written reqwest client.
 //!
-//! `cargo bench -p doudou-bench-rig --bench client`; see `docs/reference/performance.md`.
+//! `cargo bench -p doudou-bench-rig --bench client`; see `tests/benches/README.md`.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]
 

@@ -1,6 +1,6 @@
 //! Compares the compile time of a service with its equivalents in other frameworks.
 //!
-//! `cargo bench -p doudou-bench-rig --bench compile`; see `docs/reference/performance.md`. The argument
+//! `cargo bench -p doudou-bench-rig --bench compile`; see `tests/benches/README.md`. The argument
 //! `goals` selects a closer comparison of the debug build with axum.
 
 #![expect(clippy::print_stdout, reason = "the tables are what this program is for")]

@@ -1,6 +1,6 @@
 //! Compares the generated server with a hand-written hyper server and with other frameworks.
 //!
-//! `cargo bench -p doudou-bench-rig --bench requests`; see `docs/reference/performance.md`. The arguments in
+//! `cargo bench -p doudou-bench-rig --bench requests`; see `tests/benches/README.md`. The arguments in
 //! [`PARTS`] select parts, and `quick` omits the servers that are built as separate packages.
 //! `goals` is short for `quick instructions`.
 

@@ -13,7 +13,7 @@ const SELECTORS: [(&str, &[&str]); 7] = [
     ("doudou", &["new/database/source", "production/compose", "production/database"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit"]),
-    ("doudou-ddl-codegen", &["parse"]),
+    ("doudou-ddl-codegen", &["parse", "parse/manifest"]),
     ("doudou-jobs", &["store/dialect"]),
     ("doudou-model", &["", "kind"]),
     ("doudou-schema", &["", "connection", "storage", "target", "target/flags", "target/variables"]),

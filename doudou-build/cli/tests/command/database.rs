@@ -94,8 +94,9 @@ fn a_database_becomes_a_service() {
         folder.run(0, &format!("{client} shop -e \"{sql}\""))
     };
     sql("CREATE TABLE t_pet (id int PRIMARY KEY, name text, created_at datetime(6), \
-         update_at datetime ON UPDATE current_timestamp, deleted_at datetime(3)); \
-         INSERT INTO t_pet VALUES (1, 'a', '2020-01-01', NULL, NULL), (2, 'b', NULL, NULL, now())");
+         update_at datetime ON UPDATE current_timestamp, deleted_at datetime(3), \
+         fed datetime NOT NULL DEFAULT current_timestamp); INSERT INTO t_pet VALUES \
+         (1, 'a', '2020-01-01', NULL, NULL, 0), (2, 'b', NULL, NULL, now(), now())");
     folder.expect(
         0,
         "doudou crud t_pet --prefix t_ --local-time",
@@ -158,6 +159,10 @@ fn a_database_becomes_a_service() {
         ("PUT", "/problem/+%2F8=", "{}", 200, "+/8="),
         ("GET", "/problem?id=%2B%2F8=", "", 200, "+/8="),
         ("GET", "/problem?order_by=solved", "", 422, "solved"),
+        ("PUT", "/match/1", r#"{"page_size": 2}"#, 200, r#""page_size":2,"played":null"#),
+        ("GET", "/match?order_by=played", "", 422, "played"),
+        ("POST", "/match", r#"{"type": 2}"#, 422, "played"),
+        ("GET", "/pet/1", "", 200, r#""fed":null"#),
         ("GET", "/pet/2", "", 404, ""),
         ("PUT", "/pet/2", r#"{"name": "c"}"#, 404, ""),
         ("PUT", "/pet/1", r#"{"name": "c"}"#, 200, r#"2020-01-01T00:00:00","update_at":"2"#),

@@ -21,7 +21,8 @@ CREATE TABLE domain (
   PRIMARY KEY (name, customer_id),
   FOREIGN KEY (customer_id) REFERENCES customer (id)
 );
-CREATE TABLE `match` (type int PRIMARY KEY, page_size int, KEY (page_size));
+CREATE TABLE `match` (type int PRIMARY KEY, page_size int, played date NOT NULL, KEY (page_size), KEY (played));
+INSERT INTO `match` VALUES (1, 1, '0000-00-00');
 CREATE TABLE log (line text);
 CREATE TABLE problem (id binary(2) PRIMARY KEY, solved date NOT NULL DEFAULT '0000-00-00', KEY (solved));
 CREATE TABLE page_domain (id int PRIMARY KEY);

@@ -207,7 +207,7 @@ async fn the_review_of_the_guide_works() {
             "mod.rs",
             &book.replace("author: Option<String>", "#[dd(default = 0)] stock: u32"),
         );
-        fs::write(project.root().join(".env.prod"), format!("DATABASE_URL={}", project.url))
+        fs::write(project.root().join(".env.prod.local"), format!("DATABASE_URL={}", project.url))
             .unwrap();
         commands.iter().for_each(|command| _ = project.run(command).ended(0));
     }

@@ -27,7 +27,7 @@ use crate::output;
 use crate::template::template;
 use conventions::{Recogniser, report_marker, shared_prefix, warn_of_marker};
 pub(crate) use existing::crud;
-use resource::{Field, Resource, Role, defaults_to_zero_date};
+use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
 
 const UNPROTECTED: &str =
     "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it";
@@ -94,6 +94,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         }
     }
 
+    let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &mut source));
     let mut features = source.features(&tables);
     let mut options = arguments.conventions.clone();
     options.local_time |= url.split(['?', '&']).any(|parameter| parameter == "loc=Local");
@@ -101,7 +102,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let mut files = Files::new();
     let mut resources: Vec<Resource> = Vec::new();
     // The first files are those of the tables, in the same order.
-    for (at, mut file) in emit_for_service(&prefix, &tables).into_iter().enumerate() {
+    for (at, mut file) in emitted.into_iter().enumerate() {
         let table = tables.get(at);
         let marker = table.map_or(Ok(None), |table| recogniser.marker(table));
         let (row, fields) =
@@ -165,6 +166,18 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     Ok(Application { files, dependencies, features, settings, sync })
 }
 
+/// Returns the tables with nullable columns where rows have zero dates. [`annotate`] adds `not_null`.
+fn with_optional_dates(tables: &[Table], source: &mut source::Source) -> Vec<Table> {
+    let (optional, mut tables) = (source.zero_dates(tables), tables.to_vec());
+    for table in &mut tables {
+        let owner = table.full_name();
+        for column in &mut table.columns {
+            column.nullable |= optional.contains(&(owner.clone(), column.name.clone()));
+        }
+    }
+    tables
+}
+
 /// Returns the table prefix that structs and routes omit, and reports it.
 fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
     let names = tables.iter().map(|table| &*table.name).filter(|it| !MIGRATION_TABLES.contains(it));
@@ -189,10 +202,16 @@ fn annotate(
             row = format!("crate::domain::{}", item.ident);
             for (written, column) in item.fields.iter().zip(&table.columns) {
                 let ty = written.ty.to_token_stream().to_string().replace(' ', "");
+                let has_zero_dates =
+                    !column.nullable && is_date(column) && ty.starts_with("Option<");
+                if has_zero_dates {
+                    insertions.push(attributes::above(&written.vis, "#[dd(not_null)]"));
+                }
                 // The innermost name of `Option<Vec<Mood>>`.
                 let of_enum = ty.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
                 let ty = type_path(&column.ty, &format!("crate::domain::{of_enum}"));
-                let ty = if column.nullable { format!("Option<{ty}>") } else { ty };
+                let ty =
+                    if column.nullable || has_zero_dates { format!("Option<{ty}>") } else { ty };
                 let mut field =
                     Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
                 if let Some((_, attribute)) = marker.filter(|(at, _)| *at == fields.len()) {

@@ -18,9 +18,13 @@ pub(super) fn base64_attribute(optional: bool) -> String {
     format!("#[serde({}with = \"doudou_rt::base64\")]", if optional { "default, " } else { "" })
 }
 
+pub(super) fn is_date(column: &Column) -> bool {
+    matches!(column.ty, Type::Date | Type::DateTime | Type::Instant)
+}
+
 /// Whether MySQL fills a column with `0000-00-00`, which no date type can hold.
 pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
-    matches!(column.ty, Type::Date | Type::DateTime | Type::Instant)
+    is_date(column)
         && matches!(&column.default, Some(DefaultValue::Sql(it)) if it.starts_with("'0000-00-00"))
 }
 
@@ -76,6 +80,8 @@ pub(super) struct Field {
     pub(super) is_secret: bool,
     /// Whether the field's value can be a parameter in a URL.
     scalar: bool,
+    /// Whether `None` can stand for a zero date.
+    has_zero_dates: bool,
 }
 
 impl Resource {
@@ -151,6 +157,8 @@ impl Field {
         let inner =
             |ty: &str, start: &str| Some(ty.strip_prefix(start)?.strip_suffix('>')?.to_owned());
         let required = inner(ty, "Option<");
+        let has_zero_dates = defaults_to_zero_date(column)
+            || is_date(column) && required.is_some() && !column.nullable;
         let column = &Column { nullable: required.is_some(), ..column.clone() };
         let ty = required.as_deref().unwrap_or(ty);
         let document = inner(ty, "db::Json<");
@@ -171,7 +179,7 @@ impl Field {
         let mut columns = table.keys().filter(is_ordered).flat_map(Index::columns);
         let indexed = columns.any(|it| it == column.name);
         // A page token can't tell a zero date from null.
-        let is_ambiguous = column.nullable && defaults_to_zero_date(column);
+        let is_ambiguous = column.nullable && has_zero_dates;
         // `#[serde(skip)]` needs a type with a default value, and callers need a row's key.
         let is_secret = holds_secret(&ident_text(&ident))
             && matches!(
@@ -192,6 +200,7 @@ impl Field {
             searchable,
             is_secret,
             scalar,
+            has_zero_dates,
         }
     }
 
@@ -221,7 +230,7 @@ impl Field {
 
     /// Whether an update may omit the field, because callers can't read its value to send it back.
     pub(super) fn may_stay(&self) -> bool {
-        self.is_secret || defaults_to_zero_date(&self.column)
+        self.is_secret || self.has_zero_dates
     }
 
     /// Declares the field in the body of an update, where an omission must never erase a value.

@@ -1,15 +1,17 @@
 //! Reads the tables of a database.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use doudou_ddl::model::Mapping;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::declared::{Column, Described, Table};
+use doudou_schema::declared::{Column, Described, Table, TableName};
 use doudou_schema::target::Target;
 use doudou_schema::{Kind, reverse};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
+use super::resource::{defaults_to_zero_date, is_date};
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
 
@@ -42,6 +44,28 @@ impl Source {
         self.runtime
             .block_on(reverse::sample(&mut self.connection, table, column))
             .context(UNREADABLE)
+    }
+
+    /// Returns the `NOT NULL` columns with a zero date as their default or in a sample of their rows.
+    /// Only an `Option` can read them.
+    pub(super) fn zero_dates(&mut self, tables: &[Table]) -> BTreeSet<(TableName, String)> {
+        let mut found = BTreeSet::new();
+        let kind = self.connection.kind();
+        let has_zero = |values: Vec<Option<String>>| {
+            values.iter().flatten().any(|value| value.starts_with("0000-00-00"))
+        };
+        for table in tables {
+            for column in table.columns.iter().filter(|it| is_date(it) && !it.nullable) {
+                // If this account may not read the rows, the service checks them at startup.
+                if table.key_columns().all(|key| key != column.name)
+                    && (defaults_to_zero_date(column)
+                        || kind.has_zero_dates() && self.sample(table, column).is_ok_and(has_zero))
+                {
+                    found.insert((table.full_name(), column.name.clone()));
+                }
+            }
+        }
+        found
     }
 
     pub(super) fn close(self) -> Result<()> {

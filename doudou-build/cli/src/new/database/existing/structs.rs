@@ -25,7 +25,7 @@ use crate::link::tokens::mentions;
 use crate::new::database::conventions::{
     Recogniser, deletes_without_zone, is_timestamp, report_marker, warn_of_marker,
 };
-use crate::new::database::resource::{Resource, Role, defaults_to_zero_date};
+use crate::new::database::resource::{Resource, Role};
 use crate::new::database::source::Source;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
@@ -160,13 +160,7 @@ impl Domain {
                 table.name
             ));
         }
-        let zero_dates = |table: &Table| {
-            let columns =
-                table.columns.iter().filter(|it| defaults_to_zero_date(it) && !it.nullable);
-            let columns = columns.filter(|it| table.key_columns().all(|key| key != it.name));
-            Vec::from_iter(columns.map(|column| (table.full_name(), column.name.clone())))
-        };
-        let optional = tables.iter().flat_map(zero_dates).collect();
+        let optional = source.zero_dates(&tables);
         let parsed =
             declare(&self.path, &prefix, database(&self.path)).context("can't read the structs")?;
         let edits =

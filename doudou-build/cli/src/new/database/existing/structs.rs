@@ -10,7 +10,7 @@ use doudou_ddl::parse::{database, declare, has_wide_columns};
 use doudou_link::tooling::attributes::{arguments, ends_with, find, string};
 use doudou_link::tooling::paths;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Described, Table, Type};
+use doudou_schema::declared::{Described, Type};
 use doudou_schema::target::{Target, Variable};
 use doudou_text::dotenv::{Files, process};
 use quote::ToTokens;

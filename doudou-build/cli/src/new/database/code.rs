@@ -121,7 +121,8 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
     }
     let searchable =
         || resource.fields.iter().filter(|it| it.searchable && it.role != Role::Deleted);
-    let has_default = |field: &Field| field.column.nullable || field.column.default.is_some();
+    let has_default =
+        |it: &Field| it.column.default.is_some() || it.column.nullable && !it.has_zero_dates;
     let call = |field: &Field, method: &str| {
         let value = format!("self.{}", field.ident);
         let value = match (field.is_wrapped, method == "set_some" || field.column.nullable) {

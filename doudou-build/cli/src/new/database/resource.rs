@@ -81,7 +81,7 @@ pub(super) struct Field {
     /// Whether the field's value can be a parameter in a URL.
     scalar: bool,
     /// Whether `None` can stand for a zero date.
-    has_zero_dates: bool,
+    pub(super) has_zero_dates: bool,
 }
 
 impl Resource {

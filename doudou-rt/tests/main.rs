@@ -15,7 +15,6 @@ mod registry;
 mod replaced_files;
 mod server;
 mod signals;
-#[cfg(feature = "tls")]
 mod tls;
 #[cfg(all(feature = "client", feature = "db-sqlite", feature = "jobs"))]
 mod worker;

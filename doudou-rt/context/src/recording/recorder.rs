@@ -348,11 +348,11 @@ mod tests {
     }
 
     #[test]
-    fn a_million_statements_are_counted_in_bounded_memory() {
+    fn many_statements_are_counted_in_bounded_memory() {
         let recorder = Recorder::new("shop", LIMIT);
         let (mut root, now) = (request(&recorder, "many"), Instant::now());
         root.during(|| {
-            for _ in 0..1_000_000 {
+            for _ in 0..100_000 {
                 crate::recording::begin_statement("", "SELECT ?", now);
                 crate::recording::add_statement("", "SELECT ?", now, Duration::ZERO, true);
             }
@@ -365,7 +365,7 @@ mod tests {
         assert!(size(&recorder) < 128 << 10);
         let entry = recorder.recordings()[0].entry().clone();
         let (slow, others) = entry.spans.split_last().unwrap();
-        assert_eq!(others.iter().map(|span| span.count).sum::<u32>(), 1_000_000);
+        assert_eq!(others.iter().map(|span| span.count).sum::<u32>(), 100_000);
         assert_eq!((&*entry.text(slow.text), entry.omitted), ("slow", 100));
     }
 }

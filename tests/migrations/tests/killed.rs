@@ -6,6 +6,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use doudou_test_support::mysql_server::{TestServer, killable, servers};
+use doudou_test_support::needs;
 use sqlx::{Connection as _, Executor as _, MySqlConnection};
 
 use crate::cli::{Project, Run};
@@ -106,10 +107,9 @@ async fn a_killed_run_can_be_resumed() {
         let run = undisturbed.run("sync").ended(0);
         assert!(run.err.contains("[30/30] ~ old19"), "{}", run.err);
         let expected = undisturbed.database.dump().await;
-        // The sample meets each kind of statement and each pause. The other servers behave much
-        // like the first here.
-        let tries_all = number == 0 && std::env::var_os("DOUDOU_SOAK").is_some();
-        for at in (0..STATEMENTS).step_by(if tries_all { 1 } else { 4 }) {
+        // The samples of two servers together meet each kind of statement and each pause.
+        let step = if std::env::var_os("DOUDOU_SOAK").is_some() { 1 } else { 8 };
+        for at in (4 * number % step..STATEMENTS).step_by(step) {
             let project = killed(server, at).await;
             project.run("sync").ended(0);
             assert_eq!(project.database.dump().await, expected, "{} at {at}", server.name);
@@ -133,6 +133,7 @@ async fn killed(server: &'static TestServer, at: usize) -> Project {
 
 #[tokio::test]
 async fn a_killed_server_is_reported_in_one_sentence() {
+    needs!(MariaDb);
     let (server, home) = killable();
     let undisturbed = prepared(server).await;
     undisturbed.run("sync").ended(0);

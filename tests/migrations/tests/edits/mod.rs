@@ -52,7 +52,7 @@ async fn run(trial: &mut Trial, seed: usize) -> Result<(), String> {
 #[allow(clippy::print_stdout, reason = "cargo shows it on request")]
 async fn random_edits_from_both_sides_keep_the_promises() {
     let first = variable("DOUDOU_SEED").unwrap_or(0);
-    let seeds = variable("DOUDOU_SOAK").map_or(2, |edits| edits.div_ceil(STEPS));
+    let seeds = variable("DOUDOU_SOAK").map_or(1, |edits| edits.div_ceil(STEPS));
     let mut package = Package::default();
     let mut failures = 0;
     let mut synced = [0; 2];

@@ -14,7 +14,8 @@ pub(super) fn assert_linear(work: impl Fn(usize)) {
     if let Ok(size) = std::env::var(SIZE) {
         return work(size.parse().unwrap());
     }
-    let (small, large) = (instructions(10), instructions(40));
+    let size = if std::env::var_os("DOUDOU_SOAK").is_some() { 10 } else { 5 };
+    let (small, large) = (instructions(size), instructions(4 * size));
     assert!(small.len() > 500, "the profile has no function names");
     // Linear work grows 4 times and quadratic work 16 times.
     let grows = |(name, count): &(&String, &u64)| {

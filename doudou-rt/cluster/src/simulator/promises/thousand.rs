@@ -1,7 +1,7 @@
 //! Guarantees at the largest supported cluster size.
 
 use super::super::report;
-use super::{Cluster, SECOND, check, cost, crash, join, leave, size, unreachable};
+use super::{Cluster, SECOND, check, cost, crash, join, leave, unreachable};
 
 const NODES: usize = 1000;
 
@@ -16,10 +16,10 @@ fn soak_a_thousand_nodes_that_start_at_once_find_each_other_within_30_seconds() 
 
 #[test]
 #[ignore = "needs an optimised build"]
-fn a_thousand_nodes_meet_the_join_leave_crash_and_idle_bounds() {
+fn soak_a_thousand_nodes_meet_the_join_leave_crash_and_idle_bounds() {
     let mut cluster = Cluster::sealed(1, NODES);
-    cost::check_idle(&mut cluster, size(5, 20) * SECOND);
-    for _ in 0..size(1, 2) {
+    cost::check_idle(&mut cluster, 20 * SECOND);
+    for _ in 0..2 {
         let took = join::newcomer(&mut cluster);
         report(&format!("newcomer among {NODES}: promised 1s, {took:.2?}"));
         assert!(took.is_some_and(|took| took <= SECOND));

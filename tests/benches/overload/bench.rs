@@ -34,8 +34,7 @@ async fn database(part: &str) -> (String, Box<dyn Any>) {
             (database.url.clone(), Box::new(database), slow)
         }
         "mysql" => {
-            let server =
-                mysql_server::private_mysql("-overload", &[]).expect(mysql_server::NO_MYSQL);
+            let server = mysql_server::private_mysql("-overload", &[]);
             let database = Box::leak(Box::new(server)).database("overload").await;
             let slow = &["CREATE TRIGGER slow BEFORE INSERT ON entry FOR EACH ROW DO sleep(0.2)"];
             (database.url.clone(), Box::new(database), slow)

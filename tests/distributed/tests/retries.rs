@@ -5,7 +5,7 @@ use doudou_distributed_tests::desk::Step;
 use doudou_distributed_tests::desk::api::DeskClient;
 use doudou_rt::db::Db;
 use doudou_rt::registry::StaticList;
-use doudou_test_support::postgres_server;
+use doudou_test_support::{needs, postgres_server};
 
 use crate::proxy::{Proxy, serve};
 use crate::{Desk, order};
@@ -42,6 +42,7 @@ async fn a_call_with_a_key_is_repeated_after_a_lost_response_or_a_503() {
 
 #[tokio::test]
 async fn a_call_is_repeated_while_its_key_is_in_use() {
+    needs!(Postgres);
     let run = async |is_balanced| {
         let desk = Desk::new(&Db::test_on(&postgres_server::servers()[0].url, TABLES).await);
         let proxy = Proxy::new(|_| false).await;

@@ -2,6 +2,7 @@
 
 use doudou_rt::db::{Db, Options, SyncMode};
 use doudou_test_support::counter::assert_as_documented;
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 
 use crate::{Desk, keys};
@@ -15,6 +16,7 @@ async fn synced(url: &str) {
 
 #[tokio::test]
 async fn a_wait_for_the_pooler_is_not_taken_for_a_running_request() {
+    needs!(Postgres);
     let database = servers()[0].database("busy").await;
     synced(&database.url).await;
     let pooler = servers()[0].pooler("default_pool_size = 1");

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use doudou_test_support::mysql_server::{Database, TestServer, servers};
+use doudou_test_support::selection::Server;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
@@ -16,6 +17,8 @@ const AT_ONCE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_case_gives_its_expected_result() {
+    let has_both = Server::MariaDb.is_selected() && Server::MySql.is_selected();
+    assert!(has_both || std::env::var_os("DOUDOU_BLESS").is_none(), "bless with both servers");
     // Starts the private server outside of the tasks.
     let _ = servers();
     let gate = Arc::new(Semaphore::new(AT_ONCE));
@@ -25,8 +28,9 @@ async fn every_case_gives_its_expected_result() {
         running.spawn(async move {
             let _turn = gate.acquire().await.unwrap();
             let mut failures = Vec::new();
-            let (mut first, mut verdict) = (true, None);
-            // Servers run in order, because the first one blesses the default files.
+            // Servers run in order, because the first one blesses the default files. Those are
+            // MariaDB's, as are the expected differences from SQLite.
+            let (mut first, mut verdict) = (Server::MariaDb.is_selected(), None);
             for server in servers().filter(|server| case.is_for(server)) {
                 for wrong in check(&case, server, first, &mut verdict).await {
                     failures.push(format!("== {} on {}: {wrong}", case.name, server.name));

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use doudou_test_support::ddl_program::Folder;
 pub(crate) use doudou_test_support::ddl_program::{Run, executable};
-use doudou_test_support::mysql_server::{Database, TestServer, mariadb, servers};
+use doudou_test_support::mysql_server::{Database, TestServer, mariadb, mysql, servers};
+use doudou_test_support::needs;
 use sqlx::mysql::MySqlConnection;
 use sqlx::{AssertSqlSafe, Connection as _};
 
@@ -416,6 +417,7 @@ async fn structs_follow_tables_and_back_again() {
 
 #[tokio::test]
 async fn the_readme_shows_what_happens() {
+    needs!(MariaDb);
     let database = mariadb().database_with("readme", mariadb().inherited_default()).await;
     let project = Project::new(database, "");
     run_code_blocks(include_str!("../../../docs/reference/doudou-ddl.md"), &project).await;
@@ -423,10 +425,8 @@ async fn the_readme_shows_what_happens() {
 
 #[tokio::test]
 async fn the_readme_of_the_project_shows_the_output_on_mysql() {
-    let Some(mysql) = servers().find(|server| !server.mariadb) else {
-        return doudou_test_support::skip(doudou_test_support::mysql_server::NO_MYSQL);
-    };
-    let project = Project::new(mysql.database("readme").await, "");
+    needs!(MySql);
+    let project = Project::new(mysql().database("readme").await, "");
     let section = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap().1;
     // The note and the progress, with its times, go to the standard error.
     let is_output = |line: &&str| !line.starts_with("note: ") && !line.ends_with(" s\n");
@@ -462,6 +462,7 @@ async fn run_code_blocks(readme: &str, project: &Project) {
 
 #[tokio::test]
 async fn no_table_is_dropped_without_the_prefix_that_the_service_uses() {
+    needs!(MariaDb);
     let project = Project::with(mariadb(), "CREATE TABLE shop_old (id int)", "").await;
     project.write(DEPT);
     let variables = [("DATABASE_URL", &*project.database.url), ("DB_PREFIX", "shop_")];

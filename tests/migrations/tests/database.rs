@@ -5,6 +5,7 @@ use doudou_ddl::{
     model::Table,
 };
 use doudou_test_support::mysql_server::{Database, servers};
+use doudou_test_support::needs;
 
 async fn open(database: &Database) -> Connection {
     Connection::open(&options(database)).await.unwrap()
@@ -97,6 +98,7 @@ async fn table_of(database: &Database, create: &str) -> Table {
 
 #[tokio::test]
 async fn unsupported_tables_are_reported() {
+    needs!(MariaDb);
     for server in servers().filter(|server| server.mariadb) {
         let database = server.database("lacks").await;
         let sql = "CREATE SEQUENCE s; CREATE TABLE t (id INT); \

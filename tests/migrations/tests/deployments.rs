@@ -8,6 +8,7 @@ use std::time::Duration;
 use doudou_ddl::database::{ApplyOptions, Connection, Progress, Stage, apply};
 use doudou_ddl::{Options, Statement, parse};
 use doudou_test_support::mysql_server::{TestServer, mariadb, private, servers};
+use doudou_test_support::needs;
 
 use crate::cli::{Project, Run, executable, holder};
 use crate::proxy::{Proxy, as_mysql, reject};
@@ -45,6 +46,7 @@ async fn behind(rewrite: fn(&str) -> String, structs: &str) -> (Project, Proxy) 
 
 #[tokio::test]
 async fn table_names_compare_as_on_the_server() {
+    needs!(MariaDb);
     let structs = r#"#[dd(name = "User")] struct User { #[dd(pk)] id: i32 }
         struct Post { #[dd(pk, references(User.id))] id: i32 }"#;
     // With the setting 2, the server keeps the case of names but ignores it.
@@ -72,6 +74,7 @@ async fn table_names_compare_as_on_the_server() {
 
 #[tokio::test]
 async fn utf8_means_what_the_server_defines() {
+    needs!(MariaDb);
     let structs = r#"#[dd(charset = "utf8")] struct T {
         #[dd(pk, collation = "utf8_bin")] a: String, #[dd(charset = "utf8mb3")] b: String }"#;
     for (server, charset) in [(unusual(), "CHARSET=utf8mb4"), (mariadb(), "CHARSET=utf8mb3")] {
@@ -84,6 +87,7 @@ async fn utf8_means_what_the_server_defines() {
 
 #[tokio::test]
 async fn a_required_primary_key_is_checked_in_advance() {
+    needs!(MariaDb);
     let structs = format!("{WIDER} struct U {{ n: i32 }}");
     let (project, proxy) =
         behind(|sql| as_mysql(sql, "sql_require_primary_key", "ON"), &structs).await;
@@ -94,6 +98,7 @@ async fn a_required_primary_key_is_checked_in_advance() {
 
 #[tokio::test]
 async fn mysql_8_4_needs_a_unique_referenced_key() {
+    needs!(MariaDb);
     for parent in ["#[dd(index)] code: u32", "#[dd(pk)] code: u32, #[dd(pk)] n: u32"] {
         let structs =
             format!("struct P {{ {parent} }} struct C {{ #[dd(references(P.code))] p: u32 }}");
@@ -129,6 +134,7 @@ async fn mysqls_generated_key_is_replaced_and_its_storage_options_are_kept() {
 
 #[tokio::test]
 async fn query_limits_are_lifted_and_uncounted_rows_refuse_the_plan() {
+    needs!(MariaDb);
     let structs = "struct T { #[dd(pk)] id: i32, #[dd(unique)] n: i32 }";
     let project = Project::with(unusual(), TABLE, structs).await;
     project.run("sync").ended(1).prints(": 1; refused");
@@ -141,6 +147,7 @@ async fn query_limits_are_lifted_and_uncounted_rows_refuse_the_plan() {
 
 #[tokio::test]
 async fn vitess_may_reject_optional_variables() {
+    needs!(MariaDb);
     let vitess = |sql: &str| {
         let sql = as_mysql(sql, "show_gipk_in_create_table_and_information_schema", "OFF");
         reject(&sql, "sql_big_selects = ", 1193)
@@ -152,6 +159,7 @@ async fn vitess_may_reject_optional_variables() {
 
 #[tokio::test]
 async fn a_server_without_get_lock_needs_a_flag() {
+    needs!(MariaDb);
     let rewrites: [fn(&str) -> String; 2] =
         [|sql| reject(sql, "_LOCK(", 1105), |sql| sql.replace("GET_LOCK(", "CONCAT(NULL, ")];
     for rewrite in rewrites {
@@ -164,6 +172,7 @@ async fn a_server_without_get_lock_needs_a_flag() {
 
 #[tokio::test]
 async fn tidb_clauses_are_never_dropped_silently() {
+    needs!(MariaDb);
     const SHOWN: &str = "SELECT 't', 'CREATE TABLE `t` (
         `id` bigint NOT NULL /*T![auto_rand] AUTO_RANDOM(5) */)'";
     let (project, proxy) = behind(|sql| sql.replace("SHOW CREATE TABLE `t`", SHOWN), WIDER).await;
@@ -186,6 +195,7 @@ async fn tidb_clauses_are_never_dropped_silently() {
 
 #[tokio::test]
 async fn a_misplaced_password_is_not_shown() {
+    needs!(MariaDb);
     let project = Project::with(mariadb(), "", WIDER).await;
     let (_, address) = project.database.url.split_once('@').unwrap();
     for arguments in [
@@ -204,6 +214,7 @@ async fn a_misplaced_password_is_not_shown() {
 
 #[tokio::test]
 async fn a_lock_wait_timeout_of_zero_is_used_or_refused() {
+    needs!(MariaDb);
     let (project, proxy) = behind(str::to_owned, WIDER).await;
     let _held = holder(&project.database, "t").await;
     project.run_at(&proxy.url, "sync --lock-wait-timeout 0").ended(2).prints("Lock wait timeout");
@@ -214,6 +225,7 @@ async fn a_lock_wait_timeout_of_zero_is_used_or_refused() {
 
 #[tokio::test]
 async fn the_plan_names_its_database_and_precedes_the_question() {
+    needs!(MariaDb);
     let project = Project::with(mariadb(), TABLE, WIDER).await;
     for arguments in ["plan", "plan --format sql", "plan --format json", "check", "sync --dry-run"]
     {
@@ -239,6 +251,7 @@ async fn the_plan_names_its_database_and_precedes_the_question() {
 
 #[tokio::test]
 async fn a_long_statement_shows_its_share_and_an_estimate() {
+    needs!(MariaDb);
     let mysql = |sql: &str| match sql.contains("events_stages_current") {
         true => "SELECT 'copying', @done := COALESCE(@done, 0) + 0.25".to_owned(),
         false => as_mysql(sql, "", ""),
@@ -296,6 +309,7 @@ async fn the_servers_report_progress() {
 
 #[tokio::test]
 async fn bytes_that_mysql_masks_are_read_without_conversion() {
+    needs!(MariaDb);
     let mysql = |sql: &str| {
         let byte = if sql.contains("character_set_results = binary") { "x'ff'" } else { "'?'" };
         let shown = format!(

@@ -1,6 +1,25 @@
 //! Tests of the server fixture.
 
+use std::process::Command;
+
 use doudou_test_support::mysql_server::servers;
+
+#[test]
+fn a_missing_server_fails_a_test_only_if_it_is_selected() {
+    for (databases, expected) in [
+        ("sqlite", "1 passed"),
+        ("mysql", "MySQL is selected, but DOUDOU_MYSQLD names no program"),
+        ("sqlite, MySQL", "MySQL is selected"),
+        ("mysql8", "`mysql8` is not mysql"),
+    ] {
+        let mut test = Command::new(std::env::current_exe().unwrap());
+        test.args(["--exact", "fixture::a_database_is_gone_after_its_test"]);
+        let output = test.env_clear().env("DOUDOU_DATABASES", databases).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains(expected), "{databases}: {text}");
+        assert_eq!(output.status.success(), databases == "sqlite", "{databases}: {text}");
+    }
+}
 
 #[tokio::test]
 async fn a_dump_has_definitions_triggers_and_rows() {

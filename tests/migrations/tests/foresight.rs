@@ -1,6 +1,7 @@
 //! Plans that would fail midway are refused before their first statement.
 
 use doudou_test_support::mysql_server::{TestServer, mariadb, servers};
+use doudou_test_support::needs;
 
 use crate::cli::Project;
 
@@ -195,6 +196,7 @@ async fn partitions_and_options_are_validated_in_advance() {
 
 #[tokio::test]
 async fn no_scratch_table_stays() {
+    needs!(MariaDb);
     let structs = r#"#[dd(row_format = "DYNAMIC")] struct C { id: i32 }"#;
     let leftover = "CREATE TABLE _doudou_ddl_scratch (n INT)";
     let after_kill = project(mariadb(), leftover, structs).await;
@@ -307,6 +309,7 @@ async fn changes_that_the_rows_allow_need_no_flag() {
 
 #[tokio::test]
 async fn a_volatile_engine_and_replaced_nulls_need_the_flag() {
+    needs!(MariaDb);
     for (sql, structs) in [
         ("", r#"#[dd(engine = "MEMORY")] struct C { id: i32 }"#),
         ("ALTER TABLE c ADD n INT", "struct C { id: i32, n: i32 }"),

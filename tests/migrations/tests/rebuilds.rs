@@ -4,6 +4,7 @@
 use std::fs;
 
 use doudou_test_support::mysql_server::{TestServer, mariadb, private, servers};
+use doudou_test_support::needs;
 
 use crate::cli::Project;
 
@@ -48,6 +49,7 @@ async fn values_from_another_time_zone_need_that_zone() {
 
 #[tokio::test]
 async fn an_index_on_a_local_day_is_built_only_in_a_named_zone() {
+    needs!(MariaDb);
     let server = Box::leak(Box::new(private("-east", &["--default-time-zone=+08:00"], &[])));
     let project = adopt(server, &SALE.replace("STORED", "VIRTUAL")).await;
     edit(&project, "pub day", "#[dd(index)] pub day");
@@ -124,6 +126,7 @@ async fn a_foreign_key_outlives_a_sync_that_cannot_finish() {
 
 #[tokio::test]
 async fn a_foreign_key_is_added_again_after_a_failure() {
+    needs!(MariaDb);
     // Only MariaDB stores a row that violates a check, and no count foresees that.
     let invalid =
         "SET check_constraint_checks = 0; ALTER TABLE shelf ADD n int DEFAULT 0, ADD CHECK (n > 0)";

@@ -1,6 +1,7 @@
 //! Differences that come only from how a server shows a table are not drift.
 
 use doudou_test_support::mysql_server::{mariadb, servers};
+use doudou_test_support::needs;
 
 use crate::cli::Project;
 
@@ -81,6 +82,7 @@ async fn an_upgrade_converts_no_collation() {
 
 #[tokio::test]
 async fn structs_written_from_dangling_foreign_keys_are_accepted() {
+    needs!(MariaDb);
     let tables = "SET foreign_key_checks = 0; CREATE TABLE x_d (id INT PRIMARY KEY);
         CREATE TABLE x_c (a INT, b INT, CONSTRAINT f FOREIGN KEY (a) REFERENCES x_p (id),
             CONSTRAINT g FOREIGN KEY (b) REFERENCES elsewhere.x_p (id))";

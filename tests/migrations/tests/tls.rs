@@ -5,6 +5,7 @@ use std::net::{TcpListener, TcpStream};
 
 use doudou_ddl::database::Connection;
 use doudou_test_support::mysql_server::{mariadb, servers};
+use doudou_test_support::needs;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _};
 
 use crate::cli::Project;
@@ -12,6 +13,7 @@ use crate::deployments::{TLS, unusual};
 
 #[tokio::test]
 async fn a_given_ca_is_checked() {
+    needs!(MariaDb);
     let project = Project::with(unusual(), "", "").await;
     for (from, to) in [("authority.pem", "ca"), ("second.cert.pem", "other")] {
         std::fs::copy(format!("{TLS}/{from}"), project.path().join(to)).unwrap();
@@ -37,6 +39,7 @@ async fn a_given_ca_is_checked() {
 
 #[tokio::test]
 async fn a_ca_file_replaces_the_roots_of_the_system() {
+    needs!(MariaDb);
     let project = Project::with(unusual(), "", "").await;
     let (authority, other) = (format!("{TLS}/authority.pem"), format!("{TLS}/second.cert.pem"));
     let run = |query: &str| {
@@ -59,6 +62,7 @@ async fn a_ca_file_replaces_the_roots_of_the_system() {
 
 #[tokio::test]
 async fn later_connections_are_verified_too() {
+    needs!(MariaDb);
     let project = Project::with(unusual(), "", "").await;
     let ca = project.path().join("ca");
     std::fs::copy(format!("{TLS}/authority.pem"), &ca).unwrap();
@@ -83,6 +87,7 @@ async fn later_connections_are_verified_too() {
 
 #[tokio::test]
 async fn a_fall_back_to_plain_text_is_a_warning() {
+    needs!(MariaDb);
     let project = Project::with(mariadb(), "", "").await;
     assert_eq!(project.run("inspect").ended(0).err, "");
     // Not written as a loopback address, so it counts as another machine.

@@ -1,6 +1,7 @@
 //! The setting `wide-columns`.
 
 use doudou_test_support::mysql_server::{mariadb, servers};
+use doudou_test_support::needs;
 
 use crate::cli::Project;
 
@@ -55,6 +56,7 @@ async fn existing_rows_survive_the_setting() {
 
 #[tokio::test]
 async fn existing_rows_survive_the_setting_on_sqlite() {
+    needs!(MariaDb);
     use sqlx::Connection as _;
 
     let project = Project::with(mariadb(), "", EVENT).await;

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use doudou_db::{Db, Options};
+use doudou_test_support::selection::Server;
 use doudou_test_support::{counter, mysql_server, postgres_server};
 use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -131,11 +132,14 @@ async fn a_sql_proxy_gets_no_id_to_kill_and_blocks_no_connection() {
 
 #[tokio::test]
 async fn a_statement_is_found_behind_a_load_balancer() {
-    let other = postgres_server::private("", &[]);
-    let postgres = [&postgres_server::servers()[0], &other].map(|it| format!("{}postgres", it.url));
-    let mysql = mysql_server::mysql().zip(counter::mysql());
-    let mysql = mysql.map(|(a, b)| [a, b].map(|it| format!("{}mysql", it.url)));
-    for [own, other] in mysql.into_iter().chain([postgres]) {
+    let other = Server::Postgres.is_selected().then(|| postgres_server::private("", &[]));
+    let postgres = other.as_ref().map(|other| {
+        [&postgres_server::servers()[0], other].map(|server| format!("{}postgres", server.url))
+    });
+    let mysql = Server::MySql.is_selected().then(|| {
+        [mysql_server::mysql(), counter::mysql()].map(|server| format!("{}mysql", server.url))
+    });
+    for [own, other] in mysql.into_iter().chain(postgres) {
         let (proxy, db) = Proxy::start(&own, Kills::Pass).await;
         let mislead = || proxy.targets.lock().unwrap().extend(vec![address(&other).to_owned(); 2]);
         assert!(!survives_its_drop(&db, &own, "balanced", mislead).await, "{own}");

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use doudou_db::{Db, Error, Isolation, Result, Transaction};
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{self, Database, TestServer};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{sample, user};
 use doudou_test_tables::domain::{Sample, User};
 use futures_util::future::join_all;
@@ -96,6 +96,7 @@ async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
 
 #[tokio::test]
 async fn writes_and_readiness_follow_a_failover() {
+    needs!(MariaDb);
     let [old, new] = ["-old", "-new"].map(|name| own_server(name, &[]));
     let (old, new) = (old.database("failover").await, new.database("failover").await);
     // The same schema on both servers, for an account that `read_only` restricts.
@@ -141,6 +142,7 @@ async fn writes_and_readiness_follow_a_failover() {
 
 #[tokio::test]
 async fn the_global_settings_of_a_server_change_nothing() {
+    needs!(MariaDb);
     let server = own_server("-settings", &["--version=10.11.0-MariaDB-Vitess"]);
     let schema = server.database("settings").await;
     let mut admin = schema.connect().await;
@@ -174,6 +176,7 @@ async fn the_global_settings_of_a_server_change_nothing() {
 
 #[tokio::test]
 async fn a_server_may_refuse_the_limit_of_group_concat() {
+    needs!(MariaDb);
     let options = ["--maximum-group-concat-max-len=2097152", "--sql-mode=STRICT_ALL_TABLES"];
     let schema = own_server("-concat", &options).database("concat").await;
     let db = start(&schema.url, &[]).await.unwrap();

@@ -2,6 +2,7 @@
 
 use doudou_db::{Db, Error};
 use doudou_jobs::{Job, Kind, Running, cancel};
+use doudou_test_support::needs;
 
 use crate::jobs::workers::{Gate, store};
 use crate::jobs::{HOUR, counts, effects, job, open, open_with, record, recorder, until, worker};
@@ -13,6 +14,7 @@ async fn an_open_transaction_holds_up_no_other_job_on_a_server() {
 
 #[tokio::test]
 async fn jobs_run_behind_a_pooler() {
+    needs!(Postgres);
     let server = &doudou_test_support::postgres_server::servers()[0];
     let (database, pooler) = (server.database("jobs").await, server.pooler(""));
     let [direct, pooled] =
@@ -37,6 +39,7 @@ async fn run_jobs_beside_an_open_transaction(url: &str) {
 
 #[tokio::test]
 async fn a_commit_wakes_the_workers_of_other_processes_on_postgres() {
+    needs!(Postgres);
     let database = doudou_test_support::postgres_server::servers()[0].database("jobs").await;
     let db = open(&database.url).await;
     store(&db, 1).await;

@@ -4,7 +4,7 @@
 use doudou_db::{Backend, Db};
 use doudou_schema::postgres::connect;
 use doudou_test_support::orm::options;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 use sqlx::{Executor as _, Row as _};
 
 const POSTGRES_PORTS: &str = "SELECT inet_client_port() || ' ' || inet_server_port()";
@@ -45,6 +45,7 @@ async fn next_probe_of_pool(url: &str, setting: &str, pipeline: &str) -> Option<
 
 #[tokio::test]
 async fn a_pool_sends_them_if_asked_or_pipelined() {
+    needs!(MariaDb, Postgres);
     let mysql = mysql_server::mariadb().database("keepalives").await;
     let postgres = postgres_server::servers()[0].database("keepalives").await;
     for url in [remote(&mysql.url), remote(&postgres.url)] {
@@ -56,6 +57,7 @@ async fn a_pool_sends_them_if_asked_or_pipelined() {
 
 #[tokio::test]
 async fn a_sync_sends_them_to_mysql() {
+    needs!(MariaDb);
     let database = mysql_server::mariadb().database("keepalives").await;
     let target = remote(&database.url).parse().unwrap();
     let connection = doudou_schema::mysql::database::Connection::open(&target).await.unwrap();
@@ -66,6 +68,7 @@ async fn a_sync_sends_them_to_mysql() {
 
 #[tokio::test]
 async fn a_sync_sends_them_to_postgres_as_its_url_says() {
+    needs!(Postgres);
     let url = remote(&postgres_server::encrypted().url);
     let open =
         async |query: &str| connect::open(&format!("{url}postgres?{query}").parse().unwrap()).await;

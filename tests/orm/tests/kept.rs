@@ -8,7 +8,7 @@ use std::time::Duration;
 use doudou_db::{Backend, Db, Error};
 use doudou_test_support::counter::{self, Counter};
 use doudou_test_support::fails;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{needs, postgres_server};
 use doudou_test_tables::dao::user;
 use futures_util::FutureExt as _;
 use futures_util::future::{join_all, try_join_all};
@@ -23,11 +23,15 @@ async fn on_servers(settings: &[(&str, &str)], test: impl AsyncFn(Db, &Counter))
     // Starting a server, syncing and removing a database hold up this thread. Beside a test, they
     // would use up the pool's short limits for pings and cancellations.
     let mut mysql = Vec::new();
-    for server in [mysql_server::mariadb()].into_iter().chain(counter::mysql()) {
+    for server in counter::mysql_servers() {
         mysql.push(server.database("kept").await);
     }
-    let postgres = postgres_server::servers()[0].database("kept").await;
-    let urls = Vec::from_iter(mysql.iter().map(|database| &database.url).chain([&postgres.url]));
+    let mut postgres = Vec::new();
+    for server in postgres_server::servers().iter().take(1) {
+        postgres.push(server.database("kept").await);
+    }
+    let urls = mysql.iter().map(|database| &database.url);
+    let urls = Vec::from_iter(urls.chain(postgres.iter().map(|database| &database.url)));
     join_all(urls.iter().map(async |url| {
         start(url, &[]).await.unwrap().insert(named("a")).await.unwrap();
     }))
@@ -188,6 +192,7 @@ async fn a_session_whose_user_cannot_undo_its_setting_is_not_kept() {
 
 #[tokio::test]
 async fn a_dropped_read_keeps_its_connection_to_a_pooler_and_leaves_no_setting() {
+    needs!(Postgres);
     let server = &postgres_server::servers()[0];
     let database = server.database("kept").await;
     let pooler = server.pooler("");

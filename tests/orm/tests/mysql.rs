@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use doudou_db::{Error, Json, Result, sql};
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::user;
 
 use crate::{named, names, start};
@@ -51,6 +51,7 @@ async fn long_aggregates_are_not_cut() {
 
 #[tokio::test]
 async fn a_killed_server_loses_nothing_that_was_acknowledged() {
+    needs!(MariaDb);
     let (server, home) = mysql_server::killable();
     let schema = server.database("killed").await;
     schema.run("SET GLOBAL innodb_flush_log_at_trx_commit = 1").await.unwrap();

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use doudou_db::{Db, Error};
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server;
+use doudou_test_support::{fails, needs};
 use futures_util::future::try_join_all;
 
 use crate::{named, names, start};
 
 #[tokio::test]
 async fn a_busy_connection_is_not_pinged_after_each_statement() {
+    needs!(MariaDb);
     let schema = mysql_server::mariadb().database("pings").await;
     let started = Instant::now();
     let db = start(&schema.url, &[("DB_POOL_SIZE", "1"), ("DB_SYNC", "off")]).await.unwrap();
@@ -27,6 +28,7 @@ async fn a_busy_connection_is_not_pinged_after_each_statement() {
 
 #[tokio::test]
 async fn an_idle_connection_that_the_server_closed_is_replaced() {
+    needs!(MariaDb);
     let schema = mysql_server::mariadb().database("closed").await;
     let db = Db::connect(&schema.url).await.unwrap();
     let id = db.query::<u64>("SELECT CONNECTION_ID()", ()).await.unwrap()[0];

@@ -2,8 +2,8 @@
 
 use doudou_db::{Db, Error, Insert, Result};
 use doudou_test_support::counter::{Counter, mysql};
-use doudou_test_support::fails;
-use doudou_test_support::mysql_server::{Database, NO_MYSQL};
+use doudou_test_support::mysql_server::Database;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{r#match, reading, sale, team};
 use doudou_test_tables::domain::{Match, Reading, Sale, Team};
 use rand::rngs::StdRng;
@@ -18,15 +18,11 @@ const TRIGGERS: &str = "\
     CREATE TRIGGER a BEFORE INSERT ON team FOR EACH ROW SET NEW.name = upper(NEW.name); \
     CREATE TRIGGER b BEFORE UPDATE ON team FOR EACH ROW SET NEW.name = upper(NEW.name)";
 
-async fn database() -> Option<(Database, Counter)> {
-    let Some(server) = mysql() else {
-        doudou_test_support::skip(NO_MYSQL);
-        return None;
-    };
-    let database = server.database("predictions").await;
+async fn database() -> (Database, Counter) {
+    let database = mysql().database("predictions").await;
     database.run(TEAM).await.unwrap();
     let counter = Counter::new(&database.url).await;
-    Some((database, counter))
+    (database, counter)
 }
 
 fn new(name: impl Into<String>) -> team::New {
@@ -54,7 +50,8 @@ async fn stored(db: &Db, written: Result<Team>) -> String {
 
 #[tokio::test]
 async fn a_change_by_another_session_applies_to_the_next_write() {
-    let Some((database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (database, counter) = database().await;
     for change in [
         TRIGGERS,
         "ALTER TABLE team MODIFY name char(9)",
@@ -80,7 +77,8 @@ async fn a_change_by_another_session_applies_to_the_next_write() {
 
 #[tokio::test]
 async fn an_account_that_may_miss_a_trigger_reads_rows_back() {
-    let Some((database, _)) = database().await else { return };
+    needs!(MySql);
+    let (database, _) = database().await;
     let escaped = format!("`{}`.*", database.name.replace('_', "\\_"));
     for (object, expected) in
         [("*", [1, 2]), (&escaped, [1, 2]), ("team", [1, 2]), ("other.*", [2, 2])]
@@ -99,7 +97,8 @@ async fn an_account_that_may_miss_a_trigger_reads_rows_back() {
 
 #[tokio::test]
 async fn unusual_settings_of_a_session_make_it_read_rows_back() {
-    let Some((database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (database, counter) = database().await;
     for setting in ["SET sql_mode = ''", "SET binlog_format = 'STATEMENT'", "SET NAMES latin1"] {
         database.run(TEAM).await.unwrap();
         let db = counter.connect().await;
@@ -112,7 +111,8 @@ async fn unusual_settings_of_a_session_make_it_read_rows_back() {
 
 #[tokio::test]
 async fn columns_of_other_types_give_the_same_results_as_with_reading_back() {
-    let Some((database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (database, counter) = database().await;
     let account = database.account("GRANT SELECT, INSERT, UPDATE ON * TO {}").await;
     let types = "char(3) DEFAULT 'a '|varchar(3) DEFAULT '😀'|varchar(3) CHARSET latin1 DEFAULT 'b'|\
         varchar(3) CHARSET sjis|tinytext|enum('A','b','1.50') NOT NULL|set('b','a')|json|binary(3)|\
@@ -146,7 +146,8 @@ async fn columns_of_other_types_give_the_same_results_as_with_reading_back() {
 
 #[tokio::test]
 async fn random_values_of_the_usual_types_are_not_read_back() {
-    let Some((database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (database, counter) = database().await;
     database.run("DROP TABLE team").await.unwrap();
     crate::start(&database.url, &[]).await.unwrap();
     let db = &counter.connect().await;
@@ -204,7 +205,8 @@ async fn random_values_of_the_usual_types_are_not_read_back() {
 
 #[tokio::test]
 async fn an_update_notices_a_write_after_its_read() {
-    let Some((_database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (_database, counter) = database().await;
     let [db, other] = [counter.connect().await, counter.connect().await];
     let upsert = async |db: &Db| {
         db.upsert(new("a").with(team::PARENT_ID.set(1)), team::unique::NAME_IDX).await
@@ -221,7 +223,8 @@ async fn an_update_notices_a_write_after_its_read() {
 
 #[tokio::test]
 async fn a_row_that_cannot_be_read_is_not_written() {
-    let Some((database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (database, counter) = database().await;
     let wider = "ALTER TABLE team MODIFY id bigint AUTO_INCREMENT, MODIFY parent_id int; \
                  INSERT INTO team VALUES (4294967295, 'a', -1)";
     database.run(wider).await.unwrap();
@@ -233,7 +236,8 @@ async fn a_row_that_cannot_be_read_is_not_written() {
 
 #[tokio::test]
 async fn a_write_of_a_transaction_is_inspected_afterwards_without_touching_its_row() {
-    let Some((_database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (_database, counter) = database().await;
     let [db, other] = [counter.connect().await, counter.connect().await];
     db.insert(new("a")).await.unwrap();
     let row = || new("a").with(team::PARENT_ID.set(1));
@@ -251,7 +255,8 @@ async fn a_write_of_a_transaction_is_inspected_afterwards_without_touching_its_r
 
 #[tokio::test]
 async fn a_read_does_not_wait_for_an_inspection() {
-    let Some((_database, counter)) = database().await else { return };
+    needs!(MySql);
+    let (_database, counter) = database().await;
     let db = counter.connect().await.connection().await.unwrap();
     db.transaction(async |db| db.insert(new("a")).await).await.unwrap();
     let is_uninspected = db.query::<bool>("SELECT @doudou_guard IS NULL", ()).await;

@@ -1,6 +1,7 @@
 //! Search in Chinese, Japanese and mixed texts, and in long ones.
 
 use doudou_db::{Backend, Db};
+use doudou_test_support::needs;
 use doudou_test_support::orm::plan;
 use doudou_test_tables::library_dao::book::search::WORDS;
 use doudou_test_tables::library_dao::item::search::STORY_IDX;
@@ -195,6 +196,7 @@ async fn words_of_any_script_find_themselves() {
 
 #[tokio::test]
 async fn a_text_whose_words_exceed_the_packet_size_is_found_on_mariadb() {
+    needs!(MariaDb);
     let db = &Db::test_on(&doudou_test_support::mysql_server::mariadb().url, TABLES).await;
     let size = db.query::<u64>("SELECT @@max_allowed_packet", ()).await.unwrap()[0] as usize;
     // The hidden column must also accept a padded source.

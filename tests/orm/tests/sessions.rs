@@ -2,7 +2,7 @@
 
 use doudou_db::{Backend, Db, Error};
 use doudou_test_support::orm::connect;
-use doudou_test_support::postgres_server;
+use doudou_test_support::{needs, postgres_server};
 
 use crate::lent::run;
 use crate::warnings::logged;
@@ -38,9 +38,11 @@ fn states(db: &Db) -> &'static [(&'static str, &'static str)] {
 /// Returns a database of each kind without a pooler, behind which session state is refused.
 async fn direct_urls() -> (Vec<String>, impl Sized) {
     let (mut urls, guard) = crate::urls().await;
-    let database = postgres_server::servers()[0].database("state").await;
-    urls.push(database.url.clone());
-    (urls, (guard, database))
+    let mut databases = Vec::new();
+    for server in postgres_server::servers().iter().take(1) {
+        urls.push(databases.push_mut(server.database("state").await).url.clone());
+    }
+    (urls, (guard, databases))
 }
 
 async fn read(db: &Db, sql: &str) -> Option<Vec<i64>> {
@@ -128,6 +130,7 @@ async fn a_failed_script_leaves_the_foreign_keys_on() {
 
 #[tokio::test]
 async fn each_reset_keeps_the_settings_of_the_url() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("reset").await;
     database.run("CREATE SCHEMA a; CREATE EXTENSION citext").await.unwrap();
     let url = format!("{}?keepalives_count=3&TimeZone=Asia/Tokyo&currentSchema=a", database.url);

@@ -1,9 +1,9 @@
 //! Settings, `sync`, test databases, metrics and logs.
 
 use doudou_db::{Db, Error};
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server;
 use doudou_test_support::orm::options;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{self, student, user};
 use doudou_test_tables::domain::{Dept, User};
 
@@ -97,6 +97,7 @@ async fn sync_leaves_undeclared_checks_and_foreign_keys() {
 
 #[tokio::test]
 async fn bad_settings_and_unavailable_databases_are_typed_errors() {
+    needs!(MariaDb);
     let (urls, _guard) = urls().await;
     let [file, server] = [&urls[0], &urls[1]];
     assert!(options(&[]).unwrap_err().to_string().contains("DATABASE_URL"));
@@ -134,6 +135,7 @@ async fn bad_settings_and_unavailable_databases_are_typed_errors() {
 
 #[tokio::test]
 async fn a_test_database_is_separate_and_removed() {
+    needs!(MariaDb);
     let own = mysql_server::mariadb().database("own").await;
     start(&own.url, &[]).await.unwrap().insert(named("kept")).await.unwrap();
     let name: String = mysql_server::on_a_thread(async {
@@ -189,6 +191,7 @@ async fn statements_are_measured_and_logged_without_values() {
 
 #[tokio::test]
 async fn db_test_url_selects_the_server() {
+    needs!(MariaDb);
     let on_server = Db::test(dao::TABLES).await.backend() == doudou_db::Backend::MySql;
     assert_eq!(on_server, std::env::var("DB_TEST_URL").is_ok_and(|url| url.starts_with('m')));
     if !on_server {

@@ -1,8 +1,8 @@
 //! Writes to tables with triggers and policies.
 
 use doudou_db::{Backend, Db, Error};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::team;
 use doudou_test_tables::dao::user::{self, SCORE};
 use doudou_test_tables::domain::Team;
@@ -95,6 +95,7 @@ async fn skipped_diverted_and_forbidden_rows_are_reported_as_they_are() {
 
 #[tokio::test]
 async fn a_block_that_has_committed_does_not_report_a_timeout() {
+    needs!(Postgres);
     let database = servers()[0].database("committed").await;
     let db = start(&database.url, &[("DB_TIMEOUT_MS", "2000"), ("DB_SYNC", "off")]).await.unwrap();
     fails!(db.execute("DO 'BEGIN COMMIT; PERFORM pg_sleep(60); END'", ()), Error::Unconfirmed);
@@ -176,6 +177,7 @@ async fn a_delete_that_a_trigger_replaces_is_not_reported_as_missing() {
 
 #[tokio::test]
 async fn a_rule_replaces_a_delete_and_a_policy_does_not() {
+    needs!(Postgres);
     let database = servers()[0].database("rule").await;
     let db = start(&database.url, &[]).await.unwrap();
     db.insert(team::New { name: "ada".into() }).await.unwrap();

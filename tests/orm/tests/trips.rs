@@ -6,7 +6,7 @@ use doudou_db::{Db, Error, children, parent};
 use doudou_jobs::{Job, Kind, TestWorker, Worker};
 use doudou_test_support::counter::{Counter, assert_as_documented};
 use doudou_test_support::orm::options;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 use doudou_test_tables::dao::{self, team};
 use doudou_test_tables::domain::Team;
 use futures_util::future::try_join_all;
@@ -95,26 +95,23 @@ async fn jobs_take_the_round_trips_that_the_manual_lists() {
 }
 
 #[tokio::test]
-async fn a_ready_pool_has_opened_its_connections() {
+async fn timed_a_ready_pool_has_opened_its_connections() {
+    needs!(MariaDb, Postgres);
     let mysql = mysql_server::mariadb().database("warm").await;
     let postgres = postgres_server::servers()[0].database("warm").await;
-    'servers: for url in [&mysql.url, &postgres.url] {
-        // A slow login ends the warm-up.
-        for _ in 0..20 {
-            let counter = Counter::new(url).await;
-            let db = open(&counter.url, "3").await;
-            db.ready()().await.unwrap();
-            // Each connection may get a ping.
-            if counter.during(try_join_all((0..3).map(|_| db.connection()))).await <= 3 {
-                continue 'servers;
-            }
-        }
-        panic!("requests had to log in");
+    for url in [&mysql.url, &postgres.url] {
+        let counter = Counter::new(url).await;
+        let db = open(&counter.url, "3").await;
+        db.ready()().await.unwrap();
+        // Each connection may get a ping.
+        let trips = counter.during(try_join_all((0..3).map(|_| db.connection()))).await;
+        assert!(trips <= 3, "requests had to log in to {url}");
     }
 }
 
 #[tokio::test]
 async fn a_warm_up_leaves_a_small_server_to_other_processes() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("small").await;
     let url = database.account("ALTER ROLE {} CONNECTION LIMIT 4").await;
     let variables = [("DB_SYNC", "off")];

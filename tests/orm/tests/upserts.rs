@@ -5,6 +5,7 @@ use std::time::Duration;
 use doudou_db::{Db, Isolation, Result, Transaction};
 use doudou_test_support::fails;
 use doudou_test_support::mysql_server;
+use doudou_test_support::selection::Server;
 use doudou_test_tables::dao::user::{self, EMAIL, SCORE};
 use tokio::task::JoinSet;
 
@@ -72,12 +73,11 @@ async fn race(pool: &Db, name: &str, transaction: Option<Transaction>, commit: b
 async fn upserts_of_one_new_key_do_not_deadlock_and_fire_each_trigger_once() {
     use Isolation::{ReadCommitted, RepeatableRead, Serializable};
     // This is the default from MariaDB 11.6.2.
-    let strict = Box::leak(Box::new(mysql_server::private(
-        "-snapshot",
-        &["--innodb-snapshot-isolation=ON"],
-        &[],
-    )));
-    for server in mysql_server::servers().chain([&*strict]) {
+    let strict = Server::MariaDb.is_selected().then(|| {
+        let options = ["--innodb-snapshot-isolation=ON"];
+        &*Box::leak(Box::new(mysql_server::private("-snapshot", &options, &[])))
+    });
+    for server in mysql_server::servers().chain(strict) {
         let schema = server.database("upserts").await;
         let db = start(&schema.url, &[]).await.unwrap();
         let trigger =
@@ -90,7 +90,7 @@ async fn upserts_of_one_new_key_do_not_deadlock_and_fire_each_trigger_once() {
         race(&db, "committed", None, true).await;
         race(&db, "undone", None, false).await;
         assert_eq!(names(&db).await.len(), 5);
-        if std::ptr::eq(server, strict) {
+        if strict.is_some_and(|strict| std::ptr::eq(server, strict)) {
             // The rest of the transaction keeps its protection against lost updates.
             let other = Db::connect(&schema.url).await.unwrap();
             let stale = db.transaction(async |db| {

@@ -1,6 +1,7 @@
 //! Warnings about mistakes that compile, and about a database's settings.
 
 use doudou_db::Db;
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 use doudou_test_tables::dao::{self, sale};
 
@@ -36,6 +37,7 @@ async fn a_lock_outside_a_transaction_is_warned_of_once() {
 
 #[tokio::test]
 async fn another_zone_hidden_operators_and_listen_are_warned_of() {
+    needs!(Postgres);
     let database = servers()[0].database("warnings").await;
     let db = Db::connect(&database.url).await.unwrap();
     assert!(logged(db.execute("LISTEN news", ())).await.contains("PgListener"));

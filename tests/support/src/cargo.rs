@@ -41,15 +41,18 @@ pub fn program(package: &str, file: &str) -> PathBuf {
     crate::target().join("debug").join(file)
 }
 
+/// Returns whether `DOUDOU_EXACT_FEATURES` asks to build each project with only its own features.
+pub fn has_exact_features() -> bool {
+    env::var("DOUDOU_EXACT_FEATURES").is_ok_and(|value| !value.is_empty())
+}
+
 /// Adds `tests/features/projects` to the dependencies in a manifest. Every project that needs more
 /// features than `doudou new` gives it does this, so that they all share one build of the runtime.
 ///
 /// With `DOUDOU_EXACT_FEATURES`, the manifest stays as it is, which shows a feature that it lacks.
 pub fn with_shared_features(manifest: &str) -> String {
     const NAME: &str = "doudou-project-features";
-    if manifest.contains(NAME)
-        || env::var("DOUDOU_EXACT_FEATURES").is_ok_and(|value| !value.is_empty())
-    {
+    if manifest.contains(NAME) || has_exact_features() {
         return manifest.to_owned();
     }
     let path = crate::repository().join("tests/features/projects");

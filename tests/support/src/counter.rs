@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::selection::Server;
 use crate::{mysql_server, postgres_server};
 
 const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/performance.md");
@@ -101,7 +102,7 @@ impl Counter {
     }
 }
 
-/// Runs `count` with an empty database on each kind of server, and with its direct URL. It returns
+/// Runs `count` with an empty database on each selected server, and with its direct URL. It returns
 /// rows of the manual's table.
 pub async fn assert_as_documented(count: impl AsyncFn(&Counter, &str) -> Vec<(&'static str, u64)>) {
     let manual = std::fs::read_to_string(MANUAL).unwrap();
@@ -116,28 +117,35 @@ pub async fn assert_as_documented(count: impl AsyncFn(&Counter, &str) -> Vec<(&'
             }
         }
     };
-    let postgres = &postgres_server::servers()[0];
-    let old = postgres.pooler("");
-    let current = postgres.current_pooler("");
-    let ways = [(0, None), (1, Some(&old)), (2, None), (3, Some(&old))];
-    for (column, pooler) in ways.into_iter().chain(current.iter().map(|pooler| (1, Some(pooler)))) {
-        let database = postgres.database("trips").await;
-        let url = pooler.map_or(database.url.clone(), |pooler| database.url_behind(pooler));
-        compare(column, &url, &database.url).await;
+    if Server::Postgres.is_selected() {
+        let postgres = &postgres_server::servers()[0];
+        let old = postgres.pooler("");
+        let current = postgres.current_pooler("");
+        let ways = [(0, None), (1, Some(&old)), (2, None), (3, Some(&old))];
+        for (column, pooler) in
+            ways.into_iter().chain(current.iter().map(|pooler| (1, Some(pooler))))
+        {
+            let database = postgres.database("trips").await;
+            let url = pooler.map_or(database.url.clone(), |pooler| database.url_behind(pooler));
+            compare(column, &url, &database.url).await;
+        }
     }
-    for (column, server) in [(4, Some(mysql_server::mariadb())), (5, mysql())] {
-        let Some(server) = server else {
-            crate::skip(mysql_server::NO_MYSQL);
-            continue;
-        };
+    for server in mysql_servers() {
+        let column = if server.mariadb { 4 } else { 5 };
         let database = server.database("trips").await;
         compare(column, &database.url, &database.url).await;
     }
     assert!(differences.is_empty(), "{differences:#?}");
 }
 
-/// Returns a MySQL server that only the tests of round trips use, if it is installed.
-pub fn mysql() -> Option<&'static mysql_server::TestServer> {
-    static MYSQL: OnceLock<Option<mysql_server::TestServer>> = OnceLock::new();
-    MYSQL.get_or_init(|| mysql_server::private_mysql("-trips", &[])).as_ref()
+/// Returns a MySQL server that only the tests of round trips use.
+pub fn mysql() -> &'static mysql_server::TestServer {
+    static MYSQL: OnceLock<mysql_server::TestServer> = OnceLock::new();
+    MYSQL.get_or_init(|| mysql_server::private_mysql("-trips", &[]))
+}
+
+/// Returns the shared MariaDB and then [`mysql`], each if it is selected.
+pub fn mysql_servers() -> impl Iterator<Item = &'static mysql_server::TestServer> {
+    let mariadb = Server::MariaDb.is_selected().then(mysql_server::mariadb);
+    mariadb.into_iter().chain(Server::MySql.is_selected().then(mysql))
 }

@@ -23,6 +23,7 @@ pub mod postgres_server;
 pub mod production;
 pub mod program;
 pub mod provider;
+pub mod selection;
 mod skip;
 pub mod table;
 

@@ -1,5 +1,5 @@
-//! The test servers: private ones that always end with the test process, and those in
-//! `DOUDOU_TEST_URLS` (comma-separated `mysql://user:password@host:port/`).
+//! The test servers: the selected private ones, which always end with the test process, and those
+//! in `DOUDOU_TEST_URLS` (comma-separated `mysql://user:password@host:port/`).
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,6 +16,8 @@ use std::time::{Duration, Instant};
 use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow, MySqlSslMode};
 use sqlx::{AssertSqlSafe, Column as _, Connection as _, Row as _};
 
+use crate::selection::Server;
+
 /// A server under test.
 #[derive(Debug)]
 pub struct TestServer {
@@ -31,17 +33,19 @@ pub struct TestServer {
     _guard: Option<Child>,
 }
 
-/// Returns every server under test: the private MariaDB and MySQL, and then the others. Without
-/// MySQL, it reports the calling test as skipped, unless `DOUDOU_OMIT_MYSQL` is set.
+/// Returns every server under test: the private ones, and then the others.
 pub fn servers() -> impl Iterator<Item = &'static TestServer> + Clone {
     static OTHERS: LazyLock<Vec<TestServer>> = LazyLock::new(|| {
         other_urls().filter(|url| !url.starts_with("postgres")).map(TestServer::at).collect()
     });
-    let wanted = std::env::var_os("DOUDOU_OMIT_MYSQL").is_none().then(mysql);
-    if matches!(wanted, Some(None)) {
-        crate::skip(NO_MYSQL);
-    }
-    [mariadb()].into_iter().chain(wanted.flatten()).chain(&*OTHERS)
+    private_servers().chain(&*OTHERS)
+}
+
+/// Returns the shared MariaDB and then the shared MySQL, each if it is selected.
+pub fn private_servers() -> impl Iterator<Item = &'static TestServer> + Clone {
+    let both =
+        [Server::MariaDb.is_selected().then(mariadb), Server::MySql.is_selected().then(mysql)];
+    both.into_iter().flatten()
 }
 
 /// Returns the MariaDB that the tests of this process share. Starts it at the first call.
@@ -50,10 +54,10 @@ pub fn mariadb() -> &'static TestServer {
     &SERVER
 }
 
-/// Like [`mariadb`], for MySQL if it is installed.
-pub fn mysql() -> Option<&'static TestServer> {
-    static SERVER: LazyLock<Option<TestServer>> = LazyLock::new(|| private_mysql("-mysql", &[]));
-    SERVER.as_ref()
+/// Like [`mariadb`], for MySQL.
+pub fn mysql() -> &'static TestServer {
+    static SERVER: LazyLock<TestServer> = LazyLock::new(|| private_mysql("-mysql", &[]));
+    &SERVER
 }
 
 /// Returns the URLs in `DOUDOU_TEST_URLS`, each without a database and with a final `/`.
@@ -104,6 +108,7 @@ const GUARD: &str = r#"
 /// Starts a MariaDB in a temporary directory, with additional command-line options.
 /// `files` lists the options that name a file, each with that file's content.
 pub fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) -> TestServer {
+    Server::MariaDb.assert_selected();
     let own = [
         "--skip-log-bin",
         "--sync-frm=0",
@@ -122,13 +127,15 @@ pub fn private(suffix: &str, options: &[&str], files: &[(&str, &str)]) -> TestSe
     start(&product, suffix, &[&own, options].concat(), files)
 }
 
-/// The reason to skip a test without [`private_mysql`].
-pub const NO_MYSQL: &str =
-    "DOUDOU_MYSQLD names no MySQL server; `tests/run` installs one where it can";
-
 /// Starts the MySQL server whose program `DOUDOU_MYSQLD` names, with its binary log.
-pub fn private_mysql(suffix: &str, options: &[&str]) -> Option<TestServer> {
-    let server = &std::env::var("DOUDOU_MYSQLD").ok().filter(|path| Path::new(path).is_file())?;
+pub fn private_mysql(suffix: &str, options: &[&str]) -> TestServer {
+    Server::MySql.assert_selected();
+    let server = &std::env::var("DOUDOU_MYSQLD").unwrap_or_default();
+    assert!(
+        Path::new(server).is_file(),
+        "MySQL is selected, but DOUDOU_MYSQLD names no program; `tests/run` installs one, and \
+         DOUDOU_DATABASES selects other databases"
+    );
     // Some builds have another default charset.
     let own = [
         "--mysqlx=OFF",
@@ -140,7 +147,7 @@ pub fn private_mysql(suffix: &str, options: &[&str]) -> Option<TestServer> {
     // The program may be in root's home folder, which no other user can read.
     let product =
         Product { server, installer: (server, "--initialize-insecure"), user: "--user=root" };
-    Some(start(&product, suffix, &[&own, options].concat(), &[]))
+    start(&product, suffix, &[&own, options].concat(), &[])
 }
 
 /// The programs of MariaDB or MySQL.

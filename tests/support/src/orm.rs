@@ -39,8 +39,8 @@ pub async fn plan(db: &Db, Sql { text, arguments, .. }: Sql) -> String {
     db.query::<String>(&format!("EXPLAIN {format} {text}"), arguments).await.unwrap().join("\n")
 }
 
-/// Returns the URLs of a new SQLite file and of a new schema on each MariaDB and MySQL server, and
-/// a guard that removes them.
+/// Returns the URLs of a new SQLite file and of a new schema on each selected MariaDB and MySQL
+/// server, and a guard that removes them.
 #[cfg(unix)]
 pub async fn urls() -> (Vec<String>, impl Sized) {
     let folder = tempfile::tempdir().unwrap();

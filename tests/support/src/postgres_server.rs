@@ -16,6 +16,7 @@ use sqlx::postgres::{PgConnectOptions, PgConnection};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
 use crate::mysql_server::{STARTING, files_folder, free_port, on_a_thread, other_urls};
+use crate::selection::Server;
 
 /// A server under test.
 #[derive(Debug)]
@@ -30,12 +31,13 @@ pub struct TestServer {
     pub process: Option<Process>,
 }
 
-/// Every server under test, the private one first. Starts it at the first call.
+/// Every server under test, the private one first if it is selected. Starts it at the first call.
 pub fn servers() -> &'static [TestServer] {
     static SERVERS: OnceLock<Vec<TestServer>> = OnceLock::new();
     SERVERS.get_or_init(|| {
         let others = other_urls().filter(|url| url.starts_with("postgres"));
-        std::iter::once(private("", &[])).chain(others.map(TestServer::at)).collect()
+        let own = Server::Postgres.is_selected().then(|| private("", &[]));
+        own.into_iter().chain(others.map(TestServer::at)).collect()
     })
 }
 
@@ -111,6 +113,7 @@ const GUARD: &str = r#"
 impl Process {
     /// Runs two shell commands, and waits until the second accepts the superuser on `$PORT`.
     pub fn start(prepare: &str, serve: &str, files: &[(String, &str)]) -> Self {
+        Server::Postgres.assert_selected();
         let _starting = STARTING.lock();
         let home = files_folder().join(unique("doudou-postgres-"));
         std::fs::create_dir_all(home.join("files")).unwrap();

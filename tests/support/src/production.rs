@@ -10,6 +10,7 @@ use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use crate::mysql_server::on_a_thread;
 use crate::postgres_server::{self, Process, TestServer};
+use crate::selection::Server;
 
 /// The roles of the guide. New databases are copies of the one in which this runs.
 const ROLES: &str = "
@@ -40,7 +41,7 @@ struct Production {
 }
 
 pub fn is_on() -> bool {
-    std::env::var_os("DOUDOU_PRODUCTION").is_some()
+    std::env::var_os("DOUDOU_PRODUCTION").is_some() && Server::Postgres.is_selected()
 }
 
 fn production() -> Option<&'static Production> {

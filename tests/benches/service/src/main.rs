@@ -76,7 +76,7 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
     let options = ["--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT"];
     for way in databases.iter().filter(|name| name.starts_with("mysql")) {
         let options = [&options[..], &["--sync-binlog=1"]].concat();
-        let server = mysql_server::private_mysql(way, &options).ok_or(mysql_server::NO_MYSQL)?;
+        let server = mysql_server::private_mysql(way, &options);
         let schema = Box::leak(Box::new(server)).database("bench").await;
         rows::fill(&schema.url).await?;
         let account = schema.account(MYSQL_GRANTS).await;

@@ -5,6 +5,7 @@ use doudou_distributed_tests::spread_dao::{address, comment, member, offer, plan
 use doudou_rt::db::{
     AllTenants, Db, Error, Isolation, Result, Transaction, children, linked, parent,
 };
+use doudou_test_support::needs;
 use futures_util::future::join_all;
 use uuid::Uuid;
 
@@ -170,6 +171,7 @@ async fn ids_stay_unique(schema: Schema) {
 
 #[tokio::test]
 async fn on_an_imitation() {
+    needs!(Postgres);
     Box::pin(ids_stay_unique(Schema::imitated().await)).await;
 }
 

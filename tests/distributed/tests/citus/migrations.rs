@@ -4,6 +4,7 @@ use doudou_distributed_tests::spread_dao::{comment, plan, ticket};
 use doudou_rt::db::{Db, Error};
 use doudou_rt::jobs::Job;
 use doudou_rt::topics::Topic;
+use doudou_test_support::needs;
 
 use super::logins::Tokens;
 use super::operations::{fill, new_ticket};
@@ -113,6 +114,7 @@ async fn no_tenant_reaches_another_through_ids_or_settings(pool: &Db) {
 
 #[tokio::test]
 async fn a_conversion_on_an_imitation() {
+    needs!(Postgres);
     Box::pin(an_existing_database_is_converted(&Schema::imitated().await)).await;
 }
 

@@ -3,6 +3,7 @@
 use doudou_distributed_tests::owned_dao;
 use doudou_orm_tests::uuids_dao::TABLES;
 use doudou_rt::jobs::{Kind, Running, Worker};
+use doudou_test_support::needs;
 
 use super::{Schema, connect, refusal, start};
 
@@ -40,6 +41,7 @@ async fn each_refusal_names_its_cure(schema: Schema) {
 
 #[tokio::test]
 async fn on_an_imitation() {
+    needs!(Postgres);
     Box::pin(each_refusal_names_its_cure(Schema::imitated().await)).await;
     let worker = Schema::imitated().await;
     worker.run("UPDATE pg_dist_local_group SET groupid = 1").await;

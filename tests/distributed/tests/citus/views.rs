@@ -1,5 +1,7 @@
 //! The plan of a conversion names the views and constraints that would stop working.
 
+use doudou_test_support::needs;
+
 use super::migrations::assert_has;
 use super::{MANIFEST, STRUCTS, Schema, connect, edited, project};
 
@@ -58,6 +60,7 @@ async fn the_plan_names_what_breaks(schema: &Schema) {
 
 #[tokio::test]
 async fn on_an_imitation() {
+    needs!(Postgres);
     the_plan_names_what_breaks(&Schema::imitated().await).await;
 }
 

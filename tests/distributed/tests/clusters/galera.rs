@@ -14,6 +14,7 @@ use doudou_schema::mysql::model::Schema;
 use doudou_schema::mysql::sql::read_table;
 use doudou_schema::plan::{self, Allow};
 use doudou_schema::target::Target;
+use doudou_test_support::needs;
 use futures_util::future::{join_all, try_join_all};
 use tokio::sync::{Barrier, Mutex, MutexGuard};
 use tokio::time::sleep;
@@ -49,6 +50,7 @@ fn schema(create: &str) -> Schema {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn a_node_that_lags_shows_no_old_rows() {
+    needs!(MariaDb);
     let cluster = cluster_with("lag").await;
     let [first, second] = on_both(&cluster, "lag").await;
     let backup = second.connection().await.unwrap();
@@ -65,6 +67,7 @@ async fn a_node_that_lags_shows_no_old_rows() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn operations_outside_a_transaction_are_repeated_after_a_conflict() {
+    needs!(MariaDb);
     let cluster = cluster_with("conflicts").await;
     let dbs = on_both(&cluster, "conflicts").await;
     dbs[0].insert(&Account { id: 1, balance: 0 }).await.unwrap();
@@ -84,6 +87,7 @@ async fn operations_outside_a_transaction_are_repeated_after_a_conflict() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn jobs_and_events_keep_their_order_across_nodes() {
+    needs!(MariaDb);
     let cluster = cluster_with("orders").await;
     let dbs = on_both(&cluster, "orders").await;
     let mut jobs = Vec::new();
@@ -104,6 +108,7 @@ async fn jobs_and_events_keep_their_order_across_nodes() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn for_update_excludes_a_transaction_on_another_node() {
+    needs!(MariaDb);
     let cluster = cluster_with("seats").await;
     let dbs = on_both(&cluster, "seats").await;
     let book = async |db: Db, id: i32, all_have_looked: Option<&Barrier>| {
@@ -138,6 +143,7 @@ async fn for_update_excludes_a_transaction_on_another_node() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn the_lock_of_a_sync_holds_across_nodes() {
+    needs!(MariaDb);
     let cluster = cluster_with("locks").await;
     let connect = async |node| {
         let (target, _) = Target::parse(&cluster.node(node, "locks")).unwrap();
@@ -160,6 +166,7 @@ async fn the_lock_of_a_sync_holds_across_nodes() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn a_plan_states_the_block_of_the_cluster_and_refuses_what_is_unsafe() {
+    needs!(MariaDb);
     let cluster = cluster_with("plans").await;
     let (single, listed) = (cluster.node(0, "plans"), cluster.url("plans"));
     run(
@@ -196,6 +203,7 @@ async fn a_plan_states_the_block_of_the_cluster_and_refuses_what_is_unsafe() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn all_host_lists_lead_to_one_writer_and_follow_it() {
+    needs!(MariaDb);
     let cluster = cluster_with("lists").await;
     start(&cluster.url("lists"), false).await.unwrap();
     // `read_only` doesn't restrict an administrator.
@@ -222,6 +230,7 @@ async fn all_host_lists_lead_to_one_writer_and_follow_it() {
 #[tokio::test]
 #[ignore = "`tests/run --soak clusters` runs it"]
 async fn the_nodes_serve_as_read_replicas() {
+    needs!(MariaDb);
     let cluster = cluster_with("spread").await;
     start(&cluster.url("spread"), false).await.unwrap();
     crate::replicas::read_from_members(&cluster.url("spread")).await;

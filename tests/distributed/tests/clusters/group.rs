@@ -2,6 +2,7 @@
 
 use doudou_distributed_tests::domain::Account;
 use doudou_rt::db::{Db, Error};
+use doudou_test_support::needs;
 
 use super::servers::{Cluster, run, value};
 use super::{assert_refused, start};
@@ -9,9 +10,8 @@ use super::{assert_refused, start};
 #[tokio::test]
 #[ignore = "it starts two MySQL servers; `tests/run --soak clusters` runs it"]
 async fn a_switchover_is_followed_and_several_primaries_are_refused() {
-    let Some(cluster) = Cluster::group("modes", 2).await else {
-        return doudou_test_support::skip(doudou_test_support::mysql_server::NO_MYSQL);
-    };
+    needs!(MySql);
+    let cluster = Cluster::group("modes", 2).await;
     let admin = cluster.node(0, "mysql");
     run(&admin, "CREATE DATABASE app").await;
     let db = start(&cluster.url("app"), false).await.unwrap();

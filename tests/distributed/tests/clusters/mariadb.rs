@@ -3,7 +3,7 @@
 use doudou_distributed_tests::dao::account;
 use doudou_distributed_tests::domain::Account;
 use doudou_rt::db::Db;
-use doudou_test_support::mysql_server;
+use doudou_test_support::{mysql_server, needs};
 
 use super::servers::{keep, listing, run};
 use super::{assert_refused, start};
@@ -11,6 +11,7 @@ use crate::until;
 
 #[tokio::test]
 async fn a_host_list_follows_the_writable_server() {
+    needs!(MariaDb);
     let nodes = ["-listed-0", "-listed-1"].map(|name| keep(mysql_server::private(name, &[], &[])));
     let [first, second] = nodes.each_ref().map(|url| format!("{url}app"));
     for url in &nodes {

@@ -6,6 +6,7 @@ use doudou_distributed_tests::press::{NOTES, Note};
 use doudou_rt::db::Db;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::target::Target;
+use doudou_test_support::needs;
 use futures_util::future::try_join_all;
 use tokio::net::{TcpListener, TcpStream};
 
@@ -33,6 +34,7 @@ async fn round_robin(servers: [&'static str; 2]) -> String {
 
 #[tokio::test]
 async fn no_pool_mistakes_a_standby_that_lags_or_is_promoted() {
+    needs!(Postgres);
     let [primary, standby] = primary_and_standby();
     let url = round_robin([standby.address(), primary.address()]).await;
     let balanced = start(&url, false).await.unwrap();
@@ -65,6 +67,7 @@ async fn no_pool_mistakes_a_standby_that_lags_or_is_promoted() {
 #[tokio::test]
 #[ignore = "it needs Pgpool-II; `tests/run --soak clusters` runs it"]
 async fn pgpool_is_refused_while_it_spreads_reads() {
+    needs!(Postgres);
     let servers = primary_and_standby();
     let pools = [true, false].map(|balances| pgpool(servers, balances));
     let [spreading, plain] =

@@ -69,8 +69,8 @@ impl Cluster {
         Self { nodes: (0..size).map(start).collect() }
     }
 
-    /// Starts a single-primary group of MySQL servers, if MySQL is installed.
-    pub(crate) async fn group(name: &str, size: usize) -> Option<Self> {
+    /// Starts a single-primary group of MySQL servers.
+    pub(crate) async fn group(name: &str, size: usize) -> Self {
         let mut nodes: Vec<String> = Vec::new();
         for number in 0..size {
             let options = format!(
@@ -81,7 +81,7 @@ impl Cluster {
                 number + 1
             );
             let options = Vec::from_iter(options.split(' '));
-            nodes.push(keep(mysql_server::private_mysql(&format!("-{name}-{number}"), &options)?));
+            nodes.push(keep(mysql_server::private_mysql(&format!("-{name}-{number}"), &options)));
             let address = |at: usize| nodes[at].rsplit_once('@').unwrap().1.trim_end_matches('/');
             let join = format!(
                 "RESET BINARY LOGS AND GTIDS; \
@@ -104,7 +104,7 @@ impl Cluster {
             })
             .await;
         }
-        Some(Self { nodes })
+        Self { nodes }
     }
 
     /// Starts three PostgreSQL servers under Patroni, of which one is a synchronous standby.

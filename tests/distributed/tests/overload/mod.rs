@@ -12,6 +12,7 @@ use doudou_distributed_tests::dao::{self, entry};
 use doudou_rt::client::reqwest::{self, RequestBuilder, Response};
 use doudou_rt::db::{self, Db, Options};
 use doudou_rt::{Config, Server, layer};
+use doudou_test_support::needs;
 use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 
@@ -65,7 +66,7 @@ impl Node {
         self.http.post(format!("{}/run/{steps}/{steps}", self.url)).header("x-request-timeout", 0)
     }
 
-    /// Takes such a request to its handler. On a busy machine, the CPU's queue rightly refuses some
+    /// Takes such a request to its handler. After a long poll, the CPU's queue rightly refuses some
     /// before that, and a client then sends them again.
     fn late(&self, steps: &str) -> JoinHandle<Response> {
         let request = self.expired(steps);
@@ -244,6 +245,7 @@ async fn a_request_that_has_called_another_service_runs_to_completion() {
 
 #[tokio::test]
 async fn one_method_cannot_take_the_last_connection() {
+    needs!(MariaDb);
     let url = &doudou_test_support::mysql_server::mariadb().url;
     let node = Node::start(Db::test_on(url, dao::TABLES).await, true, &[]).await;
     for _ in 1..node.app.db.options().pool_size {
@@ -298,6 +300,7 @@ async fn a_pile_of_started_requests_throttles_their_method() {
 
 #[tokio::test]
 async fn stalled_logins_are_named_and_a_working_pool_stays_ready() {
+    needs!(MariaDb);
     let database = doudou_test_support::mysql_server::mariadb().database("logins").await;
     let counter = doudou_test_support::counter::Counter::new(&database.url).await;
     let mut options = Options::new(&counter.url).unwrap();

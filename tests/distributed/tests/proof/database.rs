@@ -70,8 +70,8 @@ impl Database {
         Self::on(Cluster::galera(name, 3), "mysql", "").await
     }
 
-    pub(super) async fn group(name: &str) -> Option<Self> {
-        Some(Self::on(Cluster::group(name, 3).await?, "mysql", "").await)
+    pub(super) async fn group(name: &str) -> Self {
+        Self::on(Cluster::group(name, 3).await, "mysql", "").await
     }
 
     pub(super) async fn patroni() -> Self {

@@ -16,7 +16,7 @@ use doudou_distributed_tests::board::api::{BoardClient, BoardServer};
 use doudou_rt::db::{Db, Options};
 use doudou_rt::registry::StaticList;
 use doudou_rt::{Config, Server};
-use doudou_test_support::mysql_server;
+use doudou_test_support::{mysql_server, needs};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -137,10 +137,7 @@ async fn keep_calling(log: Arc<Log>, client: BoardClient, row: i32, mut random: 
 }
 
 async fn check(sheds: bool, seed: u64) {
-    let Some(server) = mysql_server::mysql() else {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
-    };
-    let database = server.database("history").await;
+    let database = mysql_server::mysql().database("history").await;
     open(&database.url).await.close().await;
     let rows = Vec::from_iter((0..ROWS).map(|row| format!("({row}, 0)"))).join(", ");
     database.run(&format!("INSERT INTO account (id, balance) VALUES {rows}")).await.unwrap();
@@ -215,6 +212,7 @@ async fn check(sheds: bool, seed: u64) {
 }
 
 async fn check_seeds(sheds: bool) {
+    needs!(MySql);
     for round in 0..setting("DOUDOU_ROUNDS") {
         check(sheds, setting("DOUDOU_SEED") + round).await;
     }

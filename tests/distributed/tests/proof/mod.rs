@@ -22,6 +22,7 @@ use doudou_distributed_tests::domain::Account;
 use doudou_rt::db::{Backend, Db, Isolation, Options, SyncMode, Transaction};
 use doudou_rt::jobs::{Job, cancel};
 use doudou_rt::registry::StaticList;
+use doudou_test_support::needs;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::sleep;
@@ -317,32 +318,34 @@ async fn on_sqlite() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_mariadb() {
+    needs!(MariaDb);
     prove(Database::mariadb().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_postgres() {
+    needs!(Postgres);
     prove(Database::postgres().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_galera() {
+    needs!(MariaDb);
     prove(Database::galera("banks").await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_a_mysql_group() {
-    match Database::group("banks-group").await {
-        Some(database) => prove(database).await,
-        None => doudou_test_support::skip(doudou_test_support::mysql_server::NO_MYSQL),
-    }
+    needs!(MySql);
+    prove(Database::group("banks-group").await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_patroni() {
+    needs!(Postgres);
     prove(Database::patroni().await).await;
 }
 

@@ -15,7 +15,7 @@ use doudou_rt::StreamError;
 use doudou_rt::db::{Backend, Db};
 use doudou_rt::jobs::{Running, Store};
 use doudou_rt::registry::StaticList;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 use futures_util::StreamExt as _;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -274,15 +274,14 @@ async fn prove_on(server: &'static mysql_server::TestServer) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_mariadb() {
+    needs!(MariaDb);
     prove_on(mysql_server::mariadb()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_mysql() {
-    match mysql_server::mysql() {
-        Some(server) => prove_on(server).await,
-        None => doudou_test_support::skip(mysql_server::NO_MYSQL),
-    }
+    needs!(MySql);
+    prove_on(mysql_server::mysql()).await;
 }
 
 /// One of the two services reaches its database through `PgBouncer`.
@@ -297,11 +296,13 @@ async fn prove_on_postgres(pooled: usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_postgres_with_a_pooler_before_the_press() {
+    needs!(Postgres);
     prove_on_postgres(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_postgres_with_a_pooler_before_the_archive() {
+    needs!(Postgres);
     prove_on_postgres(1).await;
 }
 
@@ -312,21 +313,21 @@ async fn prove_with_failover(database: Database) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_galera() {
+    needs!(MariaDb);
     prove_with_failover(Database::galera("press").await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_a_mysql_group() {
-    match Database::group("press-group").await {
-        Some(database) => prove_with_failover(database).await,
-        None => doudou_test_support::skip(mysql_server::NO_MYSQL),
-    }
+    needs!(MySql);
+    prove_with_failover(Database::group("press-group").await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "`tests/run --soak failover` runs it"]
 async fn failover_on_patroni() {
+    needs!(Postgres);
     prove_with_failover(Database::patroni().await).await;
 }
 

@@ -3,7 +3,7 @@
 //! Each obstacle lasts until its read has returned, so a read that doesn't move hangs or fails.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_context::Current;
 use doudou_context::bookmark::Writes;
@@ -21,17 +21,22 @@ use crate::until;
 pub(super) async fn run_all(servers: &Replicated) {
     // These mostly wait, and don't disturb each other.
     tokio::join!(
-        Box::pin(a_read_leaves_a_silent_connection(servers, None)),
-        Box::pin(a_read_leaves_a_silent_connection(servers, Some(Duration::from_millis(600)))),
         Box::pin(a_read_leaves_a_replica_that_refuses_logins(servers)),
         Box::pin(a_slow_read_stays_also_behind_a_load_balancer(servers)),
         Box::pin(a_stopped_query_is_not_repeated(servers)),
     );
     Box::pin(a_read_leaves_a_locked_table(servers)).await;
-    Box::pin(reads_prefer_the_replica_without_lag(servers)).await;
     if !servers.primary.is_postgres() {
         Box::pin(a_replica_serves_nothing_during_its_restore(servers)).await;
     }
+}
+
+/// Runs the steps that a stall of the machine would fail.
+pub(super) async fn run_timed(servers: &Replicated) {
+    for timeout in [None, Some(Duration::from_millis(600))] {
+        Box::pin(a_read_leaves_a_silent_connection(servers, timeout)).await;
+    }
+    Box::pin(reads_prefer_the_replica_without_lag(servers)).await;
 }
 
 /// Returns the port of the server that has run a query with this ending.
@@ -56,29 +61,17 @@ async fn behind_proxy(servers: &Replicated, timeout: Option<Duration>) -> (Db, A
     let proxy = Proxy::new(|_| false).await;
     proxy.lead_to(replica.address().parse().ok());
     let url = replica.url.replace(&replica.address(), &proxy.url["http://".len()..]);
-    let mut result = Err(Error::Timeout);
-    // On a starved machine, a short limit can end a query of the startup.
-    until("the pool", async || {
-        let mut options = options(&servers.primary.url, &url, "5m").unwrap();
-        (options.timeout, options.wait) = (timeout, Duration::from_hours(1));
-        result = Box::pin(Db::connect_with(options)).await;
-        !matches!(result, Err(Error::Timeout))
-    })
-    .await;
-    (result.unwrap(), proxy)
+    let mut options = options(&servers.primary.url, &url, "5m").unwrap();
+    (options.timeout, options.wait) = (timeout, Duration::from_hours(1));
+    (Box::pin(Db::connect_with(options)).await.unwrap(), proxy)
 }
 
 async fn a_read_leaves_a_silent_connection(servers: &Replicated, timeout: Option<Duration>) {
     let (db, proxy) = behind_proxy(servers, timeout).await;
-    let is_served_by = async |server: &Server| port_with(&db, "").await.ok() == Some(server.port);
-    // On a starved machine, the short limit can end the read on the primary too.
-    until("a read that moves", async || {
-        until("the replica", async || is_served_by(&servers.replicas[0]).await).await;
-        proxy.freeze.notify_waiters();
-        tokio::task::yield_now().await;
-        is_served_by(&servers.primary).await
-    })
-    .await;
+    until_served_by(&db, &servers.replicas[0]).await;
+    proxy.freeze.notify_waiters();
+    tokio::task::yield_now().await;
+    assert_eq!(port_with(&db, "").await.unwrap(), servers.primary.port);
 }
 
 async fn a_read_leaves_a_replica_that_refuses_logins(servers: &Replicated) {
@@ -160,19 +153,10 @@ async fn reads_prefer_the_replica_without_lag(servers: &Replicated) {
     paused.pause().await;
     set(&primary.admin, 16, 1).await;
     let lag = |server| gauge("db_replica_lag_seconds", server);
-    until("two reads while only one replica lags", async || {
-        let start = Instant::now();
-        if lag(paused) <= 0.5 || lag(current) >= 0.01 {
-            return false;
-        }
-        let ports = [port_with(&db, "").await.unwrap(), port_with(&db, "").await.unwrap()];
-        // After a stall, both replicas may lag, and then either is a right choice.
-        let may_both_lag = start.elapsed() > Duration::from_millis(490);
-        let is_spared = !ports.contains(&paused.port);
-        assert!(is_spared || may_both_lag, "{ports:?}");
-        is_spared
-    })
-    .await;
+    until("the lag", async || lag(paused) > 0.5 && lag(current) < 0.01).await;
+    for _ in 0..2 {
+        assert_ne!(port_with(&db, "").await.unwrap(), paused.port);
+    }
     paused.resume().await;
 }
 

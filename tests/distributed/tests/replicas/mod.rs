@@ -11,7 +11,7 @@ use std::time::Duration;
 use doudou_distributed_tests::dao::account;
 use doudou_distributed_tests::domain::Account;
 use doudou_rt::db::{Db, Error, Options, Result};
-use doudou_test_support::mysql_server;
+use doudou_test_support::{mysql_server, needs};
 
 use self::servers::Replicated;
 
@@ -29,32 +29,37 @@ async fn connect(url: &str, replicas: &str, max_lag: &str) -> Result<Db> {
     Db::connect_with(options).await
 }
 
-/// Runs all steps in a process of their own, because a process shares one bookmark.
-async fn run_all(start: impl Future<Output = Option<Replicated>>) {
-    if doudou_test_support::ran_in_own_process() {
-        return;
-    }
-    let Some(servers) = start.await else {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
+/// Defines tests that each run on new servers of every kind. Each has a process of its own, because
+/// a process shares one bookmark.
+macro_rules! on_each_replicated {
+    ($($name:ident),*) => {
+        on_each_replicated!(@ on_mariadb, MariaDb, mysql(true), $($name)*);
+        on_each_replicated!(@ on_mysql, MySql, mysql(false), $($name)*);
+        on_each_replicated!(@ on_postgres, Postgres, postgres(), $($name)*);
     };
-    Box::pin(callers::run_all(&servers)).await;
-    Box::pin(faults::run_all(&servers)).await;
-    Box::pin(pool::run_all(&servers)).await;
+    (@ $module:ident, $server:ident, $start:ident $arguments:tt, $($name:ident)*) => {
+        mod $module {$(
+            #[tokio::test]
+            async fn $name() {
+                doudou_test_support::needs!($server);
+                if !doudou_test_support::ran_in_own_process() {
+                    super::$name(&super::Replicated::$start $arguments.await).await;
+                }
+            }
+        )*}
+    };
 }
 
-#[tokio::test]
-async fn callers_read_their_writes_on_postgres() {
-    run_all(async { Some(Replicated::postgres().await) }).await;
+on_each_replicated!(callers_read_their_writes, timed_reads_avoid_a_silent_or_lagging_replica);
+
+async fn callers_read_their_writes(servers: &Replicated) {
+    Box::pin(callers::run_all(servers)).await;
+    Box::pin(faults::run_all(servers)).await;
+    Box::pin(pool::run_all(servers)).await;
 }
 
-#[tokio::test]
-async fn callers_read_their_writes_on_mariadb() {
-    run_all(Replicated::mysql(true)).await;
-}
-
-#[tokio::test]
-async fn callers_read_their_writes_on_mysql() {
-    run_all(Replicated::mysql(false)).await;
+async fn timed_reads_avoid_a_silent_or_lagging_replica(servers: &Replicated) {
+    Box::pin(faults::run_timed(servers)).await;
 }
 
 /// Checks that the members of a cluster serve as its read replicas. `hosts` lists them all.
@@ -70,6 +75,7 @@ pub(crate) async fn read_from_members(hosts: &str) {
 
 #[tokio::test]
 async fn settings_that_cannot_work_are_refused() {
+    needs!(MariaDb);
     let without_log = &*format!("{}mysql", mysql_server::mariadb().url);
     for (url, replicas, max_lag, cause) in [
         (without_log, without_log, "", "set `log_bin`"),

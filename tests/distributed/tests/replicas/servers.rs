@@ -33,19 +33,19 @@ impl Replicated {
         Self::new(urls).await
     }
 
-    /// Starts MariaDB, or else MySQL if that is installed.
-    pub(super) async fn mysql(is_mariadb: bool) -> Option<Self> {
+    /// Starts MariaDB, or else MySQL.
+    pub(super) async fn mysql(is_mariadb: bool) -> Self {
         let start = |number: u8| {
             let suffix = format!("-replicas-{is_mariadb}-{number}");
             let id = &*format!("--server-id={number}");
             let gtids = [id, "--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
-            Some(keep(match is_mariadb {
+            keep(match is_mariadb {
                 true => mysql_server::private(&suffix, &[id, "--log-bin=binlog"], &[]),
-                false => mysql_server::private_mysql(&suffix, &gtids)?,
-            }))
+                false => mysql_server::private_mysql(&suffix, &gtids),
+            })
         };
-        let urls = [start(1)?, start(2)?, start(3)?];
-        let port = urls[0].trim_end_matches('/').rsplit(':').next()?;
+        let urls = [1, 2, 3].map(start);
+        let port = urls[0].trim_end_matches('/').rsplit(':').next().unwrap();
         let source = format!(
             "SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {port}, SOURCE_USER = 'doudou', \
              SOURCE_PASSWORD = 'secret'"
@@ -64,7 +64,7 @@ impl Replicated {
         for url in &urls[1..] {
             run(&format!("{url}mysql"), &format!("{reset}; CHANGE {follow}; START REPLICA")).await;
         }
-        Some(Self::new(urls).await)
+        Self::new(urls).await
     }
 
     async fn new(urls: [String; 3]) -> Self {

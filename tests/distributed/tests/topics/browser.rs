@@ -8,7 +8,7 @@ use doudou_distributed_tests::press::App;
 use doudou_distributed_tests::press::api::PressServer;
 use doudou_rt::db::Db;
 use doudou_rt::{Config, Server};
-use doudou_test_support::postgres_server;
+use doudou_test_support::{needs, postgres_server};
 use tokio::sync::oneshot;
 
 use super::publish;
@@ -40,6 +40,7 @@ fn watch(url: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_tabs_on_two_replicas_follow_through_a_rolling_restart() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("tabs").await;
     let db = Db::connect(&database.url).await.unwrap();
     db.release(TABLES, "press", "1").await.unwrap();

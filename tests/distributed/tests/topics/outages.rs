@@ -3,13 +3,14 @@
 use doudou_distributed_tests::dao::TABLES;
 use doudou_distributed_tests::press::NOTES;
 use doudou_rt::db::{Db, Error, Options, SyncMode};
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use super::{ending, names, publish};
 
 /// Both outages last 30 seconds, so they share a test.
 #[tokio::test]
 async fn streams_are_interrupted_if_reads_fail_or_hang() {
+    needs!(Postgres);
     let outage = async |is_committed: bool| {
         let db = Db::test_on(&postgres_server::servers()[0].url, TABLES).await;
         let mut events = NOTES.stream(&db, 1, None).await.unwrap();

@@ -10,6 +10,7 @@ use doudou_rt::db::Db;
 use doudou_rt::jobs::{Attempt, Job, Kind, Running, Store, TestWorker, Worker};
 use doudou_rt::topics::{Topic, subscribe};
 use doudou_rt::{Config, Server};
+use doudou_test_support::needs;
 
 use super::{client, note, publish, restore, settled};
 use crate::proxy::serve;
@@ -162,6 +163,7 @@ async fn the_page_shows_lost_events_and_skips_them(db: Db) {
 
 #[tokio::test]
 async fn a_remote_backlog_is_stored_in_batches() {
+    needs!(Postgres);
     let url = &doudou_test_support::postgres_server::servers()[0].url;
     let db = Db::test_on(url, doudou_distributed_tests::dao::TABLES).await;
     publish(&db, 1, &["a"; 200]).await;

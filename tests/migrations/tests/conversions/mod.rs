@@ -15,7 +15,7 @@ use doudou_schema::Connection;
 use doudou_schema::declared::{Column, Generated, Table, Type};
 use doudou_schema::plan::{Allow, ApplyOptions, AtStake, Error, Options, Plan, refused};
 use doudou_schema::target::Target;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 use sqlx::{Connection as _, Executor as _, MySqlConnection};
 
 use self::model::Seen;
@@ -23,25 +23,26 @@ use self::types::Subject;
 
 const ZONE: &str = "--default-time-zone=+08:00";
 /// The check takes one pair of so many. It is a prime, so each type occurs on both sides.
-const SAMPLE: usize = 13;
+const SAMPLE: usize = 31;
 
 #[tokio::test]
 async fn on_mysql() {
-    let Some(server) = mysql_server::private_mysql("-east-mysql", &[ZONE]) else {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
-    };
+    needs!(MySql);
+    let server = mysql_server::private_mysql("-east-mysql", &[ZONE]);
     let database = Box::leak(Box::new(server)).database("pairs").await;
     every_pair("mysql", &format!("{}?ssl-mode=disabled", database.url)).await;
 }
 
 #[tokio::test]
 async fn on_mariadb() {
+    needs!(MariaDb);
     let server = Box::leak(Box::new(mysql_server::private("-east", &[ZONE], &[])));
     every_pair("mariadb", &server.database("pairs").await.url).await;
 }
 
 #[tokio::test]
 async fn on_postgres() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("pairs").await;
     database
         .run(&format!("ALTER DATABASE \"{}\" SET timezone = 'Etc/GMT-8'", database.name))

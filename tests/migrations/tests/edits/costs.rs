@@ -1,6 +1,7 @@
 //! Compares the costs of a plan with what the server does.
 
 use doudou_test_support::mysql_server::servers;
+use doudou_test_support::needs;
 
 use super::consent::declare;
 use super::project::Project;
@@ -63,6 +64,7 @@ async fn a_table_is_copied_if_and_only_if_the_plan_says_so() {
 
 #[tokio::test]
 async fn the_last_instant_change_is_foreseen_or_fails_without_a_copy() {
+    needs!(MySql);
     for server in servers().filter(|server| !server.mariadb && server.version < (9, 1, 0)) {
         let rows = format!(
             "CREATE TABLE t (n int); INSERT INTO t VALUES (1); {}",

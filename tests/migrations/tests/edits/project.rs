@@ -51,6 +51,9 @@ impl Project {
         let client = Client::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap());
         all.push(Self::new('s', url, client, folder, ()));
         all.retain(|project| letters.contains(project.letter));
+        if all.is_empty() {
+            doudou_test_support::skip("DOUDOU_DATABASES omits its databases");
+        }
         all
     }
 

@@ -14,7 +14,7 @@ use doudou_schema::plan::{ApplyOptions, Options, Waits};
 use doudou_schema::release::{Locking, Release, Role, Turn, Version};
 use doudou_schema::target::Target;
 use doudou_schema::{Connection, Kind};
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use super::consent::declare;
 use super::project::{PREFIX, Project};
@@ -30,7 +30,7 @@ async fn until(db: &Db, count: &str) {
 }
 
 /// Returns a project on a new MySQL or MariaDB, and the URL of its replica.
-async fn replicated(letter: char) -> Option<(Project, String)> {
+async fn replicated(letter: char) -> (Project, String) {
     let start = |id: u8| {
         let suffix = format!("-replicated-{letter}{id}");
         let options = [
@@ -38,12 +38,12 @@ async fn replicated(letter: char) -> Option<(Project, String)> {
             if id == 1 { "--log-bin=binlog" } else { "--skip-log-bin" },
         ];
         let server = match letter {
-            'm' => mysql_server::private_mysql(&suffix, &options)?,
+            'm' => mysql_server::private_mysql(&suffix, &options),
             _ => mysql_server::private(&suffix, &options, &[]),
         };
-        Some(&*Box::leak(Box::new(server)))
+        &*Box::leak(Box::new(server))
     };
-    let (primary, replica) = (start(1)?, start(2)?);
+    let (primary, replica) = (start(1), start(2));
     let port = primary.url.trim_end_matches('/').rsplit(':').next().unwrap();
     let place = format!(
         "SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {port}, SOURCE_USER = 'doudou', SOURCE_PASSWORD = 'secret'"
@@ -59,7 +59,7 @@ async fn replicated(letter: char) -> Option<(Project, String)> {
     replica.database("setup").await.run(&format!("{follow}; START REPLICA")).await.unwrap();
     let project = Project::on_mysql(primary).await;
     let url = project.url.replace(&primary.url, &replica.url);
-    Some((project, url))
+    (project, url)
 }
 
 /// Stops the replica, and sees a backfill wait for it.
@@ -245,16 +245,16 @@ async fn widen(project: &mut Project, replica: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_copy_is_repeated_and_loses_no_write() {
-    let Some((mut project, replica)) = replicated('m').await else {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
-    };
+    needs!(MySql);
+    let (mut project, replica) = replicated('m').await;
     pause_backfill(&mut project, &replica, ["STOP REPLICA", "START REPLICA"]).await;
     Box::pin(widen(&mut project, &replica)).await;
 }
 
 #[tokio::test]
 async fn a_backfill_waits_for_a_replica() {
-    let (mut project, replica) = replicated('a').await.unwrap();
+    needs!(MariaDb, Postgres);
+    let (mut project, replica) = replicated('a').await;
     pause_backfill(&mut project, &replica, ["STOP REPLICA", "START REPLICA"]).await;
 
     let primary = &*Box::leak(Box::new(postgres_server::private("", &[])));

@@ -1,6 +1,6 @@
 //! `sync`, a script and a saved plan have one policy, and one result.
 
-use doudou_test_support::mysql_server;
+use doudou_test_support::{mysql_server, needs};
 
 use super::consent::declare;
 use super::project::Project;
@@ -262,6 +262,7 @@ async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
 
 #[tokio::test]
 async fn no_route_gives_a_timestamp_an_implicit_default_or_removes_one() {
+    needs!(MariaDb);
     const AT: &str = r#"#[dd(type = "timestamp")] at: chrono::NaiveDateTime"#;
     const TOUCHED: &str = "SELECT count(*) FROM information_schema.columns \
                            WHERE table_schema = DATABASE() AND extra LIKE 'on update%'";

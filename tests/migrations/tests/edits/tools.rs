@@ -8,7 +8,8 @@ use std::panic::AssertUnwindSafe;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use doudou_test_support::mysql_server;
+use doudou_test_support::selection::Server;
+use doudou_test_support::{mysql_server, needs};
 use futures_util::FutureExt as _;
 
 use super::project::Project;
@@ -157,13 +158,12 @@ async fn interrupt(project: &mut Project, tool: &str, hold: &str) {
 #[test]
 #[allow(clippy::print_stdout, reason = "cargo shows it on request")]
 fn a_tool_leaves_the_same_rows_or_is_refused_before_its_copy() {
+    needs!(MySql);
     let Some(percona) = tool() else { return };
-    let Some(server) = mysql_server::private_mysql(
+    let server = mysql_server::private_mysql(
         "-tools",
         &["--default-time-zone=+08:00", "--performance-schema=1"],
-    ) else {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
-    };
+    );
     let server = &*Box::leak(Box::new(server));
     let has_gh_ost = Command::new("gh-ost").arg("--version").output().is_ok();
     let is_soak = super::variable("DOUDOU_SOAK").is_some();
@@ -171,40 +171,41 @@ fn a_tool_leaves_the_same_rows_or_is_refused_before_its_copy() {
         doudou_test_support::skip("gh-ost isn't installed");
     }
     let first = super::variable("DOUDOU_SEED").unwrap_or(0);
-    let runs =
-        [('g', server), ('p', server), ('p', mysql_server::mariadb())].map(|(letter, server)| {
-            let percona = format!("{percona} --chunk-size 10 --sleep 0.01");
-            std::thread::spawn(move || {
-                tokio::runtime::Runtime::new().unwrap().block_on(async {
-                    let project = &mut Project::on_mysql(server).await;
-                    let (tool, hold) = match letter {
-                        'g' => (gh_ost(project), "--postpone-cut-over-flag-file=hold"),
-                        _ => (percona, "--sleep 600"),
-                    };
-                    let is_installed = letter == 'p' || has_gh_ost;
-                    let mut copies = 0;
-                    let mut failed = Vec::new();
-                    for (number, case) in
-                        std::fs::read_to_string(CASES).unwrap().lines().enumerate().skip(first)
-                    {
-                        let is_sampled = is_soak || number % 15 == 0;
-                        if is_sampled || letter == 'g' {
-                            let tried =
-                                try_case(project, letter, &tool, case, is_installed && is_sampled);
-                            match AssertUnwindSafe(tried).catch_unwind().await {
-                                Ok(is_copied) => copies += usize::from(is_copied),
-                                Err(_) => failed.push(number),
-                            }
+    let mariadb = Server::MariaDb.is_selected().then(|| ('p', mysql_server::mariadb()));
+    let runs = [('g', server), ('p', server)].into_iter().chain(mariadb);
+    let runs = Vec::from_iter(runs.map(|(letter, server)| {
+        let percona = format!("{percona} --chunk-size 10 --sleep 0.01");
+        std::thread::spawn(move || {
+            tokio::runtime::Runtime::new().unwrap().block_on(async {
+                let project = &mut Project::on_mysql(server).await;
+                let (tool, hold) = match letter {
+                    'g' => (gh_ost(project), "--postpone-cut-over-flag-file=hold"),
+                    _ => (percona, "--sleep 600"),
+                };
+                let is_installed = letter == 'p' || has_gh_ost;
+                let mut copies = 0;
+                let mut failed = Vec::new();
+                for (number, case) in
+                    std::fs::read_to_string(CASES).unwrap().lines().enumerate().skip(first)
+                {
+                    let is_sampled = is_soak || number % 15 == 0;
+                    if is_sampled || letter == 'g' {
+                        let tried =
+                            try_case(project, letter, &tool, case, is_installed && is_sampled);
+                        match AssertUnwindSafe(tried).catch_unwind().await {
+                            Ok(is_copied) => copies += usize::from(is_copied),
+                            Err(_) => failed.push(number),
                         }
                     }
-                    println!("{letter} on {}: {copies} copies", server.name);
-                    if is_installed {
-                        project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
-                        Box::pin(interrupt(project, &tool, hold)).await;
-                    }
-                    assert!(failed.is_empty(), "{letter} on {}: the cases {failed:?}", server.name);
-                });
-            })
-        });
-    assert!(runs.map(std::thread::JoinHandle::join).iter().all(Result::is_ok));
+                }
+                println!("{letter} on {}: {copies} copies", server.name);
+                if is_installed {
+                    project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
+                    Box::pin(interrupt(project, &tool, hold)).await;
+                }
+                assert!(failed.is_empty(), "{letter} on {}: the cases {failed:?}", server.name);
+            });
+        })
+    }));
+    assert_eq!(runs.into_iter().filter_map(|run| run.join().err()).count(), 0);
 }

@@ -1,6 +1,7 @@
 //! Changes of tables that have rows.
 
 use doudou_schema::plan::{Allow, Error, Options, Work};
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 use sqlx::PgConnection;
 
@@ -204,6 +205,7 @@ async fn partitions_made_at_run_time_follow_their_parent_and_are_not_pruned() {
 
 #[tokio::test]
 async fn a_table_is_not_renamed_to_the_name_of_an_index() {
+    needs!(Postgres);
     let database = servers()[0].database("namesake").await;
     database.run("CREATE TABLE t (id int PRIMARY KEY); CREATE INDEX u ON t (id)").await.unwrap();
     let renamed = tables(r#"#[dd(rename_from = "t")] pub struct U { #[dd(pk)] id: i32 }"#);

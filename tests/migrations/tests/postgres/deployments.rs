@@ -2,6 +2,7 @@
 
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{ApplyOptions, Options};
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 use futures_util::future::join_all;
 use sqlx::postgres::{PgConnectOptions, PgConnection};
@@ -17,6 +18,7 @@ fn version(more: &str) -> Vec<Table> {
 
 #[tokio::test]
 async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() {
+    needs!(Postgres);
     let server = &servers()[0];
     let (database, pooler) =
         (server.database("pooled").await, server.pooler("default_pool_size = 2"));
@@ -37,6 +39,7 @@ async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() 
 
 #[tokio::test]
 async fn a_standby_compares_and_refuses_to_change() {
+    needs!(Postgres);
     let server = &servers()[0];
     let database = server.database("standby").await;
     sync(&mut connect(&database.url).await, &version("")).await;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use doudou_schema::Connection;
 use doudou_schema::plan::{Allow, Options};
 use doudou_schema::target::Target;
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{private, servers};
 
 use super::{apply, column, connect, plan, sync, tables};
@@ -20,6 +21,7 @@ async fn open(url: &str) -> Connection {
 
 #[tokio::test]
 async fn autovacuum_yields_to_a_statement_outside_a_plan() {
+    needs!(Postgres);
     let server = Box::leak(Box::new(private("autovacuum = on\nautovacuum_naptime = 1", &[])));
     let database = server.database("vacuum").await;
     let slow = "CREATE TABLE t WITH (fillfactor = 10, autovacuum_vacuum_cost_delay = 100, \

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use doudou_schema::plan::rendered::{self, Statement};
 use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage};
 use doudou_test_support::mysql_server::on_a_thread;
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{Database, servers};
 use sqlx::{AssertSqlSafe, Executor as _};
 
@@ -253,6 +254,7 @@ async fn keys_are_added_under_load_and_no_request_fails() {
 
 #[tokio::test]
 async fn every_format_of_a_plan_shows_locks_and_work() {
+    needs!(Postgres);
     let folder = tempfile::tempdir().unwrap();
     let source = "#[derive(doudou_ddl::Table)] pub struct T { #[dd(pk)] id: i32, n: Option<i64> }";
     std::fs::write(folder.path().join("domain.rs"), source).unwrap();

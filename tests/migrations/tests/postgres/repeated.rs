@@ -17,7 +17,7 @@ use doudou_schema::mysql::model::Mapping;
 use doudou_schema::plan::{Allow, ApplyOptions, Error, Options};
 use doudou_schema::postgres::Connection;
 use doudou_schema::postgres::names::{identifier, string};
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection};
 
 use super::{column, connect};
@@ -303,6 +303,7 @@ fn soak() -> Option<u64> {
 
 #[tokio::test]
 async fn the_cases_keep_their_properties() {
+    needs!(MariaDb, Postgres);
     let source = mysql_server::mariadb();
     let mut bench = Bench::new().await;
     for case in cases().iter().filter(|case| case.is_for(source)).step_by(soak().map_or(12, |_| 1))
@@ -326,6 +327,7 @@ async fn the_cases_keep_their_properties() {
 
 #[tokio::test]
 async fn random_pairs_keep_their_properties() {
+    needs!(MariaDb, Postgres);
     let mut bench = Bench::new().await;
     let mut options = Options::default();
     options.prune = true;

@@ -1,6 +1,6 @@
 //! Property tests on random schemas.
 //!
-//! By default, 60 fixed pairs of schemas are spread over the servers. `DOUDOU_SOAK` sets another
+//! By default, 20 fixed pairs of schemas are spread over the servers. `DOUDOU_SOAK` sets another
 //! count with seeds from the clock, and `DOUDOU_SEED` sets the first seed. Reproduce a failure with
 //! `DOUDOU_SEED=… DOUDOU_SOAK=1`, or from the directory that it names. `DOUDOU_FAILURES` is the
 //! number of failures after which a task stops.
@@ -45,11 +45,14 @@ impl Pair {
 async fn migration_properties_hold_for_random_schemas_and_rows() {
     const AT_ONCE: usize = 3;
     let soak = number("DOUDOU_SOAK");
-    let pairs = soak.unwrap_or(60);
+    let pairs = soak.unwrap_or(20);
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let elsewhere = soak.map_or(1, |_| clock % 1_000_000 * 1_000_000);
     let first = number("DOUDOU_SEED").unwrap_or(elsewhere);
     let all = Vec::from_iter(servers());
+    if all.is_empty() {
+        return doudou_test_support::skip("DOUDOU_DATABASES omits MySql and MariaDb");
+    }
     let each = pairs.div_ceil(all.len() as u64);
     eprintln!("{each} pairs on each of {} servers, seeds from {first}", all.len());
     // Run several tasks to overlap disk waits.

@@ -1,7 +1,7 @@
 //! Migrations of tables with unmanaged objects, lost triggers and few rights.
 
 use doudou_schema::Kind;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use super::shop::{Shop, item, on_all, refused, remains};
 
@@ -110,6 +110,7 @@ async fn a_trigger_that_would_compete_with_ours_refuses_the_start() {
 
 #[tokio::test]
 async fn policies_and_grants_apply_to_both_names() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("policies").await;
     let shop = Shop::new(database.url.clone()).await;
     shop.start("1.0", &item("price: i32")).await.unwrap();
@@ -176,6 +177,7 @@ async fn a_missing_right_is_found_before_the_first_change() {
 
 #[tokio::test]
 async fn objects_that_use_whole_rows_refuse_a_second_column() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("rows").await;
     let shop = Shop::new(database.url.clone()).await;
     shop.start("1.0", &item("pin: i32")).await.unwrap();

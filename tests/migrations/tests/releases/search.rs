@@ -4,6 +4,7 @@ use doudou_db::FullText;
 use doudou_schema::Kind;
 use doudou_schema::mysql::model::Mapping;
 use doudou_schema::plan::{Allow, ApplyOptions, Options};
+use doudou_test_support::needs;
 use doudou_test_tables::library::Item;
 use doudou_test_tables::library_dao::item::ID;
 use doudou_test_tables::library_dao::item::search::{BODY_IDX, STORY_IDX};
@@ -176,6 +177,7 @@ async fn both_versions_search_while_the_parser_changes() {
 
 #[tokio::test]
 async fn an_index_of_the_last_release_serves_both_versions_until_and_after_its_sync() {
+    needs!(Postgres);
     const OLD: &str = "to_tsvector('simple', translate(\"left\"(coalesce(body, ''), 100000), \
                        '<>/.-+@&~', '         '))";
     let database = doudou_test_support::production::servers()[0].database("earlier").await;
@@ -224,6 +226,7 @@ async fn a_program_that_ran_without_its_index_still_starts() {
 
 #[tokio::test]
 async fn a_stored_tsvector_is_indexed_as_it_is() {
+    needs!(Postgres);
     let database = doudou_test_support::production::servers()[0].database("vector").await;
     let shop = Shop::new(database.url.clone()).await;
     let thing = r#"#[derive(Table)] #[dd(schema = "Other Place", name = "Thing")]

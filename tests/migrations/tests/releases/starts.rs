@@ -6,7 +6,7 @@ use doudou_db::{Db, Error, Tables};
 use doudou_migration_tests::{after, after_dao, before, before_dao};
 use doudou_test_support::fails;
 use doudou_test_support::orm::all_urls;
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use super::{connect, expire, finish, has_column, passes_check, release, tables};
 
@@ -291,6 +291,7 @@ async fn in_development_the_tables_follow_the_branch() {
 
 #[tokio::test]
 async fn an_account_that_cannot_record_its_version_breaks_no_other() {
+    needs!(MariaDb, Postgres);
     let mysql = mysql_server::mariadb().database("cautious").await;
     let postgres = postgres_server::servers()[0].database("cautious").await;
     for url in [&mysql.url, &postgres.url] {

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 
 use doudou_db::{Db, Shape, Tables};
-use doudou_test_support::{mysql_server, production};
+use doudou_test_support::{mysql_server, needs, production};
 use futures_util::FutureExt as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
@@ -38,21 +38,21 @@ struct Subject {
 
 #[tokio::test]
 async fn sqlite_mariadb_and_the_model_agree() {
+    needs!(MariaDb);
     let servers = mysql_server::servers().filter(|server| server.mariadb);
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }
 
 #[tokio::test]
 async fn sqlite_postgres_and_the_model_agree() {
+    needs!(Postgres);
     compare(production::servers().iter().map(|server| (&*server.name, &*server.url))).await;
 }
 
 #[tokio::test]
 async fn sqlite_mysql_and_the_model_agree() {
-    let mut servers = mysql_server::servers().filter(|server| !server.mariadb).peekable();
-    if servers.peek().is_none() {
-        return doudou_test_support::skip(mysql_server::NO_MYSQL);
-    }
+    needs!(MySql);
+    let servers = mysql_server::servers().filter(|server| !server.mariadb);
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }
 

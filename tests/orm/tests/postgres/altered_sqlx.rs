@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::servers;
 
 /// Changes of sqlx-postgres: words of the warning, a file in `src/connection`, a line, and
@@ -72,6 +73,7 @@ fn copy_driver(copy: &Path) {
 #[tokio::test]
 #[ignore = "compiles sqlx and the ORM again; `tests/run --soak drivers` runs it"]
 async fn queries_work_with_a_warning() {
+    needs!(Postgres);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let package = Path::new(env!("CARGO_TARGET_TMPDIR")).join("altered-sqlx");
     fs::create_dir_all(package.join("src")).unwrap();

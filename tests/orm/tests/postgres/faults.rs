@@ -1,9 +1,9 @@
 //! Cancellations, a pooler, and a failover.
 
 use doudou_db::{Db, Error, Result, Tables};
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server::on_a_thread;
 use doudou_test_support::postgres_server::{Database, private, servers};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::user::{self, ID, SCORE};
 use doudou_test_tables::domain::User;
 use futures_util::future::try_join_all;
@@ -46,6 +46,7 @@ async fn a_cancelled_statement_is_stopped_before_its_place_is_used_again() {
 
 #[tokio::test]
 async fn clients_of_a_pooler_run_only_their_own_statements() {
+    needs!(Postgres);
     let (server, database) = (&servers()[0], servers()[0].database("pooled").await);
     let pooler = server.pooler("default_pool_size = 3");
     let url = database.url.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
@@ -78,6 +79,7 @@ async fn clients_of_a_pooler_run_only_their_own_statements() {
 
 #[tokio::test]
 async fn writes_and_readiness_follow_a_failover() {
+    needs!(Postgres);
     let old = private("", &[]);
     let url = format!("{}postgres", old.url);
     start(&url, &[]).await.unwrap().insert(named("first")).await.unwrap();
@@ -104,6 +106,7 @@ async fn writes_and_readiness_follow_a_failover() {
 /// `DROP DATABASE` waits for every login to the server, until that ends or times out.
 #[tokio::test]
 async fn removing_a_test_database_lets_the_runtime_finish_a_login() {
+    needs!(Postgres);
     let (server, observer) = (&servers()[0], servers()[0].database("observer").await);
     let name: String = on_a_thread(async {
         let db = Db::test_on(&server.url, Tables::new(&[])).await;
@@ -124,6 +127,7 @@ async fn removing_a_test_database_lets_the_runtime_finish_a_login() {
 
 #[tokio::test]
 async fn a_prepared_count_follows_a_new_column_type() {
+    needs!(Postgres);
     let database = servers()[0].database("citext").await;
     database.run("CREATE EXTENSION citext").await.unwrap();
     let db = start(&database.url, &[]).await.unwrap();

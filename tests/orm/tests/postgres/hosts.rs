@@ -3,24 +3,25 @@
 use std::net::TcpListener;
 
 use doudou_db::{Db, Error};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use futures_util::future::try_join_all;
 
 #[tokio::test]
-async fn a_silent_host_is_not_tried_for_each_connection() {
+async fn timed_a_silent_host_is_not_tried_for_each_connection() {
+    needs!(Postgres);
     let database = servers()[0].database("silent").await;
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = database.url.replace('@', &format!("@{},", silent.local_addr().unwrap()));
     let db = Db::connect(&format!("{url}?connect_timeout=4")).await.unwrap();
     try_join_all((0..5).map(|_| db.connection())).await.unwrap();
     silent.set_nonblocking(true).unwrap();
-    // A slow machine may have probed it once more.
-    assert!((1..=2).contains(&silent.incoming().map_while(Result::ok).count()));
+    assert_eq!(silent.incoming().map_while(Result::ok).count(), 1);
 }
 
 #[tokio::test]
 async fn a_pool_that_prefers_a_standby_stays_ready_without_writes() {
+    needs!(Postgres);
     let database = servers()[0].database("reader").await;
     let url = format!("{}?target_session_attrs=prefer-standby", database.url);
     let db = Db::connect(&url).await.unwrap().connection().await.unwrap();
@@ -30,6 +31,7 @@ async fn a_pool_that_prefers_a_standby_stays_ready_without_writes() {
 
 #[tokio::test]
 async fn a_session_has_keepalives_and_ends_with_its_lock() {
+    needs!(Postgres);
     let database = servers()[0].database("session").await;
     database.run("CREATE SCHEMA a; CREATE EXTENSION dblink").await.unwrap();
     let query = "keepalives_count=3&currentSchema=a,public&application_name=shop@web1";

@@ -3,11 +3,12 @@
 use std::process::Command;
 
 use doudou_db::{Db, Error};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::{private, servers};
+use doudou_test_support::{fails, needs};
 
 #[tokio::test]
 async fn the_password_file_may_name_the_folder_of_a_socket() {
+    needs!(Postgres);
     // Only a new process can get another environment.
     if let Ok(url) = std::env::var("DOUDOU_SOCKET_URL") {
         return Db::connect(&url).await.map(drop).unwrap();
@@ -33,6 +34,7 @@ async fn the_password_file_may_name_the_folder_of_a_socket() {
 
 #[tokio::test]
 async fn a_name_or_password_that_the_driver_cannot_send_is_explained() {
+    needs!(Postgres);
     for (account, cure) in
         [("doudou:a%09b", "choose a password"), ("a%2Cb:secret", "with `,` or `=`")]
     {
@@ -43,6 +45,7 @@ async fn a_name_or_password_that_the_driver_cannot_send_is_explained() {
 
 #[tokio::test]
 async fn a_key_that_the_driver_cannot_verify_is_explained() {
+    needs!(Postgres);
     let request =
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-521 -nodes -subj /CN=db -keyout -";
     let pem = Command::new("openssl").args(request.split(' ')).output().unwrap().stdout;

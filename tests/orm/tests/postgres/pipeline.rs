@@ -2,8 +2,8 @@
 
 use doudou_db::sqlx::postgres::PgDatabaseError;
 use doudou_db::{Db, Error, Result, children, sqlx};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::{encrypted, servers};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{team, user};
 use doudou_test_tables::domain::Team;
 
@@ -18,6 +18,7 @@ fn new(name: &str) -> team::New {
 
 #[tokio::test]
 async fn a_statement_does_not_run_if_its_role_fails() {
+    needs!(Postgres);
     let database = servers()[0].database("role").await;
     database.run("CREATE SEQUENCE runs").await.unwrap();
     let (urls, _poolers) = entrances(&database, "");
@@ -38,6 +39,7 @@ async fn a_statement_does_not_run_if_its_role_fails() {
 
 #[tokio::test]
 async fn statements_follow_changes_of_their_tables() {
+    needs!(Postgres);
     let database = servers()[0].database("changes").await;
     let (urls, _poolers) = entrances(&database, "default_pool_size = 1");
     for url in urls {
@@ -65,6 +67,7 @@ async fn statements_follow_changes_of_their_tables() {
 
 #[tokio::test]
 async fn a_pooler_keeps_statements_only_if_it_manages_them() {
+    needs!(Postgres);
     let database = servers()[0].database("kept").await;
     for (limit, runs) in [(100, Some(3)), (0, None)] {
         let settings = format!("default_pool_size = 1\nmax_prepared_statements = {limit}");
@@ -84,6 +87,7 @@ async fn a_pooler_keeps_statements_only_if_it_manages_them() {
 
 #[tokio::test]
 async fn a_prepared_statement_that_times_out_is_stopped() {
+    needs!(Postgres);
     let database = servers()[0].database("stopped").await;
     let holder = start(&database.url, &[]).await.unwrap();
     let (urls, _poolers) = entrances(&database, "");
@@ -110,6 +114,7 @@ async fn a_prepared_statement_that_times_out_is_stopped() {
 
 #[tokio::test]
 async fn an_upsert_works_where_one_statement_is_refused() {
+    needs!(Postgres);
     let database = servers()[0].database("upsert").await;
     start(&database.url, &[]).await.unwrap();
     let limited = database.account("GRANT SELECT, INSERT ON team TO {}").await;
@@ -132,6 +137,7 @@ async fn an_upsert_works_where_one_statement_is_refused() {
 
 #[tokio::test]
 async fn the_relations_of_one_level_run_at_the_same_time() {
+    needs!(Postgres);
     let database = servers()[0].database("level").await;
     let holder = start(&database.url, &[]).await.unwrap();
     let row = holder.insert(new("a")).await.unwrap();
@@ -148,6 +154,7 @@ async fn the_relations_of_one_level_run_at_the_same_time() {
 
 #[tokio::test]
 async fn sqlx_and_the_data_layer_take_turns_on_an_encrypted_socket() {
+    needs!(Postgres);
     let database = encrypted().database("turns").await;
     let db = start(&database.url, SINGLE).await.unwrap();
     let long = "x".repeat(3 << 20);
@@ -172,6 +179,7 @@ async fn sqlx_and_the_data_layer_take_turns_on_an_encrypted_socket() {
 
 #[tokio::test]
 async fn an_error_leaves_no_response_to_the_other_user_of_the_socket() {
+    needs!(Postgres);
     let database = servers()[0].database("drained").await;
     database.run("CREATE TABLE t (v int UNIQUE); INSERT INTO t VALUES (1)").await.unwrap();
     let (urls, _poolers) = entrances(&database, "");
@@ -196,6 +204,7 @@ async fn an_error_leaves_no_response_to_the_other_user_of_the_socket() {
 
 #[tokio::test]
 async fn a_pool_checks_certificates_as_its_url_says() {
+    needs!(Postgres);
     let file = |name| format!("{}/../../tests/fixtures/tls/{name}.pem", env!("CARGO_MANIFEST_DIR"));
     let is_encrypted = async |url: String| -> Result<bool> {
         let sql = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
@@ -232,6 +241,7 @@ async fn a_pool_checks_certificates_as_its_url_says() {
 
 #[tokio::test]
 async fn another_session_of_a_pooler_may_give_a_statement_other_columns() {
+    needs!(Postgres);
     let database = servers()[0].database("sessions").await;
     let (urls, _poolers) = entrances(&database, "");
     for url in urls {
@@ -253,6 +263,7 @@ async fn another_session_of_a_pooler_may_give_a_statement_other_columns() {
 
 #[tokio::test]
 async fn a_cursor_with_a_former_name_skips_no_row() {
+    needs!(Postgres);
     let database = servers()[0].database("cursor").await;
     let (urls, _poolers) = entrances(&database, "");
     for url in &urls {
@@ -269,6 +280,7 @@ async fn a_cursor_with_a_former_name_skips_no_row() {
 
 #[tokio::test]
 async fn an_interrupted_copy_leaves_no_answer_to_the_next_caller() {
+    needs!(Postgres);
     let database = servers()[0].database("copy").await;
     database.run("CREATE TABLE t (v int)").await.unwrap();
     let db = start(&database.url, SINGLE).await.unwrap();
@@ -300,6 +312,7 @@ async fn an_interrupted_copy_leaves_no_answer_to_the_next_caller() {
 
 #[tokio::test]
 async fn statements_run_once_after_their_session_has_forgotten_them() {
+    needs!(Postgres);
     let database = servers()[0].database("forgotten").await;
     start(&database.url, &[]).await.unwrap().close().await;
     let (urls, _poolers) = entrances(&database, "default_pool_size = 1");

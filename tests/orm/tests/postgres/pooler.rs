@@ -2,8 +2,8 @@
 
 use doudou_db::{Db, Error, Filter, Isolation, Result, Transaction, sqlx};
 use doudou_schema::postgres::connect::{self, Outlook};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::domain::User;
 
 use super::{pooled, until_waiting};
@@ -11,6 +11,7 @@ use crate::start;
 
 #[tokio::test]
 async fn state_that_would_reach_other_clients_is_refused() {
+    needs!(Postgres);
     let database = servers()[0].database("state").await;
     let (url, _pooler) = pooled(&database, "");
     let db = Db::connect(&url).await.unwrap();
@@ -40,6 +41,7 @@ async fn state_that_would_reach_other_clients_is_refused() {
 
 #[tokio::test]
 async fn a_write_that_timed_out_never_commits() {
+    needs!(Postgres);
     let database = servers()[0].database("late").await;
     database.account("CREATE TABLE tally AS SELECT 0 AS n; GRANT ALL ON tally TO {}").await;
     let (url, _pooler) = pooled(&database, "");
@@ -62,6 +64,7 @@ async fn a_write_that_timed_out_never_commits() {
 
 #[tokio::test]
 async fn a_full_pooler_is_waited_for() {
+    needs!(Postgres);
     let database = servers()[0].database("full").await;
     let (url, _pooler) = pooled(&database, "max_client_conn = 2");
     let options = url.parse().unwrap();
@@ -72,6 +75,7 @@ async fn a_full_pooler_is_waited_for() {
 
 #[tokio::test]
 async fn a_pooler_without_a_free_session_is_waited_for() {
+    needs!(Postgres);
     let database = servers()[0].database("busy").await;
     start(&database.url, &[]).await.unwrap();
     let (url, _pooler) = pooled(&database, "default_pool_size = 1\nquery_wait_timeout = 0.3");
@@ -101,6 +105,7 @@ async fn a_pooler_without_a_free_session_is_waited_for() {
 
 #[tokio::test]
 async fn a_table_lock_comes_before_the_snapshot() {
+    needs!(Postgres);
     let database = servers()[0].database("snapshot").await;
     database.run("CREATE TABLE tally AS SELECT 0 AS n").await.unwrap();
     let (url, _pooler) = pooled(&database, "");
@@ -126,6 +131,7 @@ async fn a_table_lock_comes_before_the_snapshot() {
 
 #[tokio::test]
 async fn a_procedure_that_the_server_stops_may_have_committed() {
+    needs!(Postgres);
     let database = servers()[0].database("procedure").await;
     let body = "BEGIN COMMIT; PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(60); END";
     database
@@ -138,6 +144,7 @@ async fn a_procedure_that_the_server_stops_may_have_committed() {
 
 #[tokio::test]
 async fn a_statement_is_cancelled_although_the_pooler_is_full() {
+    needs!(Postgres);
     let database = servers()[0].database("full").await;
     let direct = Db::connect(&database.url).await.unwrap();
     let (urls, _poolers) =

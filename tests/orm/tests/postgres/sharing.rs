@@ -8,8 +8,8 @@ use doudou_context::overload::{self, Resource, Verdict};
 use doudou_context::recording::{Kind, Outcome};
 use doudou_db::{Db, Error, Filter, Result};
 use doudou_test_support::counter::Counter;
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::{Database, servers};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::team;
 use doudou_test_tables::domain::Team;
 use doudou_test_tables::tenants::{dao as desk, desk::Ticket};
@@ -83,6 +83,7 @@ async fn until_repeated(work: impl AsyncFn(&Db, &Database)) {
 
 #[tokio::test]
 async fn each_read_has_its_own_error() {
+    needs!(Postgres);
     until_repeated(async |db, _| {
         let failing = async { fails!(db.get::<Team>(FAILING), Error::Raised { .. }, "unlucky") };
         let missing = async { fails!(db.get::<Team>(100), Error::NotFound { .. }) };
@@ -93,6 +94,7 @@ async fn each_read_has_its_own_error() {
 
 #[tokio::test]
 async fn a_slow_read_holds_up_no_other_and_is_stopped_when_it_is_dropped() {
+    needs!(Postgres);
     until_repeated(async |db, database| {
         let holder = Db::connect(&database.url).await.unwrap();
         let held = holder.transaction(async |holder| -> Result<()> {
@@ -115,6 +117,7 @@ async fn a_slow_read_holds_up_no_other_and_is_stopped_when_it_is_dropped() {
 
 #[tokio::test]
 async fn sharing_goes_on_beside_free_connections_until_reads_come_alone() {
+    needs!(Postgres);
     let database = servers()[0].database("rush").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
@@ -134,6 +137,7 @@ async fn sharing_goes_on_beside_free_connections_until_reads_come_alone() {
 
 #[tokio::test]
 async fn a_shared_read_that_hangs_is_recorded() {
+    needs!(Postgres);
     let database = servers()[0].database("recorded").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
@@ -163,6 +167,7 @@ async fn a_shared_read_that_hangs_is_recorded() {
 
 #[tokio::test]
 async fn waiting_reads_time_out_and_keep_no_connection() {
+    needs!(Postgres);
     let database = servers()[0].database("waiting").await;
     database.run(TEAMS).await.unwrap();
     let db =
@@ -176,6 +181,7 @@ async fn waiting_reads_time_out_and_keep_no_connection() {
 
 #[tokio::test]
 async fn reads_with_settings_or_calls_run_alone() {
+    needs!(Postgres);
     let database = servers()[0].database("alone").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
@@ -193,6 +199,7 @@ async fn reads_with_settings_or_calls_run_alone() {
 
 #[tokio::test]
 async fn tenants_in_one_round_trip_get_only_their_own_rows() {
+    needs!(Postgres);
     let database = servers()[0].database("tenants").await;
     let owner = Db::connect_with(
         doudou_test_support::orm::options(&[("DATABASE_URL", &database.url), ("GDD_ENV", "test")])
@@ -216,6 +223,7 @@ async fn tenants_in_one_round_trip_get_only_their_own_rows() {
 
 #[tokio::test]
 async fn by_default_each_unbounded_read_runs_once_in_a_round_trip_of_its_own() {
+    needs!(Postgres);
     let database = servers()[0].database("unshared").await;
     database.run(TEAMS).await.unwrap();
     let counter = Counter::new(&database.url).await;
@@ -254,6 +262,7 @@ async fn is_shed(writes: bool, work: impl Future) -> bool {
 
 #[tokio::test]
 async fn by_default_only_reads_of_a_bounded_cost_are_shared() {
+    needs!(Postgres);
     let database = servers()[0].database("bounded").await;
     let (db, counter) = with_defaults(&database).await;
     until_shared(&counter, async || read_many(&db).await).await;
@@ -284,6 +293,7 @@ async fn by_default_only_reads_of_a_bounded_cost_are_shared() {
 
 #[tokio::test]
 async fn reads_that_wait_for_a_batch_are_shed() {
+    needs!(Postgres);
     let database = servers()[0].database("shed").await;
     let (db, counter) = with_defaults(&database).await;
     until_shared(&counter, async || read_many(&db).await).await;

@@ -1,8 +1,8 @@
 //! Native types, schemas, partitions, and indexes.
 
 use doudou_db::{Db, Error, Filter, Options, SyncMode};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::{Database, TestServer, servers};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::user;
 use doudou_test_tables::native::{Account, Thing, Ticket};
 use doudou_test_tables::native_dao::{self, account, thing, ticket};
@@ -109,6 +109,7 @@ async fn errors_and_upserts_know_the_declared_keys() {
 
 #[tokio::test]
 async fn an_ordinary_index_serves_every_page_by_key() {
+    needs!(Postgres);
     let database = servers()[0].database("pages").await;
     let db = start(&database.url, &[]).await.unwrap();
     // A third each is `NULL`, tied, and different.
@@ -135,6 +136,7 @@ async fn an_ordinary_index_serves_every_page_by_key() {
 
 #[tokio::test]
 async fn batches_of_many_sizes_do_not_stay_prepared() {
+    needs!(Postgres);
     let database = servers()[0].database("prepared").await;
     let db = start(&database.url, &[("DB_POOL_SIZE", "1")]).await.unwrap();
     for size in 2000..2020_u64 {
@@ -146,6 +148,7 @@ async fn batches_of_many_sizes_do_not_stay_prepared() {
 
 #[tokio::test]
 async fn a_partial_index_serves_every_call() {
+    needs!(Postgres);
     let (db, database) = native(&servers()[0]).await;
     let rows =
         "INSERT INTO account (email, closed) SELECT n, n < 2990 FROM generate_series(1, 3000) n";

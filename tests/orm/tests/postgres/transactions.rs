@@ -1,8 +1,8 @@
 //! Transactions after errors, and under concurrent changes.
 
 use doudou_db::{Error, Isolation, Result, Transaction};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::user::{self, SCORE};
 use doudou_test_tables::domain::{Dept, User};
 
@@ -93,6 +93,7 @@ async fn prepared_statements_survive_a_change_of_their_types() {
 
 #[tokio::test]
 async fn explicit_ids_hold_no_lock_and_never_move_the_sequence_back() {
+    needs!(Postgres);
     let database = servers()[0].database("ids").await;
     let (db, other) =
         (start(&database.url, &[]).await.unwrap(), start(&database.url, &[]).await.unwrap());
@@ -108,6 +109,7 @@ async fn explicit_ids_hold_no_lock_and_never_move_the_sequence_back() {
 
 #[tokio::test]
 async fn upserts_let_references_pass_and_the_lock_of_a_filter_stays() {
+    needs!(Postgres);
     use doudou_test_tables::dao::team;
     let database = servers()[0].database("locks").await;
     let db = start(&database.url, &[]).await.unwrap();

@@ -1,8 +1,8 @@
 //! Arguments and results keep their meaning, directly and behind a pooler.
 
 use doudou_db::{Db, Error, Result};
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 
 use super::pooled;
 
@@ -43,6 +43,7 @@ async fn every_type_has_a_text(db: Db) -> Result<()> {
 
 #[tokio::test]
 async fn values_keep_their_types_operators_and_zone() {
+    needs!(Postgres);
     let database = servers()[0].database("values").await;
     let setup = format!(
         "CREATE EXTENSION citext; CREATE SCHEMA app; ALTER DATABASE {} SET search_path = app; \
@@ -64,6 +65,7 @@ async fn values_keep_their_types_operators_and_zone() {
 
 #[tokio::test]
 async fn an_argument_follows_its_widened_column() {
+    needs!(Postgres);
     let database = servers()[0].database("widened").await;
     database.run("CREATE TABLE a AS SELECT 0 AS size, current_date AS day").await.unwrap();
     let db = Db::connect(&database.url).await.unwrap();

@@ -1,6 +1,7 @@
 //! Opening a connection, which the service and the tools share.
 
 use doudou_schema::postgres::connect::{Opened, Options, open};
+use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{encrypted, servers};
 use sqlx::{AssertSqlSafe, Executor as _, Row as _};
 
@@ -23,6 +24,7 @@ async fn refused(url: &str, cure: &str) {
 
 #[tokio::test]
 async fn failed_logins_name_their_cure() {
+    needs!(Postgres);
     for server in servers() {
         let database = server.database("logins").await;
         let url = database.account("REVOKE CONNECT ON DATABASE {} FROM PUBLIC").await;
@@ -38,6 +40,7 @@ async fn failed_logins_name_their_cure() {
 
 #[tokio::test]
 async fn a_server_that_never_answers_is_skipped() {
+    needs!(Postgres);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (silent, server) = (listener.local_addr().unwrap(), servers()[0].address());
     let url = |hosts| format!("postgres://doudou:secret@{hosts}/postgres?connect_timeout=60");
@@ -57,6 +60,7 @@ async fn a_server_that_never_answers_is_skipped() {
 
 #[tokio::test]
 async fn parameters_reach_the_session() {
+    needs!(Postgres);
     let database = servers()[0].database("parameters").await;
     database.run(r#"CREATE SCHEMA "My App""#).await.unwrap();
     let query = "schema=My%20App&application_name=shop&options=-c%20work_mem%3D5MB";
@@ -68,6 +72,7 @@ async fn parameters_reach_the_session() {
 
 #[tokio::test]
 async fn a_unix_socket_works_in_each_form() {
+    needs!(Postgres);
     let process = servers()[0].process.as_ref().unwrap();
     let (folder, port) = (process.home.to_str().unwrap(), process.port);
     for url in [
@@ -81,6 +86,7 @@ async fn a_unix_socket_works_in_each_form() {
 
 #[tokio::test]
 async fn tls_is_used_and_verified_as_asked() {
+    needs!(Postgres);
     const STATE: &str = "SELECT concat(ssl, ' ', current_setting('application_name')) \
                          FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
     let server = encrypted();
@@ -123,6 +129,7 @@ async fn tls_is_used_and_verified_as_asked() {
 
 #[tokio::test]
 async fn a_pooler_is_detected_and_drops_no_setting_unnoticed() {
+    needs!(Postgres);
     let server = &servers()[0];
     let database = server.database("pooled").await;
     let account = database.account("CREATE SCHEMA app AUTHORIZATION {}").await;

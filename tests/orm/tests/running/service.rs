@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use doudou_db::Error;
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::{encrypted, private, servers};
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{self, user};
 use doudou_test_tables::domain::User;
 
@@ -15,6 +15,7 @@ const OWNER: &str = "ALTER DATABASE {} OWNER TO {}; GRANT CREATE ON SCHEMA publi
 
 #[tokio::test]
 async fn an_ordinary_role_creates_and_uses_its_tables_over_tls() {
+    needs!(Postgres);
     let database = encrypted().database("owner").await;
     let url = database.account(OWNER).await;
     let url = format!("{url}?sslmode=verify-full&sslrootcert={TLS}/authority.pem");
@@ -24,6 +25,7 @@ async fn an_ordinary_role_creates_and_uses_its_tables_over_tls() {
 
 #[tokio::test]
 async fn a_role_that_may_only_use_rows_starts_once_the_tables_exist() {
+    needs!(Postgres);
     let database = servers()[0].database("rows").await;
     let grants = "REVOKE ALL ON DATABASE {} FROM PUBLIC; GRANT CONNECT ON DATABASE {} TO {}; \
                   REVOKE CREATE ON SCHEMA public FROM PUBLIC; ALTER DEFAULT PRIVILEGES \
@@ -37,6 +39,7 @@ async fn a_role_that_may_only_use_rows_starts_once_the_tables_exist() {
 
 #[tokio::test]
 async fn the_schema_parameter_holds_the_tables() {
+    needs!(Postgres);
     let database = servers()[0].database("schema").await;
     database.run(r#"CREATE SCHEMA "App""#).await.unwrap();
     let process = servers()[0].process.as_ref().unwrap();
@@ -48,6 +51,7 @@ async fn the_schema_parameter_holds_the_tables() {
 
 #[tokio::test]
 async fn a_standby_serves_reads_and_takes_over_after_a_failover() {
+    needs!(Postgres);
     let primary = private("", &[]);
     let first = start(&format!("{}postgres", primary.url), &[]).await.unwrap();
     first.insert(named("Ada")).await.unwrap();
@@ -77,6 +81,7 @@ async fn a_standby_serves_reads_and_takes_over_after_a_failover() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn behind_a_pooler_no_client_runs_another_clients_statement() {
+    needs!(Postgres);
     let server = &servers()[0];
     let database = server.database("pooler").await;
     let pooler = server.pooler("default_pool_size = 2");

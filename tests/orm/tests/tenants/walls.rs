@@ -2,8 +2,8 @@
 
 use doudou_db::{Condition, Db, Error};
 use doudou_jobs::Job;
-use doudou_test_support::fails;
 use doudou_test_support::postgres_server::servers;
+use doudou_test_support::{fails, needs};
 use doudou_test_tables::tenants::dao::{TABLES, ticket};
 use doudou_test_tables::tenants::desk::Ticket;
 use sqlx::PgConnection;
@@ -27,6 +27,7 @@ async fn state(db: &Db) -> String {
 
 #[tokio::test]
 async fn a_role_and_settings_hold_for_their_handle_only() {
+    needs!(Postgres);
     let server = &servers()[0];
     let pooler = server.pooler("");
     server

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::net::TcpStream;
 use std::time::{Duration, SystemTime};
 
-use doudou_test_support::{mysql_server, postgres_server, program};
+use doudou_test_support::{mysql_server, needs, postgres_server, program};
 use serde_json::json;
 use sqlx::Executor as _;
 
@@ -35,6 +35,7 @@ fn is_found(nodes: &mut [&Node], kind: &str, named: &str, cause: &str, traffic: 
 
 #[tokio::test]
 async fn five_troubles_are_on_the_first_screen_of_every_node() {
+    needs!(Postgres);
     let database = postgres_server::servers()[0].database("drill").await;
     let folder = tempfile::tempdir().unwrap();
     let plant = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
@@ -138,6 +139,7 @@ async fn relay(url: &str) -> (String, tokio::task::JoinHandle<()>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_web_node_that_does_not_record_names_missing_workers_and_an_outage() {
+    needs!(MariaDb, Postgres);
     let mysql = mysql_server::mariadb().database("outage").await;
     let postgres = postgres_server::servers()[0].database("outage").await;
     for direct in [&mysql.url, &postgres.url] {

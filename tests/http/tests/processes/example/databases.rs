@@ -4,18 +4,16 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use doudou_test_support::ddl_program::executable;
-use doudou_test_support::mysql_server::mariadb;
-use doudou_test_support::postgres_server;
+use doudou_test_support::mysql_server::{self, mariadb};
 use doudou_test_support::program;
+use doudou_test_support::{needs, postgres_server};
 
 use crate::example::process::{Example, home};
 use crate::example::wire::Wire;
 
 #[tokio::test]
 async fn database_url_selects_the_database_and_the_responses_are_equal() {
-    let schema = mariadb().database("example").await;
-    let database = postgres_server::servers()[0].database("example").await;
-    let [sqlite, mariadb, postgres] = ["sqlite::memory:", &schema.url, &database.url].map(|url| {
+    let responses_on = |url: &str| {
         let example = Example::start_with(&[("DATABASE_URL", url)]);
         let mut wire = Wire::connect(&example.address);
         let responses = [
@@ -29,11 +27,18 @@ async fn database_url_selects_the_database_and_the_responses_are_equal() {
         let metric = r#"db_statement_seconds_count{operation="get",table="users"} 1"#;
         assert!(wire.get("/go-doudou/prometheus").text.contains(metric));
         responses.map(|response| response.json())
-    });
-    assert_eq!(sqlite, mariadb);
-    assert_eq!(sqlite, postgres);
-    assert_eq!(database.column("SELECT name FROM users WHERE id = 2").await, ["ada"]);
-    assert_eq!(schema.column("SELECT name FROM users WHERE id = 2").await, ["ada"]);
+    };
+    let (sqlite, name) = (responses_on("sqlite::memory:"), "SELECT name FROM users WHERE id = 2");
+    for server in mysql_server::servers() {
+        let database = server.database("example").await;
+        assert_eq!(responses_on(&database.url), sqlite, "{}", server.name);
+        assert_eq!(database.column(name).await, ["ada"]);
+    }
+    for server in postgres_server::servers() {
+        let database = server.database("example").await;
+        assert_eq!(responses_on(&database.url), sqlite, "{}", server.name);
+        assert_eq!(database.column(name).await, ["ada"]);
+    }
 }
 
 #[test]
@@ -66,6 +71,7 @@ fn errors(files: &[(&str, &str)], variables: &[(&str, &str)]) -> [String; 2] {
 /// Neither the accounts nor the databases exist, so both programs name them in an error.
 #[test]
 fn the_service_and_doudou_ddl_pick_the_same_database_and_account() {
+    needs!(MariaDb, Postgres);
     let mariadb = mariadb().url.rsplit_once('@').unwrap().1.trim_end_matches('/');
     let (host, port) = mariadb.split_once(':').unwrap();
     let parts = [("DB_HOST", host), ("DB_PORT", port), ("DB_USER", "c"), ("DB_SCHEMA", "parts")];
@@ -92,6 +98,7 @@ fn the_service_and_doudou_ddl_pick_the_same_database_and_account() {
 /// The programs get as far as the missing database only if they accept the certificate.
 #[test]
 fn sslrootcert_replaces_the_roots_of_the_system() {
+    needs!(Postgres);
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/tls");
     let server = postgres_server::encrypted();
     let (authority, other) =
@@ -110,6 +117,7 @@ fn sslrootcert_replaces_the_roots_of_the_system() {
 
 #[test]
 fn the_password_may_come_from_libpqs_variable_or_file() {
+    needs!(Postgres);
     let file = home().join("pgpass");
     std::fs::write(&file, "127.0.0.1:*:missing:doudou:secret\n").unwrap();
     std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();

@@ -18,7 +18,7 @@ mod syncs;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use self::database::wait;
 use self::model::Year;
@@ -69,15 +69,14 @@ async fn on_sqlite() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn on_mariadb() {
+    needs!(MariaDb);
     mysql_server::servers().filter(|server| server.mariadb).for_each(live_years_on);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn on_mysql() {
-    match mysql_server::servers().filter(|server| !server.mariadb).last() {
-        Some(server) => live_years_on(server),
-        None => doudou_test_support::skip(mysql_server::NO_MYSQL),
-    }
+    needs!(MySql);
+    live_years_on(mysql_server::servers().filter(|server| !server.mariadb).last().unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

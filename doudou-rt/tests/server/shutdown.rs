@@ -1,6 +1,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_rt::{Config, ServeError, Server};
 use tokio::sync::Barrier;
@@ -9,13 +9,10 @@ use tokio::time::timeout;
 use crate::server::service::{Echo, Running, config};
 use crate::server::wire::{PATIENCE, Wire};
 
-/// The time between two requests from which a stopping server may close their connection as idle.
-const IDLE_GRACE: Duration = Duration::from_millis(500);
-
 /// Stops the server while eight connections send 1,000 requests. Every request gets a response, and
 /// no response follows one with `Connection: close`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_request_is_lost_when_the_server_stops() {
+async fn timed_no_request_is_lost_when_the_server_stops() {
     const CONNECTIONS: usize = 8;
     const REQUESTS: usize = 1_000;
     let mut server = Running::start(config()).await;
@@ -24,14 +21,10 @@ async fn no_request_is_lost_when_the_server_stops() {
     for _ in 0..CONNECTIONS {
         let (address, answered) = (server.address.clone(), answered.clone());
         clients.push(tokio::spawn(async move {
-            let mut asked = Instant::now();
             let mut wire = Wire::connect(&address).await;
             for index in 0.. {
-                let pause = std::mem::replace(&mut asked, Instant::now()).elapsed();
                 wire.request("GET", if index % 10 == 0 { "/slow/2" } else { "/ping" }, "").await;
-                let Some(answer) = wire.answer().await else {
-                    return assert!(pause >= IDLE_GRACE, "a request was lost");
-                };
+                let answer = wire.answer().await.expect("a request was lost");
                 assert_eq!(answer.status, 200);
                 answered.fetch_add(1, Ordering::Relaxed);
                 if answer.header("connection") == Some("close") {

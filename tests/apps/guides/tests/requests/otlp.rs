@@ -122,7 +122,7 @@ fn a_silent_collector_holds_up_neither_requests_nor_the_end() {
 }
 
 #[test]
-fn a_stopping_server_sends_its_last_spans() {
+fn timed_a_stopping_server_sends_its_last_spans() {
     let spans = Spans::default();
     let url = collector(&spans);
     let variables =
@@ -131,9 +131,7 @@ fn a_stopping_server_sends_its_last_spans() {
     node.get("/catalog", &[]);
     node.program.signal("TERM");
     node.program.wait();
-    let has_arrived = || spans.lock().unwrap().iter().any(|(_, it)| it.name == "GET /catalog");
-    // A very busy machine may need more than the two seconds that the server waits.
-    eventually(|| has_arrived() || node.program.log().contains("didn't reach the collector"));
+    assert!(spans.lock().unwrap().iter().any(|(_, it)| it.name == "GET /catalog"));
 }
 
 #[test]

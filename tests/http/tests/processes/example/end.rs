@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use doudou_test_support::program::uninterrupted;
 
 use crate::example::process::{Example, PATIENCE, home};
-use crate::example::wire::{IDLE_GRACE, Wire, request};
+use crate::example::wire::{Wire, request};
 
 /// A request whose body never completes. It stays in flight for `GDD_READ_TIMEOUT`.
 const ENDLESS: &str = "POST /user HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
@@ -130,19 +130,17 @@ fn the_service_manager_is_told_of_the_start_and_the_end() {
 /// Eight clients send requests continuously, and the signal arrives after 1,000 responses. After
 /// `Connection: close`, a client reconnects until the connection is refused.
 #[test]
-fn no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
+fn timed_no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
     const CLIENTS: usize = 8;
     const REQUESTS: usize = 1_000;
     let mut example = Example::start();
     let start = Instant::now();
     let answered = AtomicUsize::new(0);
-    let stalled = AtomicUsize::new(0);
     let signalled = AtomicBool::new(false);
 
-    // Returns the number of connections that ended with `Connection: close`, or while idle.
+    // Returns the number of connections that ended with `Connection: close`.
     let client = |number: usize| {
         let mut closed = 0;
-        let mut asked = Instant::now();
         'connections: while let Ok(mut wire) = Wire::try_connect(&example.address) {
             // The OS has now accepted the connection. The server may drop it only if it was opened
             // after the signal.
@@ -154,12 +152,7 @@ fn no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
                     1 => request("GET /users?dept=engineering", "", b""),
                     _ => request("GET /user?id=1", "", b""),
                 };
-                let pause = std::mem::replace(&mut asked, Instant::now()).elapsed();
                 let Some(answer) = wire.try_ask(&bytes) else {
-                    if pause >= IDLE_GRACE && signalled.load(Ordering::SeqCst) {
-                        stalled.fetch_add(1, Ordering::SeqCst);
-                        return closed + 1;
-                    }
                     assert!(turn == 0 && !promised, "request {turn} of client {number} is lost");
                     continue 'connections;
                 };
@@ -189,5 +182,5 @@ fn no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
         }
     });
     assert_eq!(example.exit_code(), Some(0));
-    assert!(answered.load(Ordering::SeqCst) >= REQUESTS + CLIENTS - stalled.load(Ordering::SeqCst));
+    assert!(answered.load(Ordering::SeqCst) >= REQUESTS + CLIENTS);
 }

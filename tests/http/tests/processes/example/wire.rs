@@ -2,15 +2,11 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
-use std::time::Duration;
 
 use doudou_test_support::program::uninterrupted;
 use serde_json::Value;
 
 use crate::example::process::PATIENCE;
-
-/// The time between two requests from which a stopping server may close their connection as idle.
-pub(crate) const IDLE_GRACE: Duration = Duration::from_millis(500);
 
 /// A raw connection.
 #[derive(Debug)]

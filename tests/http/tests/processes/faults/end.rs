@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::example::wire::IDLE_GRACE;
 use crate::faults::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame, get};
 use crate::faults::process::{PATIENCE, Target};
 use crate::faults::wire::{PING, Wire, request};
@@ -18,8 +17,6 @@ struct Known {
     others: AtomicU64,
     /// Number of connections whose closing the server announced.
     told: AtomicU64,
-    /// Number of clients that stalled for so long that their connections were idle.
-    stalled: AtomicU64,
     signalled: AtomicBool,
 }
 
@@ -39,7 +36,6 @@ impl Known {
 /// Sends requests continuously and reconnects until the connection is refused.
 fn ask(address: &str, number: usize, known: &Known) {
     let start = Instant::now();
-    let mut asked = start;
     'connections: loop {
         // A connection opened before the signal must get a response. A later one may be refused or
         // reset, because the OS accepts connections until the listener closes.
@@ -52,12 +48,7 @@ fn ask(address: &str, number: usize, known: &Known) {
                 1 => (request("POST /import", "text/plain", &[0; 100_000]), &known.others),
                 _ => (PING.into(), &known.pings),
             };
-            let pause = std::mem::replace(&mut asked, Instant::now()).elapsed();
             let Some(answer) = wire.ask(bytes) else {
-                if pause >= IDLE_GRACE && known.signalled.load(Ordering::SeqCst) {
-                    known.stalled.fetch_add(1, Ordering::SeqCst);
-                    return;
-                }
                 assert!(turn == 0 && !promised, "request {turn} of client {number} is lost");
                 continue 'connections;
             };
@@ -75,7 +66,7 @@ fn ask(address: &str, number: usize, known: &Known) {
 /// wrk does not distinguish refused connections from aborted ones. The test therefore compares the
 /// number of responses that wrk received with the number that the server sent.
 #[test]
-fn sigterm_under_load_loses_no_request() {
+fn timed_sigterm_under_load_loses_no_request() {
     const CLIENTS: usize = 16;
     const CONNECTIONS: u64 = 32;
     let mut target = Target::start(&[]);
@@ -104,9 +95,7 @@ fn sigterm_under_load_loses_no_request() {
     assert!(by_wrk > 1_000, "{text}");
 
     assert_eq!(answered(&target), known.pings.load(Ordering::SeqCst) + by_wrk, "{text}");
-    assert!(
-        known.told.load(Ordering::SeqCst) >= CLIENTS as u64 - known.stalled.load(Ordering::SeqCst)
-    );
+    assert!(known.told.load(Ordering::SeqCst) >= CLIENTS as u64);
     assert!(known.others.load(Ordering::SeqCst) > 0);
 }
 

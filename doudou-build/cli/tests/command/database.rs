@@ -1,10 +1,11 @@
-//! `new --database` and `crud`, against a SQLite file and a MariaDB that the test starts.
+//! `new --database` and `crud`, on SQLite, MariaDB and MySQL.
 
 use std::time::Duration;
 
+use doudou_test_support::mysql_server::{TestServer, on_a_thread, private_servers};
 use serde_json::Value;
 
-use crate::support::{Folder, Running, assert_has, free_ports};
+use crate::support::{Folder, Running, assert_has};
 
 const BLOG: &str = include_str!("../data/blog.sql");
 
@@ -40,32 +41,19 @@ impl<'a> Api<'a> {
     }
 }
 
-fn start_mariadb(folder: &Folder, port: u16) -> Running {
-    let home = folder.home.path().display();
-    let options = format!(
-        "--no-defaults --datadir={home}/data --tmpdir={home} --user=$(id -un) --innodb-log-file-size=8M"
-    );
-    folder.run(
-        0,
-        &format!(
-            "mariadb-install-db {options} --skip-test-db --auth-root-authentication-method=normal"
-        ),
-    );
-    let mut server = folder.start(&format!(
-        "PATH=\"$PATH:/usr/sbin\" mariadbd {options} --socket={home}/socket \
-         --bind-address=127.0.0.1 --port={port} --skip-name-resolve"
-    ));
-    server.wait_for("ready for connections");
-    folder.write("shop.sql", include_str!("../data/shop.sql"));
-    folder.run(0, &format!("mariadb --no-defaults --socket={home}/socket -u root < shop.sql"));
-    server
-}
-
 #[test]
 fn a_database_becomes_a_service() {
-    let (mut folder, port) = (Folder::empty(), free_ports(15_000));
-    let _server = start_mariadb(&folder, port);
-    let new = format!("doudou new --database 'mysql://shop:hunter$2@127.0.0.1:{port}/shop'");
+    private_servers().for_each(becomes_a_service);
+}
+
+fn becomes_a_service(server: &'static TestServer) {
+    let admin = on_a_thread(server.database("admin"));
+    // The tables have zero dates.
+    let lax = |sql: &str| on_a_thread(admin.column(&format!("SET sql_mode = ''; {sql}")));
+    lax(include_str!("../data/shop.sql"));
+    let sql = |sql: &str| lax(&format!("USE shop; {sql}"));
+    let (mut folder, address) = (Folder::empty(), server.url.rsplit_once('@').unwrap().1);
+    let new = format!("doudou new --database 'mysql://shop:hunter$2@{address}shop'");
     folder.expect(2, "doudou new crm --database oracle://a/b", &["unsupported database URL"]);
     assert!(!folder.run(2, &format!("{} crm", new.replace("$2", "3"))).contains("hunter"));
     folder.expect(2, &format!("{new} crm --tables customer,other"), &["no table `other`"]);
@@ -88,11 +76,6 @@ fn a_database_becomes_a_service() {
         &["Found 7 tables", "`log`", "zero dates", "`_prisma_migrations`"],
     );
     folder.enter("crm");
-    let socket = folder.home.path().join("socket");
-    let sql = |sql: &str| {
-        let client = format!("mariadb --no-defaults --socket={} -u root -N", socket.display());
-        folder.run(0, &format!("{client} shop -e \"{sql}\""))
-    };
     sql("CREATE TABLE t_pet (id int PRIMARY KEY, name text, created_at datetime(6), \
          update_at datetime ON UPDATE current_timestamp, deleted_at datetime(3), \
          fed datetime NOT NULL DEFAULT current_timestamp); INSERT INTO t_pet VALUES \
@@ -171,7 +154,7 @@ fn a_database_becomes_a_service() {
         ("DELETE", "/pet/3", "", 204, ""),
     ]);
     let is_local = "least(created_at, update_at, deleted_at) > utc_timestamp() + INTERVAL 4 HOUR";
-    assert_eq!(sql(&format!("SELECT id FROM t_pet WHERE {is_local}")), "3\n");
+    assert_eq!(sql(&format!("SELECT id FROM t_pet WHERE {is_local}")), ["3"]);
     api.check_two_pages("/customer?order_by=-full_name", ["Bobby", "Ada"]);
 }
 

@@ -9,10 +9,11 @@ use doudou_test_support::postgres_server;
 
 #[test]
 fn the_tests_of_the_tutorial_pass_on_the_servers() {
-    for url in [&mysql_server::mariadb().url, &postgres_server::servers()[0].url] {
+    let mysql = mysql_server::servers().map(|server| format!("{}mysql", server.url));
+    let postgres =
+        postgres_server::servers().iter().map(|server| format!("{}postgres", server.url));
+    for url in mysql.chain(postgres) {
         let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
-        let url =
-            if url.starts_with("mysql") { format!("{url}mysql") } else { format!("{url}postgres") };
         let output = tests.arg("api::").env("DB_TEST_URL", url).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success() && text.contains("4 passed"), "{text}");

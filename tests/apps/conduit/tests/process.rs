@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::mpsc::{Receiver, channel};
 
 use doudou_test_support::program::{self, PATIENCE, Program};
-use doudou_test_support::{mysql_server, postgres_server};
+use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use crate::pages;
 
@@ -130,11 +130,19 @@ fn it_runs_on_sqlite() {
 }
 
 #[tokio::test]
+async fn it_runs_on_mysql() {
+    needs!(MySql);
+    check(&mysql_server::mysql().database("conduit").await.url);
+}
+
+#[tokio::test]
 async fn it_runs_on_mariadb() {
+    needs!(MariaDb);
     check(&mysql_server::mariadb().database("conduit").await.url);
 }
 
 #[tokio::test]
 async fn it_runs_on_postgres() {
+    needs!(Postgres);
     check(&postgres_server::servers()[0].database("conduit").await.url);
 }

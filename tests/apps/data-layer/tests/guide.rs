@@ -24,21 +24,25 @@ async fn it_runs_on_each_database() {
     let file = "\u{feff}GDD_ENV=dev\r\nDATABASE_URL=\"sqlite://app.db?mode=rwc\"\r\n";
     std::fs::write(folder.path().join(".env"), file).unwrap();
     std::fs::write(folder.path().join(".env.other"), "DB_SYNC=never").unwrap();
-    let schema = mysql_server::mariadb().database("guide").await;
-    let database = postgres_server::servers()[0].database("guide").await;
-    for (variable, error) in [
-        (Some(("GDD_ENV", "prod")), "run `doudou ddl sync`"),
-        (Some(("GDD_ENV", "other")), "DB_SYNC is `never`"),
-        (Some(("DB_SCHEMA", "other")), "two databases"),
-        (None, ""),
-        (Some(("DATABASE_URL", &*schema.url)), ""),
-        (Some(("DATABASE_URL", &*database.url)), ""),
-    ] {
+    let run = |variable: Option<(&str, &str)>, error: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-data-guide"));
         let output = command.current_dir(&folder).env_clear().envs(variable).output().unwrap();
         let log = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() == error.is_empty() && log.contains(error), "{log}");
+    };
+    run(Some(("GDD_ENV", "prod")), "run `doudou ddl sync`");
+    run(Some(("GDD_ENV", "other")), "DB_SYNC is `never`");
+    run(Some(("DB_SCHEMA", "other")), "two databases");
+    run(None, "");
+    let points = ["7", "3", "0"];
+    for server in mysql_server::servers() {
+        let database = server.database("guide").await;
+        run(Some(("DATABASE_URL", &database.url)), "");
+        assert_eq!(database.column("SELECT points FROM user ORDER BY id").await, points);
     }
-    assert_eq!(schema.column("SELECT points FROM user ORDER BY id").await, ["7", "3", "0"]);
-    assert_eq!(database.column("SELECT points FROM \"user\" ORDER BY id").await, ["7", "3", "0"]);
+    for server in postgres_server::servers() {
+        let database = server.database("guide").await;
+        run(Some(("DATABASE_URL", &database.url)), "");
+        assert_eq!(database.column("SELECT points FROM \"user\" ORDER BY id").await, points);
+    }
 }

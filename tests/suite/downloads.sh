@@ -24,10 +24,16 @@ uv=$cache/uv-$UV
 export DOUDOU_MYSQLD=${DOUDOU_MYSQLD:-$mysql/bin/mysqld}
 
 install_servers() {
-    # Without MySQL, its tests report a skip.
-    [[ -x $DOUDOU_MYSQLD || -x $mysql/bin/mysqld ]] || install_mysql || true
+    if selects mysql && [[ ! -x $DOUDOU_MYSQLD ]]; then
+        [[ $DOUDOU_MYSQLD != "$mysql/bin/mysqld" ]] || install_mysql || true
+        if [[ ! -x $DOUDOU_MYSQLD ]]; then
+            echo "error: MySQL is selected, but $DOUDOU_MYSQLD is missing; set DOUDOU_MYSQLD to a" \
+                "server program, or select other databases with DOUDOU_DATABASES" >&2
+            return 1
+        fi
+    fi
     # PgBouncer keeps prepared statements from 1.21. Without it, those tests report a skip.
-    [[ -x $pgbouncer/bin/pgbouncer ]] || unpack pgbouncer "$pgbouncer" pgbouncer || true
+    ! selects postgres || [[ -x $pgbouncer/bin/pgbouncer ]] || unpack pgbouncer "$pgbouncer" pgbouncer || true
     # Some tests build packages of their own, without the network.
     cargo fetch --locked
 }

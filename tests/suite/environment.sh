@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The variables of the suite. `.ci/run` sets them for `cargo test` too, so that both share one build.
+# The variables of the gate and the full suite.
 
 # A CI build is never repeated, so incremental state and many small units would only cost time.
 [[ -z ${CI:-} ]] || export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_{,BUILD_OVERRIDE_}CODEGEN_UNITS=4

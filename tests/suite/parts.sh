@@ -1,36 +1,43 @@
 # shellcheck shell=bash
 # The parts of the suite. The function `part_NAME` runs the part NAME.
 
-# A run of the whole suite begins with these, which compile the workspace.
+# A run without named parts begins with these, which compile the workspace.
 FIRST=(fmt core clippy)
 # These compile projects in one target folder, so they run one after another, beside the rest.
-COMPILING=(command packages typescript deploy defaults)
+PROJECTS=(command packages typescript deploy defaults)
+COMPILING=(readme "${PROJECTS[@]}")
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
 # The tests of timeouts and overload come after those, because the compilers would starve them.
 # `site` waits for the API pages of `doc`, so it must come later.
 QUEUED=(doc orm releases simulator migrations growth distributed processes runtime contract orm-sqlx import apps
     schemathesis clients tokens grpc documents site repository deny workflows)
-PARTS=("${FIRST[@]}" "${COMPILING[@]}" "${QUEUED[@]}")
+# This one runs last, when the machine is idle.
+ALONE=timed
+PARTS=("${FIRST[@]}" "${PROJECTS[@]}" "${QUEUED[@]}" "$ALONE")
 
 SIMULATOR=(--profile simulation --package doudou-cluster --locked --lib)
 
 # Prints the programs that a part needs from system packages.
 programs_of() {
     local build='cc protoc' basic='curl git ip kill openssl python3 script sqlite3 unshare'
-    local servers="$build $basic faketime mariadb-install-db pg_createcluster pgbouncer"
+    local servers="$build $basic faketime"
+    ! selects mariadb || servers+=' mariadb-install-db'
+    ! selects postgres || servers+=' pg_createcluster pgbouncer'
     case $1 in
     fmt | workflows) ;;
     core | defaults | deny | simulator) echo cc ;;
     clippy | contract | doc) echo "$build" ;;
     documents) echo python3 ;;
     site) echo "$build chromium python3" ;;
-    growth) echo "$build valgrind" ;;
-    clients | import | packages | repository | schemathesis) echo "$build $basic" ;;
+    growth | soak-growth) echo "$build valgrind" ;;
+    clients | http | import | packages | readme | repository | schemathesis) echo "$build $basic" ;;
     grpc) echo "$build $basic nginx" ;;
     runtime) echo "$build $basic etcd" ;;
     migrations) echo "$servers pt-online-schema-change" ;;
-    orm | orm-sqlx | releases) echo "$servers" ;;
+    mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
+    postgres-sample) echo "$servers pg_createcluster" ;;
+    timed) echo "$servers wrk" ;;
     command) echo "$servers nginx" ;;
     apps | distributed | tokens | typescript) echo "$servers chromium nginx" ;;
     processes) echo "$servers chromium etcd nginx wrk" ;;
@@ -42,16 +49,25 @@ programs_of() {
     esac
 }
 
-# download_all: fetches in advance what the parts would fetch one after another.
-download_all() {
-    local folder
-    install_servers
-    install_command_tools
-    for folder in validate clients import schemathesis mcp provider; do
-        install_tools "$folder"
-    done
-    install_grpc_tools
-    ((EUID != 0)) || install_kubernetes
+# download PART: fetches what a part needs besides system packages.
+download() {
+    case $1 in
+    apps | command | distributed | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | releases | timed | tokens | soak-*)
+        install_servers
+        ;;&
+    command) install_command_tools ;;
+    # Some tests build packages of their own, without the network.
+    packages | readme | repository | typescript) cargo fetch --locked ;;&
+    documents | typescript) install_tools validate ;;
+    clients | import | schemathesis) install_tools "$1" ;;
+    grpc) install_grpc_tools ;;
+    tokens)
+        install_tools provider
+        install_tools mcp
+        ;;
+    # The part reports a skip if that fails.
+    deploy) ((EUID != 0)) || install_kubernetes || true ;;
+    esac
 }
 
 # lint ARGUMENT...: runs cargo, and fails if the compiler warns. `-D warnings` would also keep the
@@ -77,6 +93,7 @@ part_core() { cargo test "${CLIPPY[@]}" --no-fail-fast; }
 
 part_clippy() {
     lint test "${CLIPPY[@]}" --no-run
+    [[ -z $built ]] || export DOUDOU_PROGRAMS=$built RUSTC_WRAPPER=$PWD/tests/suite/lint-only
     lint build "${WORKSPACE[@]}" --all-targets --keep-going
 }
 
@@ -95,8 +112,8 @@ part_contract() { run_tests 'contract limits'; }
 
 # on_servers 'PROGRAM...' [ARGUMENT...]: runs programs that start database servers.
 on_servers() {
-    install_servers
-    run_tests "$@"
+    # shellcheck disable=SC2046 # a list of words
+    run_tests "$@" $(unselected_tests)
 }
 
 part_processes() {
@@ -114,81 +131,78 @@ part_migrations() { on_servers migrations "${RELEASES[@]/#/--skip=}"; }
 
 part_releases() { DOUDOU_PRODUCTION=1 on_servers migrations "${RELEASES[@]}"; }
 
-part_orm() { DOUDOU_PRODUCTION=1 on_servers orm; }
+part_orm() {
+    # shellcheck disable=SC2046 # a list of words
+    DOUDOU_PRODUCTION=1 on_servers orm $(tests_of_core quick | sed -n '/::sqlite::/p')
+}
 
 part_distributed() { DOUDOU_PRODUCTION=1 on_servers distributed; }
 
 # on_sqlx PROGRAM [ARGUMENT...]: runs tests without the pipeline. Those that it skips don't connect to
 # PostgreSQL.
 on_sqlx() {
-    DB_PIPELINE=false DOUDOU_OMIT_MYSQL=1 on_servers "$@" --skip={mysql::,sqlite::,on_mariadb,on_mysql,on_sqlite,sqlite_m}
+    DB_PIPELINE=false DOUDOU_DATABASES=postgres on_servers "$@" --skip={sqlite::,on_sqlite}
 }
 
-part_orm-sqlx() { on_sqlx orm --skip tenants::service::; }
+# The modules that depend most on the driver. `tests/run --soak sqlx` runs all.
+part_orm-sqlx() {
+    if selects postgres; then
+        on_sqlx orm basics:: cancellation:: faults:: kept:: lent:: running:: sessions:: triggers::
+    else
+        skip orm-sqlx 'DOUDOU_DATABASES omits Postgres'
+    fi
+}
+
+# The tests that a stall of the machine would fail. `run_tests` leaves them out elsewhere.
+part_timed() {
+    run_programs 'distributed guides orm processes runtime' --test-threads=1 "$TIMED"
+}
 
 part_command() {
     local status=0
-    install_command_tools
     # These compile both shared builds. Other tests would keep polling their services meanwhile.
     run_tests command database:: || status=$?
     PATH=$traefik/bin:$PATH run_tests command --skip database:: && return "$status"
 }
 
-part_packages() {
-    cargo fetch --locked
-    run_tests projects packages::
-}
+part_packages() { run_tests projects packages::; }
 
 part_growth() { run_tests projects growth::; }
 
-part_repository() {
-    cargo fetch --locked
-    run_tests projects --skip={growth::,packages::}
-}
+part_repository() { run_tests projects --skip={growth::,packages::}; }
 
 part_clients() {
-    install_tools clients
     build_binaries
     "$tools/clients/venv/bin/python" tests/tools/clients/check.py "$target/debug/kitchen-sink"
 }
 
 part_grpc() {
-    install_grpc_tools
     run_tests grpc
     PATH=$grpcurl/bin:$tools/mcp/venv/bin:$PATH \
         "$tools/grpc/venv/bin/python" -B tests/tools/grpc/check.py "$target/debug/rpc-sink"
 }
 
 part_schemathesis() {
-    local program programs=()
+    local program services=()
     shopt -s nullglob
-    install_tools schemathesis
     build_binaries
-    programs+=("$target/debug/example-svc")
+    services+=("$target/debug/example-svc")
     # The programs of one file are services of golden cases; those in folders are for other tests.
     for program in tests/http/src/bin/*.rs; do
         program=$(basename "$program" .rs)
-        programs+=("$target/debug/$program")
+        services+=("$target/debug/$program")
     done
-    "$tools/schemathesis/venv/bin/python" tests/tools/schemathesis/check.py "${programs[@]}"
+    "$tools/schemathesis/venv/bin/python" tests/tools/schemathesis/check.py "${services[@]}"
 }
 
-part_tokens() {
-    install_tools provider
-    install_tools mcp
-    on_servers guides --ignored --skip kubernetes::
-}
+part_tokens() { on_servers guides --ignored --skip kubernetes::; }
 
 part_import() {
-    install_tools import
     build_binaries
     "$tools/import/venv/bin/python" -B tests/tools/import/check.py <"$scratch/artifacts"
 }
 
 part_typescript() {
-    install_tools validate
-    # One test builds a package of its own, without the network.
-    cargo fetch --locked
     run_tests 'command contract processes' --ignored senders:: typescript:: web:: gateway:: desk::
 }
 
@@ -223,7 +237,6 @@ part_documents() {
         echo "error: no document matches tests/http/cases/*/openapi{,-3.1}.json: nothing was checked" >&2
         return 1
     fi
-    install_tools validate
     "$tools/validate/venv/bin/python" tests/tools/validate/check.py "${documents[@]}"
 }
 

@@ -10,6 +10,8 @@ CLIPPY=(--config 'build.rustc-workspace-wrapper="clippy-driver"' --locked)
 WORKSPACE=(--workspace "${CLIPPY[@]}")
 # Tests then take the workspace's programs as they are. Built alone, they would have other features.
 export DOUDOU_WORKSPACE_BUILT=1
+# The test programs that this run builds. Empty means all.
+built=''
 
 # Builds the programs that tests and tools start, and keeps cargo's list of artifacts.
 build_binaries() {
@@ -26,14 +28,31 @@ record() {
 }
 
 record_all() {
+    local program options=()
     [[ ! -e $scratch/core ]] || return 0
+    for program in $built; do
+        options+=(--test "$program")
+    done
     build_binaries
-    record programs "${WORKSPACE[@]}" --tests
+    record programs "${WORKSPACE[@]}" "${options[@]:---tests}"
     record core "${CLIPPY[@]}" --tests
 }
 
-# run_tests 'PROGRAM...' [ARGUMENT...]: runs test programs with these arguments for their harness.
-run_tests() {
+# tests_of_core PROGRAM: prints options that skip the tests which the part `core` runs in a program.
+tests_of_core() {
+    if is_selected core && compgen -G "$scratch/core/$1-*" >/dev/null; then
+        bash "$scratch/core/$1"-* --list | sed -n 's/^\(.*\): test$/--skip=\1/p'
+    fi
+}
+
+# The names of the tests that need an idle machine begin with `timed_`.
+TIMED=::timed_
+
+# run_tests 'PROGRAM...' [ARGUMENT...]: like `run_programs`, but without those tests.
+run_tests() { run_programs "$@" --skip="$TIMED"; }
+
+# run_programs 'PROGRAM...' [ARGUMENT...]: runs test programs with these arguments for their harness.
+run_programs() {
     local program status=0
     build_binaries
     for program in $1; do
@@ -44,15 +63,17 @@ run_tests() {
     return "$status"
 }
 
-# run_tests_except 'PROGRAM...': runs all other programs, unless `cargo test` runs the same file.
+# run_tests_except 'PROGRAM...': runs all other programs, unless `cargo test` runs the same file. If
+# that builds a program with fewer features, only the further tests run.
 run_tests_except() {
-    local script file status=0
+    local script file repeated status=0
     record_all
     for script in "$scratch"/programs/*; do
         file=${script##*/}
         if [[ " $1 " != *" ${file%-*} "* && ! -e $scratch/core/$file ]]; then
             echo "Running ${file%-*}"
-            bash "$script" || status=$?
+            mapfile -t repeated < <(tests_of_core "${file%-*}")
+            bash "$script" ${repeated[0]:+--exact} "${repeated[@]:---skip=$TIMED}" || status=$?
         fi
     done
     return "$status"

@@ -2,7 +2,7 @@
 # The long tests, and the full form of those that the suite samples. Split a part before it takes
 # half an hour on two cores.
 
-SOAK_PARTS=(benches server simulator features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
+SOAK_PARTS=(benches server simulator growth features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
     history citus clusters failover replicas direct pooler{,-sqlx} mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
@@ -12,7 +12,6 @@ SOAK=300
 soak() {
     local database batch folder
     IFS=- read -r _ database batch <<<"$1"
-    install_servers
     case $1 in
     benches)
         for folder in benches fuzz; do
@@ -21,10 +20,12 @@ soak() {
         done
         ;;
     server)
+        download schemathesis
         DOUDOU_SOAK=$SOAK part_schemathesis
         DOUDOU_SOAK=$SOAK run_tests processes --nocapture soak::
         ;;
     simulator) DOUDOU_SOAK=$SOAK simulate ;;
+    growth) DOUDOU_SOAK=1 part_growth ;;
     features)
         for database in mysql postgres sqlite; do
             lint check --package doudou-db --no-default-features --features "$database" "${CLIPPY[@]}"

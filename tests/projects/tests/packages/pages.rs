@@ -42,8 +42,10 @@ fn the_service_of_the_readme_responds_as_shown() {
         assert!(added.status.success(), "{added:?}");
     }
     std::fs::copy(root().join("Cargo.lock"), package.dir.join("Cargo.lock")).unwrap();
-    package.check_ok();
-    share_build(&package);
+    if !doudou_test_support::cargo::has_exact_features() {
+        package.check_ok();
+        share_build(&package);
+    }
     let call = readme.split('`').find(|code| code.starts_with("api::ShopClient")).unwrap();
     let caller =
         format!("pub async fn call() -> Result<svc::Book, doudou_rt::BoxError> {{ Ok({call}) }}");

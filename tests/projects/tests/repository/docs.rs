@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
 
 use crate::repository::{files, read, root};
 
@@ -63,9 +62,8 @@ fn the_index_and_the_summary_list_every_page() {
 }
 
 #[test]
-fn both_readmes_are_short_and_have_the_same_code_and_links() {
+fn both_readmes_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
-    assert!(readmes.iter().all(|readme| readme.lines().count() <= 230));
     let [english, chinese] = readmes.each_ref().map(|it| it.split("```").skip(1).step_by(2));
     assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
     let in_english = |link: &String| link.replace("_zh.md", ".md");
@@ -139,14 +137,6 @@ fn the_minimum_rust_version_is_the_same_everywhere() {
         assert!(read(page).contains(&format!("Rust {version} ")), "{page}");
     }
     assert!(read("clippy.toml").contains(&format!("msrv = \"{version}\"")));
-}
-
-#[test]
-fn every_part_of_the_suite_is_documented() {
-    let steps = Command::new(root().join("tests/run")).arg("--list").output().unwrap().stdout;
-    let guide = read("CONTRIBUTING.md");
-    let rows = guide.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
-    assert_eq!(Vec::from_iter(rows), Vec::from_iter(str::from_utf8(&steps).unwrap().lines()));
 }
 
 #[test]

@@ -20,6 +20,18 @@ jobs:
         with:
           cache: cargo-test
       - run: cargo test --locked --no-fail-fast
+      # On Linux, the gate runs these.
+      - if: runner.os != 'Linux'
+        run: cargo test --locked --package doudou-rt --features tls --test runtime -- --skip ::timed_
 
-  suite:
+  gate:
     uses: ./.github/workflows/suite.yml
+    with:
+      gate: true
+
+  # A pull request gets the parts that it concerns, and main gets all.
+  suite:
+    needs: gate
+    uses: ./.github/workflows/suite.yml
+    with:
+      changed: ${{ github.event_name == 'pull_request' }}

@@ -2,6 +2,14 @@ name: Suite
 on:
   workflow_call:
     inputs:
+      gate:
+        description: Run the gate instead of the full suite
+        type: boolean
+        default: false
+      changed:
+        description: Run only the parts that the last commit concerns
+        type: boolean
+        default: false
       soak:
         description: A part of `tests/run --soak` to run instead of the suite
         type: string
@@ -27,26 +35,33 @@ jobs:
       options: --privileged --init --shm-size 6g
     steps:
       - uses: actions/checkout@v5
+        with:
+          # A pull request is checked out as a merge, whose first parent is the base.
+          fetch-depth: 2
       - uses: ./.github/actions/rust
         with:
-          cache: suite
+          cache: ${{ inputs.gate && 'gate' || 'suite' }}
           save: ${{ !inputs.soak && !inputs.update && !inputs.exact-features }}
       - uses: actions/cache@v4
         with:
           path: ~/.cache/doudou
-          key: tools-${{ hashFiles('tests/suite/downloads.sh') }}-${{ inputs.soak != '' }}
+          key: tools-${{ hashFiles('tests/suite/downloads.sh') }}-${{ inputs.soak != '' }}-${{ inputs.gate }}
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - if: inputs.soak == ''
+      - if: inputs.soak == '' && !inputs.gate
         uses: actions/setup-go@v6
         with:
           go-version: stable
           cache: false
       - if: inputs.update
         run: cargo update
-      - run: tests/run ${PART:+--soak "$PART"}
+      - if: inputs.gate
+        run: .ci/run
+      - if: ${{ !inputs.gate }}
+        run: tests/run ${PART:+--soak "$PART"} ${BASE:+--changed "$BASE"}
         env:
+          BASE: ${{ inputs.changed && 'HEAD^' || '' }}
           PART: ${{ inputs.soak }}
           DOUDOU_EXACT_FEATURES: ${{ inputs.exact-features && '1' || '' }}

@@ -25,7 +25,7 @@ soak() {
         DOUDOU_SOAK=$SOAK run_tests processes --nocapture soak::
         ;;
     simulator) DOUDOU_SOAK=$SOAK simulate ;;
-    growth) DOUDOU_SOAK=1 part_growth ;;
+    growth) DOUDOU_SOAK=1 run_tests projects growth::tables:: ;;
     features)
         for database in mysql postgres sqlite; do
             lint check --package doudou-db --no-default-features --features "$database" "${CLIPPY[@]}"

@@ -9,7 +9,8 @@ use tempfile::tempdir;
 
 #[test]
 fn no_function_of_the_generator_grows_quadratically() {
-    profile::assert_linear(|size| {
+    // Below this size, the search for similar names hasn't reached its limit, and looks quadratic.
+    profile::assert_linear(10, |size| {
         for dimension in growth::DIMENSIONS {
             dimension.generate(size, tempdir().unwrap().path()).unwrap();
         }

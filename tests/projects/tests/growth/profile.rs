@@ -9,12 +9,12 @@ use tempfile::tempdir;
 /// The size of the input, set for the process that Valgrind runs.
 const SIZE: &str = "DOUDOU_GROWTH_SIZE";
 
-/// Runs the current test at two sizes, and fails if a function of this project grows quadratically.
-pub(super) fn assert_linear(work: impl Fn(usize)) {
+/// Runs the current test at this size and at four times that, and fails if a function of this
+/// project grows quadratically.
+pub(super) fn assert_linear(size: usize, work: impl Fn(usize)) {
     if let Ok(size) = std::env::var(SIZE) {
         return work(size.parse().unwrap());
     }
-    let size = if std::env::var_os("DOUDOU_SOAK").is_some() { 10 } else { 5 };
     let (small, large) = (instructions(size), instructions(4 * size));
     assert!(small.len() > 500, "the profile has no function names");
     // Linear work grows 4 times and quadratic work 16 times.

@@ -41,7 +41,8 @@ const CHANGES: [(&str, &str, &str); 7] = [
 
 #[test]
 fn no_function_of_the_schema_tool_grows_quadratically() {
-    assert_linear(|size| {
+    let size = if std::env::var_os("DOUDOU_SOAK").is_some() { 10 } else { 5 };
+    assert_linear(size, |size| {
         for (before, after, verb) in CHANGES {
             let scratch = tempdir().unwrap();
             let (file, before) = declare(&scratch.path().join("before.rs"), before, size);

@@ -58,7 +58,10 @@ pub mod syntax {
     pub use crate::parse::modules::{
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
     };
-    pub use crate::project::{Lints, dependency_features, dependency_names, package_settings};
+    pub use crate::project::{
+        Lints, check_edition, dependency_features, dependency_names, has_edition, is_edition_key,
+        package_settings,
+    };
     pub use crate::source::{Prefetched, Sources, Unreadable};
     pub use crate::write::write_if_changed;
 }

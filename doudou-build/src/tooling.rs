@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::compat::Change;
-pub use crate::compat::summarise;
+pub use crate::compat::{summarise, wider_access};
 use crate::diagnostics::Diagnostic;
 pub use crate::document::{
     DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents, yaml_events,
@@ -146,6 +146,13 @@ pub fn typescript(service: &Service, path: &Path) -> Result<String, crate::Error
 /// Returns a path to an item that is valid in the whole crate, or `None` for a private item.
 pub fn item_path(modules: &mut Modules, item: ItemId) -> Option<String> {
     modules.reach(item)
+}
+
+/// Returns the OpenAPI document of a service as JSON, with its `#[hidden]` methods.
+pub fn whole_document(service: &Service) -> String {
+    let mut service = service.clone();
+    service.methods.iter_mut().for_each(|method| method.hidden = false);
+    crate::emit::document(&service, crate::OpenApiVersion::default())
 }
 
 /// Maps changes of the OpenAPI document to the source spans that caused them.

@@ -213,11 +213,16 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 ///
 /// The build also warns of these, unless the comment `// doudou: keep` is above the line:
 ///
-/// - a table's secret field, such as `password_hash`, in a response
-/// - `#[scopes]` on a method that omits a scope of the trait
-/// - a PUT, PATCH or DELETE without `#[security]` on the path of a method that has it
+/// - a table's secret field, such as `password_hash`, in a response (*)
+/// - a table with a hidden column in a request (*)
+/// - an attribute of a method that admits a caller which the trait refuses (*)
+/// - a method that takes API keys without `#[scopes]`, beside one that has them
+/// - `#[annotation(roles = …)]`, which guards nothing
 /// - a flattened `Option` in a request
 /// - a `#[from]` variant that hides the status of a nested error
+///
+/// Those with (*) are errors with doudou's edition. So is a method that states no access, if another
+/// method of its trait has `#[security]` or `#[callers]`.
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut item = match syn::parse::<Item>(item) {

@@ -116,13 +116,30 @@ pub fn compat_all(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
 
 /// Returns all changes between the contents of two files, which may be UTF-8 or UTF-16.
 pub(crate) fn compare_files(old: &[u8], new: &[u8]) -> Result<Vec<Change>, CompatError> {
+    #[allow(clippy::redundant_closure_for_method_calls, reason = "it must take any lifetime")]
+    compare_operations(old, new, |comparison| comparison.finish())
+}
+
+/// Returns the changes after which an operation admits a caller that it refused before.
+///
+/// # Errors
+/// See [`compat`].
+pub fn wider_access(old: &str, new: &str) -> Result<Vec<Change>, CompatError> {
+    compare_operations(old.as_bytes(), new.as_bytes(), |comparison| comparison.widenings)
+}
+
+fn compare_operations(
+    old: &[u8],
+    new: &[u8],
+    finish: fn(Comparison<'_>) -> Vec<Change>,
+) -> Result<Vec<Change>, CompatError> {
     let budget = Cell::new(FREE_STEPS + old.len() + new.len());
     let read = |side, bytes| read_document(bytes).map_err(|it| CompatError::of_document(side, it));
     let (old, new) = (read(Side::Old, old)?, read(Side::New, new)?);
     let mut comparison =
         Comparison::new(Document::new(&old, &budget), Document::new(&new, &budget));
     operation::compare(&mut comparison);
-    let changes = comparison.finish();
+    let changes = finish(comparison);
     if budget.get() == 0 { Err(CompatError::Tangled) } else { Ok(changes) }
 }
 
@@ -179,6 +196,8 @@ struct Comparison<'a> {
     old: Document<'a>,
     new: Document<'a>,
     changes: Vec<Change>,
+    /// The result of [`wider_access`].
+    widenings: Vec<Change>,
     graph: Graph<'a>,
     /// The schemas of parameters, headers and bodies, each with its operation.
     roots: Vec<(PairId, Option<&'a str>)>,
@@ -189,7 +208,8 @@ struct Comparison<'a> {
 impl<'a> Comparison<'a> {
     fn new(old: Document<'a>, new: Document<'a>) -> Self {
         let graph = Graph::new(old.clone(), new.clone());
-        Self { old, new, changes: Vec::new(), graph, roots: Vec::new(), operation: None }
+        let (changes, widenings, roots) = Default::default();
+        Self { old, new, changes, widenings, graph, roots, operation: None }
     }
 
     /// Queues an old and a new schema for comparison.
@@ -248,6 +268,17 @@ impl<'a> Comparison<'a> {
         message: String,
     ) {
         self.push_with_help(kind, impact, at, (subject, message), words::help(kind));
+    }
+
+    /// Notes that the latest change admits further callers, if `widens` is set.
+    fn note_widening(&mut self, widens: bool) {
+        self.widenings.extend(self.changes.last().filter(|_| widens).cloned());
+    }
+
+    /// Records a change that admits further callers, and that no existing client notices.
+    fn push_widening(&mut self, at: (&Pointer, &Pointer), message: String) {
+        self.push(ChangeKind::Security, Impact::Compatible, at, "security", message);
+        self.widenings.extend(self.changes.pop());
     }
 
     /// Records a change. `help` is kept only if the change is breaking.

@@ -33,6 +33,7 @@ pub(super) fn compare(comparison: &mut Comparison<'_>) {
     for (old, new) in old.iter().zip(&partner).filter_map(|(old, at)| Some((old, &new[(*at)?]))) {
         compare_operations(comparison, old, new);
     }
+    let has_guards = old.iter().any(|operation| !security::is_public(&comparison.old, operation));
     for (operation, _) in new.iter().zip(is_free).filter(|(_, free)| *free) {
         let at = (&paths(&comparison.old), &operation.node.at);
         let message = format!("{} is new: {}", operation.name(), operation.route());
@@ -44,6 +45,10 @@ pub(super) fn compare(comparison: &mut Comparison<'_>) {
             operation.path,
             message,
         );
+        if has_guards && security::is_public(&comparison.new, operation) {
+            let message = format!("{} is new, and requires no credentials", operation.name());
+            comparison.push_widening(at, message);
+        }
     }
 }
 

@@ -27,6 +27,8 @@ pub(super) fn compare<'a>(
         let shut_out = was.iter().any(|known| !is.iter().any(|needs| suffices(known, needs)));
         let message = format!("{name} now requires {is_words} instead of {was_words}");
         comparison.push(ChangeKind::Security, breaking_if(shut_out), at, "security", message);
+        let is_new = |known| !was.iter().any(|needs| suffices(known, needs));
+        comparison.note_widening(is.iter().any(is_new));
     }
     let (was, is) =
         (texts(&comparison.old, old, "x-roles"), texts(&comparison.new, new, "x-roles"));
@@ -43,8 +45,17 @@ pub(super) fn compare<'a>(
         };
         let message = format!("{name} now requires {} instead of {}", list(&is), list(&was));
         comparison.push(ChangeKind::Roles, impact, at, "roles", message);
+        comparison.note_widening(!was.is_empty() && (is.is_empty() || !is.is_subset(&was)));
     }
     compare_callers(comparison, old, new);
+    if new.node.flag("x-expose") && !old.node.flag("x-expose") {
+        comparison.push_widening(at, format!("{name} is now exposed at the API gateway"));
+    }
+}
+
+/// Whether an operation accepts a request without credentials.
+pub(super) fn is_public<'a>(document: &Document<'a>, operation: &Operation<'a>) -> bool {
+    credentials(document, operation).contains(&Credentials::new())
 }
 
 /// Compares two lists of `#[callers]`. A new or removed list is a change of the credentials.
@@ -65,6 +76,7 @@ fn compare_callers<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new
         return;
     };
     comparison.push(ChangeKind::Security, impact, (&old.node.at, &new.node.at), "callers", message);
+    comparison.note_widening(!is.is_subset(&was));
 }
 
 /// Whether the old credentials satisfy the new requirement.

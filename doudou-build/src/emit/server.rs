@@ -22,6 +22,9 @@ use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 /// Number of methods that share a coroutine.
 const GROUP: usize = 16;
 
+/// The default of `GDD_BODY_LIMIT`, in bytes. The server warns if it caps a higher `#[limit]`.
+const DEFAULT_BODY_LIMIT: u64 = 10 << 20;
+
 /// The result for a request without a method.
 const NOT_FOUND: &str = "Err(::doudou_rt::codec::RouteError::NotFound.into())";
 
@@ -74,12 +77,18 @@ fn push_routes(service: &Service, code: &mut Code) {
         }
         if !method.scopes.is_empty() {
             route.push_str(&format!(".scoped(&{:?})", method.scopes));
+        } else if service.has_edition && method.accepts_keys() {
+            route.push_str(".refusing_scoped_keys()");
         }
         if method.anonymous {
             route.push_str(".or_anonymous()");
         }
         let callers = method.callers.iter().map(|name| ("#[callers]".to_owned(), name.clone()));
-        let annotations = Vec::from_iter(method.annotations.iter().cloned().chain(callers));
+        let limit = method.params.iter().filter_map(|param| param.limit).max();
+        let limit = limit.filter(|limit| *limit > DEFAULT_BODY_LIMIT);
+        let limit = limit.map(|limit| ("#[limit]".to_owned(), limit.to_string()));
+        let annotations = method.annotations.iter().cloned().chain(callers).chain(limit);
+        let annotations = Vec::from_iter(annotations);
         if !annotations.is_empty() {
             route.push_str(&format!(".annotated(&{annotations:?})"));
         }

@@ -22,7 +22,7 @@ use crate::error::{Error, copy_command};
 use crate::handover::{self, Entry};
 use crate::model::Service;
 use crate::parse::modules::{ModuleId, Modules};
-use crate::project::{Lints, Located, Locator, Manifest};
+use crate::project::{Lints, Located, Locator, Manifest, check_edition, has_edition};
 use crate::{cargo, check, parse};
 
 const DOCUMENT: &str = "openapi.json";
@@ -78,6 +78,8 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         server,
         client,
         omits_garde,
+        has_edition: has_edition(&manifest.dir),
+        has_logins: manifest.features_of("doudou-rt").iter().any(|feature| feature == "logins"),
         missing_features,
         dependencies,
         ..settings.options.clone()
@@ -94,6 +96,7 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         ),
         None => (modules, None),
     };
+    modules.diagnostics.extend(check_edition(&manifest.dir, &mut modules.sources));
     if let Some(service) = &mut service {
         let is_client_used = || !server || foreign || modules.mentions(&emit::client_name(service));
         let found = check::check(service, sides, is_client_used);

@@ -46,6 +46,9 @@ pub use types::{Integer, Type, TypeId, TypeRef};
 
 use crate::diagnostics::Span;
 
+/// The only edition of doudou.
+pub(crate) const EDITION: &str = "2027";
+
 /// A service: one trait, its methods, and the types that they use.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -92,6 +95,8 @@ pub struct Service {
     pub(crate) may_lack_garde: bool,
     /// Whether the server also takes gRPC calls.
     pub(crate) has_rpcs: bool,
+    /// Whether the package of the server has the edition.
+    pub(crate) has_edition: bool,
 }
 
 impl Service {
@@ -222,6 +227,12 @@ impl Method {
     /// Returns the parameters in one location.
     pub fn params_in(&self, place: Place) -> impl Iterator<Item = &Param> {
         self.params.iter().filter(move |param| param.place == place)
+    }
+
+    /// Whether the method accepts API keys. A cookie holds a session instead.
+    pub(crate) fn accepts_keys(&self) -> bool {
+        let is_key = |it: &Scheme| matches!(it, Scheme::ApiKey { place, .. } if *place != "cookie");
+        self.security.iter().any(is_key)
     }
 
     /// Returns the result type if it is a struct or enum with response headers, bodies or statuses.

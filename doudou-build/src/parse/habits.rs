@@ -75,7 +75,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             cure: "put `#[security(bearer)]` on the method, take `context: Context<Claims>` first, and call `context.principal()`" },
         Habit { theirs: "`Session`, `Identity`", names: "Session AuthSession Identity",
             problem: "is the session of another framework",
-            cure: "put `#[security(api_key(cookie = \"session\"))]` on the method, and take the caller from a `Context`; the feature `logins` stores sessions" },
+            cure: "put `#[security(api_key(cookie = \"__Host-session\"))]` on the method, and take the caller from a `Context`; the feature `logins` stores sessions" },
         Habit { theirs: "`Request`, `HttpRequest`, `ConnectInfo`", names: "Request HttpRequest ServiceRequest Parts Method Uri OriginalUri NestedPath PeerAddr MatchedPath ConnectInfo ConnectionInfo",
             problem: "is a part of the raw request",
             cure: "take `context: doudou_rt::Context` as the first parameter; as data, write a `String`" },

@@ -44,6 +44,10 @@ pub(crate) struct Options {
     pub(crate) client: bool,
     /// Whether the package of a server leaves the runtime's feature `garde` off.
     pub(crate) omits_garde: bool,
+    /// Whether the package has the edition.
+    pub(crate) has_edition: bool,
+    /// Whether the package enables the runtime's feature `logins`.
+    pub(crate) has_logins: bool,
     /// The crates whose types need a feature that the package doesn't enable, each with that feature.
     pub(crate) missing_features: Vec<(&'static str, &'static str)>,
 }
@@ -86,7 +90,7 @@ pub(crate) fn parse(
             ..assemble(&mut types, root, &item, package, methods)
         };
         if options.server {
-            types.warn_of_pitfalls(root, &item, &read);
+            types.check_pitfalls(root, &item, &read);
         }
         service = Some(read);
     }
@@ -120,6 +124,7 @@ fn assemble(
 ) -> Service {
     Service {
         has_rpcs: false,
+        has_edition: types.options.has_edition,
         name: ident_text(&item.ident),
         rust: String::new(),
         span: types.modules.span(root, item.ident.span()),

@@ -1,5 +1,6 @@
 //! The user's project: the manifest, and the crate and module that a source file belongs to.
 
+mod edition;
 pub(crate) mod files;
 mod lints;
 mod locate;
@@ -7,6 +8,7 @@ mod manifest;
 mod script;
 mod toml;
 
+pub use edition::{check_edition, has_edition, is_edition_key};
 pub use lints::Lints;
 pub(crate) use locate::{Located, Locator};
 pub(crate) use manifest::Manifest;

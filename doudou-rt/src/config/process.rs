@@ -11,6 +11,9 @@ use super::{Config, parse, var};
 /// Whether the program has called `Registry::join`, which uses the cluster settings in any mode.
 pub(crate) static USES_CLUSTER: AtomicBool = AtomicBool::new(false);
 
+/// Whether the program has created `Sessions`, whose sessions pass every `#[scopes]`.
+pub(crate) static USES_SESSIONS: AtomicBool = AtomicBool::new(false);
+
 /// Whether the program has called `Etcd::from_config`.
 pub(crate) static USES_ETCD: AtomicBool = AtomicBool::new(false);
 

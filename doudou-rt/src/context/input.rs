@@ -71,6 +71,8 @@ struct Buffers {
     failures: Vec<(&'static str, String)>,
     blame: Option<Box<Blame>>,
     is_private: bool,
+    #[cfg(feature = "logins")]
+    charges: Option<Box<super::charges::Charges>>,
 }
 
 impl Input {
@@ -85,6 +87,8 @@ impl Input {
         buffers.route = None;
         buffers.blame = None;
         buffers.is_private = false;
+        #[cfg(feature = "logins")]
+        drop(buffers.charges.take());
         buffers.target.push_str(target);
         Self(Some(buffers))
     }
@@ -276,6 +280,12 @@ pub fn request_path() -> Option<String> {
 /// Records that the current request has a cookie or a key that shared caches ignore.
 pub(crate) fn mark_private() {
     keep(|buffers| buffers.is_private = true);
+}
+
+/// Runs `work` on the current request's charges of quotas.
+#[cfg(feature = "logins")]
+pub(super) fn with_charges(work: impl FnOnce(&mut super::charges::Charges)) {
+    keep(|buffers| work(buffers.charges.get_or_insert_default()));
 }
 
 /// Adds a body of the given format to the current request's input, without copying it.

@@ -34,6 +34,16 @@ pub enum Scheme {
 }
 
 impl Scheme {
+    /// Returns the name of this scheme in lists of routes.
+    pub(crate) fn describe(self) -> String {
+        match self {
+            Self::Basic => "basic".to_owned(),
+            Self::Bearer => "bearer".to_owned(),
+            Self::Token { prefix } => format!("bearer ({prefix})"),
+            Self::ApiKey { place, name } => format!("{place} {name}"),
+        }
+    }
+
     /// Returns the `www-authenticate` challenge of this scheme (RFC 9110, section 11.6.1).
     ///
     /// API keys have no registered scheme, so their challenge names the location of the key.

@@ -92,6 +92,8 @@ pub struct Route {
     pub scopes: &'static [&'static str],
     /// Key-value pairs from `#[annotation(key = "…")]`, for use by layers.
     pub annotations: &'static [(&'static str, &'static str)],
+    /// Whether `Sessions` refuses an API key that has scopes, as it does with the edition.
+    pub(crate) refuses_scoped_keys: bool,
 }
 
 impl Route {
@@ -107,6 +109,7 @@ impl Route {
             roles: &[],
             scopes: &[],
             annotations: &[],
+            refuses_scoped_keys: false,
         }
     }
 
@@ -125,6 +128,13 @@ impl Route {
     #[must_use]
     pub const fn scoped(self, scopes: &'static [&'static str]) -> Self {
         Self { scopes, ..self }
+    }
+
+    /// Refuses the API keys that have scopes, because the route asks for none.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn refusing_scoped_keys(self) -> Self {
+        Self { refuses_scoped_keys: true, ..self }
     }
 
     /// Makes authentication optional.

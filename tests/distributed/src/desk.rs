@@ -38,6 +38,7 @@ pub enum Moved {
 }
 
 #[doudou_rt::service]
+#[security(none)]
 pub trait Desk {
     /// Returns the id of the new row.
     #[post("/orders")]

@@ -10,6 +10,7 @@ use crate::values::{Colour, Everything, Free, Point};
 
 /// Has every construct that gRPC carries.
 #[doudou_rt::service]
+#[security(none)]
 pub trait Sink {
     /// Returns the value.
     #[expose]

@@ -14,6 +14,7 @@ doudou_rt::include_service!(pub mod api, "office");
 pub const NEWS: Topic<String> = Topic::new("office.news");
 
 #[doudou_rt::service]
+#[security(none)]
 pub trait Office {
     #[post("/orgs/{org}/tickets")]
     #[idempotency_key]

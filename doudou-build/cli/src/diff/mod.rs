@@ -7,6 +7,7 @@ mod outboxes;
 mod public;
 mod tables;
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use doudou_build::tooling::OtherPackage;
@@ -31,6 +32,9 @@ enum Api<'a> {
     Source(Vec<Declared>),
 }
 
+/// The document of one service, and its source if that is known.
+type Version<'a> = (&'a str, Option<&'a Declared>);
+
 #[derive(Default)]
 struct Tally {
     breaking: usize,
@@ -52,7 +56,7 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         && is_document(old)
         && is_document(new)
     {
-        tally.compare(&read_document(old)?, &read_document(new)?, None)?;
+        tally.compare((&read_document(old)?, None), (&read_document(new)?, None))?;
         return Ok(tally.finish());
     }
     // Before any document is read: a pipe can't be read again after the restart.
@@ -139,7 +143,7 @@ impl Api<'_> {
         }
     }
 
-    fn single(&self) -> Result<(&str, Option<&Declared>)> {
+    fn single(&self) -> Result<Version<'_>> {
         match self {
             Self::Document(json) => Ok((json, None)),
             Self::Source(all) => Declared::only(all).map(|only| (&*only.document, Some(only))),
@@ -176,7 +180,7 @@ impl Tally {
             (Some(Api::Source(old)), Some(Api::Source(new))) if old.len() > 1 || new.len() > 1 => {
                 for old in old {
                     if let Some(new) = new.iter().find(|new| new.model.name == old.model.name) {
-                        self.compare(&old.document, &new.document, Some(new))?;
+                        self.compare((&old.document, Some(&old)), (&new.document, Some(new)))?;
                     } else {
                         let change = format!("the service `{}` was removed", old.model.name);
                         self.report_in(public::exists_in(&old.document), &change);
@@ -184,11 +188,10 @@ impl Tally {
                 }
             }
             (Some(old), Some(new)) => {
-                let (document, source) = new.single()?;
-                let (old_document, old_source) = old.single()?;
-                self.compare(old_document, document, source)?;
+                let (old, new) = (old.single()?, new.single()?);
+                self.compare(old, new)?;
                 if let Some(change) =
-                    old_source.zip(source).and_then(|(old, new)| answers::rename(old, new))
+                    old.1.zip(new.1).and_then(|(old, new)| answers::rename(old, new))
                 {
                     self.report(&change);
                 }
@@ -197,11 +200,13 @@ impl Tally {
         Ok(())
     }
 
-    fn compare(&mut self, old: &str, new: &str, source: Option<&Declared>) -> Result<()> {
+    fn compare(&mut self, before: Version<'_>, (new, source): Version<'_>) -> Result<()> {
+        let (old, _) = before;
         let changes = compat_all(old, new).context("can't compare the documents")?;
         let (breaking, compatible): (Vec<Change>, Vec<Change>) =
             changes.into_iter().partition(|change| change.impact == Impact::Breaking);
         self.compatible += compatible.len();
+        self.name_wider_access(before, (new, source), &breaking)?;
         if let Some(source) = source {
             answers::changes(old, source)?.iter().for_each(|change| self.report(change));
         }
@@ -211,6 +216,28 @@ impl Tally {
             self.describe(changes, source)
                 .iter()
                 .for_each(|change| self.report_in(is_public, change));
+        }
+        Ok(())
+    }
+
+    /// Prints the methods that admit more callers than before, unless `breaking` has the change.
+    fn name_wider_access(
+        &self,
+        old: Version<'_>,
+        new: Version<'_>,
+        breaking: &[Change],
+    ) -> Result<()> {
+        // A hidden method is in no document, but can be called all the same.
+        let documents = match old.1.zip(new.1) {
+            Some(both) => <[_; 2]>::from(both).map(|it| tooling::whole_document(&it.model)),
+            None => [old.0, new.0].map(str::to_owned),
+        };
+        let mut changes = tooling::wider_access(&documents[0], &documents[1])
+            .context("can't compare the documents")?;
+        let reported = HashSet::<_>::from_iter(breaking.iter().map(|change| &change.message));
+        changes.retain(|change| !reported.contains(&change.message));
+        for change in self.describe(&changes, new.1) {
+            output::line(format_args!("{change} [wider access]"));
         }
         Ok(())
     }

@@ -60,8 +60,6 @@ const BOOKS: &[(&str, &str)] = &[
     ("tests/api.rs", template!("books/test.rs.in")),
 ];
 
-const METADATA: &str = "[package.metadata.doudou]\nwide-columns = true\n\n";
-
 /// The profiles of Cargo.toml. Cargo accepts profiles only in the root manifest.
 const PROFILE: &str = "
 [profile.dev]
@@ -102,7 +100,6 @@ pub(super) fn imported(
         import::project(document, only, &names.module, &place.source, database.as_ref())?;
     let values = [
         ("package", &*names.package),
-        ("metadata", if tables.is_some() { METADATA } else { "" }),
         ("dependencies", &dependencies),
         ("profile", if place.is_member { "" } else { PROFILE }),
     ];

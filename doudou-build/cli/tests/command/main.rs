@@ -3,6 +3,7 @@
 #![cfg(unix)]
 #![allow(clippy::unwrap_used)] // A failed helper fails its test.
 
+mod access;
 mod built;
 mod compose;
 mod crud;

@@ -15,6 +15,8 @@ use crate::parse::finding::Finding;
 pub(crate) struct OperationSyntax {
     /// The accepted schemes; empty for `#[security(none)]`.
     pub(crate) security: Option<Vec<Scheme>>,
+    /// Span of `#[security]`.
+    pub(crate) security_at: Option<Span>,
     /// Whether `none` is among the schemes.
     pub(crate) has_none: bool,
     pub(crate) roles: Option<Vec<String>>,
@@ -24,6 +26,8 @@ pub(crate) struct OperationSyntax {
     /// Span of `#[scopes]`.
     pub(crate) scopes_at: Option<Span>,
     pub(crate) callers: Option<Vec<String>>,
+    /// Span of `#[callers]`.
+    pub(crate) callers_at: Option<Span>,
     /// Span of the own `#[expose]` or `#[callers]`.
     reach_at: Option<Span>,
     pub(crate) tags: Vec<String>,
@@ -60,6 +64,7 @@ impl OperationSyntax {
             "security" => {
                 let (schemes, has_none) = security(attribute)?;
                 self.has_none = has_none;
+                self.security_at = Some(attribute.span());
                 once(&mut self.security, attribute, schemes)
             }
             "roles" => {
@@ -70,7 +75,10 @@ impl OperationSyntax {
                 self.scopes_at = Some(attribute.span());
                 once(&mut self.scopes, attribute, scopes(attribute)?)
             }
-            "callers" => once(&mut self.callers, attribute, callers(attribute)?),
+            "callers" => {
+                self.callers_at = Some(attribute.span());
+                once(&mut self.callers, attribute, callers(attribute)?)
+            }
             "summary" => once(&mut self.summary, attribute, text(attribute)?),
             "idempotency_key" => {
                 once(&mut self.idempotency_key, attribute, super::idempotency::read(attribute)?)

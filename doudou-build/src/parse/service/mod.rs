@@ -1,14 +1,17 @@
 //! Builds the model's methods from the service trait.
 
+mod access;
 mod anyhow;
 mod envelope;
 mod errors;
 mod implementations;
+mod keep;
 mod nested_errors;
 mod outcomes;
 mod pitfalls;
 mod places;
 mod result;
+mod rows;
 mod unused;
 mod warnings;
 

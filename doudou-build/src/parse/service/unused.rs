@@ -8,7 +8,6 @@ use syn::{Item, ItemEnum};
 
 use super::implementations::Files;
 use super::nested_errors::wrapped;
-use crate::diagnostics::{Diagnostic, Span};
 use crate::model::types::reachable;
 use crate::model::{Method, Type};
 use crate::parse::attributes::example::options;
@@ -17,9 +16,6 @@ use crate::parse::habits::{Habit, status_of};
 use crate::parse::inspect::{derive_paths, has, last_name, words};
 use crate::parse::modules::ModuleId;
 use crate::parse::state::Types;
-
-/// The comment that removes a warning on its own line or the next.
-const KEEP: &str = "// doudou: keep";
 
 /// The ways in which the API uses a type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,24 +41,6 @@ const TRAITS: [(&str, &[Use], &str); 9] = [
 ];
 
 impl Types<'_> {
-    /// Warns of code that may have a purpose outside the service, unless a comment says so.
-    pub(super) fn warn_unless_kept(&mut self, span: Span, message: String, cure: &str) {
-        self.push_unless_kept(Diagnostic::error(message, span, "").with_help(cure).tolerated());
-    }
-
-    /// Adds a warning, and the way to silence it to its help, unless it is silenced.
-    pub(super) fn push_unless_kept(&mut self, mut warning: Diagnostic) {
-        let span = warning.primary.0;
-        let text = self.modules.sources.text(span.file);
-        let (before, after) = text.split_at_checked(span.range().start).unwrap_or_default();
-        let above = before.rsplit('\n').nth(1).is_some_and(|line| line.trim().starts_with(KEEP));
-        if !above && !after.lines().next().is_some_and(|line| line.contains(KEEP)) {
-            let cure = warning.help.take().unwrap_or_default();
-            let help = format!("{cure}. If it is right as it is, write `{KEEP}` above this line");
-            self.modules.diagnostics.push(warning.with_help(help));
-        }
-    }
-
     pub(super) fn warn_of_unused(&mut self, methods: &[Method], files: &Files) {
         let params = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty.ty);
         let results = methods.iter().flat_map(|method| &method.output).map(|output| &output.ty);

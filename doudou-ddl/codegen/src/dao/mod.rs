@@ -95,6 +95,7 @@ fn generate(bindings: &Bindings) -> String {
         (bindings.has_jobs, ".with_jobs()"),
         (bindings.has_logins, ".with_logins()"),
         (bindings.has_topics, ".with_topics()"),
+        (bindings.has_edition, ".with_edition()"),
     ];
     let calls: String =
         features.iter().filter_map(|(is_on, call)| is_on.then_some(*call)).collect();

@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use doudou_build::Diagnostic;
-use doudou_build::syntax::{Modules, dependency_features, dependency_names, package_settings};
+use doudou_build::syntax::{
+    self, Modules, dependency_features, dependency_names, package_settings,
+};
 
 use super::files::package_of;
 use doudou_model::Kind;
@@ -78,20 +80,26 @@ pub fn mapping(domain: &Path) -> Mapping {
     if has_wide_columns(domain) { Mapping::Wide } else { Mapping::Narrow }
 }
 
-/// Whether the package of a domain sets `wide-columns = true`. The domain need not exist.
+/// Whether the package of a domain sets `wide-columns = true`, or has the edition and doesn't set
+/// it to `false`. The domain need not exist.
 #[must_use]
 pub fn has_wide_columns(domain: &Path) -> bool {
-    is_set(domain, WIDE_COLUMNS)
+    flag(domain, WIDE_COLUMNS).unwrap_or_else(|| has_edition(domain))
+}
+
+/// Whether the package of a domain has the edition.
+pub(super) fn has_edition(domain: &Path) -> bool {
+    syntax::has_edition(&package_of(domain))
 }
 
 /// Whether the package of a domain sets `distribute-tenants = true`.
 pub(super) fn distributes_tenants(domain: &Path) -> bool {
-    is_set(domain, DISTRIBUTE_TENANTS)
+    flag(domain, DISTRIBUTE_TENANTS) == Some(true)
 }
 
-fn is_set(domain: &Path, name: &str) -> bool {
+fn flag(domain: &Path, name: &str) -> Option<bool> {
     let settings = package_settings(&package_of(domain));
-    settings.iter().any(|(key, value)| key == name && value == "true")
+    settings.iter().find(|(key, _)| key == name).map(|(_, value)| value == "true")
 }
 
 /// Returns the patterns of `ignore-tables` in the package of a domain. The domain need not exist.
@@ -104,12 +112,13 @@ pub fn ignored_tables(domain: &Path) -> Vec<String> {
 /// Reports invalid settings, and records the manifest as an input of the build script.
 pub(super) fn check(domain: &Path, modules: &mut Modules) {
     let package = package_of(domain);
-    let Ok(file) = modules.sources.read(&package.join("Cargo.toml")) else { return };
+    if modules.sources.read(&package.join("Cargo.toml")).is_err() {
+        return;
+    }
+    modules.diagnostics.extend(syntax::check_edition(&package, &mut modules.sources));
     for (key, value) in package_settings(&package) {
-        let text = modules.sources.text(file);
-        let table = text.find("metadata").unwrap_or(0);
-        let start = text[table..].find(&key).map(|at| table + at);
-        let span = modules.sources.begin(file).part(start.map_or(0..0, |at| at..at + key.len()));
+        let span = modules.sources.setting(&package, &key);
+        let Some(span) = span.filter(|_| !syntax::is_edition_key(&key)) else { continue };
         modules.diagnostics.push(match (&*key, &*value) {
             (IGNORE_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ',']) => {
                 Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
@@ -124,7 +133,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help(format!("write `{IGNORE_TABLES}`"))
             }
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `edition`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

@@ -43,7 +43,7 @@
 //! | a struct of the domain with `#[sqlx(transparent)]` | what it holds |
 //! | anything else | what `#[dd(type = "…")]` says |
 //!
-//! With `wide-columns = true` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
+//! With the edition or `wide-columns = true` under `[package.metadata.doudou]` in `Cargo.toml`, a `Decimal` is
 //! `decimal(18,4)`, a time of day or a duration is `time(6)`, and every date with a time is
 //! `datetime(6)`. `CURRENT_TIMESTAMP` without a precision then has that of its column.
 //!

@@ -6,14 +6,20 @@ use std::time::Duration;
 doudou_rt::include_service!(pub mod api, "accounts");
 
 #[doudou_rt::service]
+#[security(api_key(cookie = "__Host-session"))]
 pub trait Accounts {
+    #[security(none)]
     async fn post_accounts(&self, name: String, password: String) -> Result<()>;
+    #[security(none)]
     async fn post_login(&self, call: Context, name: String, password: String) -> Result<Cookies>;
+    #[security(none)]
     async fn post_renewal(&self, call: Context) -> Result<Cookies>;
+    #[security(none)]
     async fn post_logout(&self, call: Context) -> Result<Cookies>;
+    #[security(none)]
     async fn post_reset(&self, name: String) -> Result<()>;
+    #[security(none)]
     async fn post_password(&self, token: String, password: String) -> Result<()>;
-    #[security(api_key(cookie = "__Host-session"))]
     async fn get_me(&self, call: Context<Account>) -> Result<String>;
 }
 

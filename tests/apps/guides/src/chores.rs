@@ -2,7 +2,6 @@ use doudou_rt::db::Db;
 use doudou_rt::{Result, Service};
 
 use crate::dao::account;
-use crate::domain::Account;
 
 doudou_rt::include_service!(pub mod api, "chores");
 
@@ -37,7 +36,8 @@ impl Guests for App {
 
 impl Chores for App {
     async fn send_welcome(&self, account_id: u64) -> Result<()> {
-        let account: Account = self.db.get(account_id).await?;
+        // The account may have been deleted meanwhile.
+        let Some(account) = self.db.find(account::ID.eq(account_id)).await? else { return Ok(()) };
         println!("Welcome, {}!", account.name); // Send a mail here.
         Ok(())
     }

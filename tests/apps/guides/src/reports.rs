@@ -10,7 +10,7 @@ doudou_rt::include_service!(pub mod api, "reports");
 #[doudou_rt::service]
 #[security(bearer | api_key(header = "X-Api-Key"))]
 pub trait Reports {
-    /// Creates a report. A user gets two per hour.
+    /// Creates a report. A user gets one per hour.
     async fn post_reports(&self, call: Context<Account>) -> Result<String>;
 }
 
@@ -26,7 +26,7 @@ impl Reports for App {
 }
 
 pub fn server(db: &Db, sessions: Sessions<Account>) -> impl Service + use<> {
-    let reports = Quota::new(db, "reports", Rate::new(2, Duration::from_hours(1)).burst(2));
+    let reports = Quota::new(db, "reports", Rate::new(1, Duration::from_hours(1)));
     // These two apply to all methods.
     let keys = Quota::new(db, "keys", Rate::per_minute(60).burst(60));
     let users = Quota::new(db, "users", Rate::per_minute(600).burst(600));

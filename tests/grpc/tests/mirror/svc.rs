@@ -18,6 +18,7 @@ use values::{Absent, Choices, Collections, Colour, Formats, Point, Scalars};
 
 /// Each kind of custom serde code has its own method, so that none hides the handling of another.
 #[doudou_rt::service]
+#[security(none)]
 pub trait Mirror {
     /// Has only derived code.
     #[tool]

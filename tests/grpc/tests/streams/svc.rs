@@ -10,6 +10,7 @@ use futures_util::{StreamExt as _, stream};
 pub const NOTES: Topic<String> = Topic::new("feed.notes");
 
 #[doudou_rt::service]
+#[security(none)]
 pub trait Feed {
     /// Sends the notes with the keys 1 and 2.
     #[get("/Notes")]

@@ -38,11 +38,7 @@ impl Writer<'_> {
         source.line(0, format!("pub trait {} {{", api.name));
         let is_secured = api.methods.iter().any(|method| !method.security.is_empty());
         for (index, method) in api.methods.iter().enumerate() {
-            // The build warns of an open write that looks like a forgotten `#[security]`.
-            let is_write =
-                ["PUT ", "PATCH ", "DELETE "].iter().any(|verb| method.origin.starts_with(verb));
-            let is_stated =
-                method.security != common || is_secured && is_write && common.is_empty();
+            let is_stated = method.security != common || is_secured && common.is_empty();
             source.text.extend((index > 0).then_some('\n'));
             source.start(Part::Method(index));
             source.head(1, &self.method_docs(method), &method.attributes);

@@ -79,7 +79,7 @@ pub(super) fn serde(
                     insertions.push(above(&start, "#[serde(skip)]"));
                     output::note(format!(
                         "responses omit `{}.{ident}`: if it is no secret, replace its \
-                         `#[serde(skip)]` with `// doudou: keep`",
+                         `#[serde(skip)]` with `// doudou: keep all`",
                         doudou_ddl::parse::snake_case(&item.ident.to_string())
                     ));
                 } else if field.is_binary() {

@@ -39,6 +39,8 @@ pub struct Bindings {
     pub(crate) has_logins: bool,
     /// Whether it needs the tables of topics beside those of jobs.
     pub(crate) has_topics: bool,
+    /// Whether the package has the edition.
+    pub(crate) has_edition: bool,
 }
 
 /// A table and its struct.
@@ -143,6 +145,7 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         has_jobs: manifest::has_jobs(domain),
         has_logins: manifest::has_logins(domain),
         has_topics: manifest::has_topics(domain),
+        has_edition: manifest::has_edition(domain),
         tables,
         values: binder.values.into_values().flatten().collect(),
         diagnostics,

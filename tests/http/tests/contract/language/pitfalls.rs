@@ -1,9 +1,11 @@
 //! Declarations that would leak or lose data get one warning, and their correct forms get none.
 
-/// Runs the generator on a trait and its items. Asserts that its only message is a warning that
-/// contains `expected`, or that there is none if `expected` is empty.
-#[track_caller]
-fn check(attributes: &str, methods: &str, items: &str, expected: &str) {
+use doudou_build::{Diagnostics, Error, Severity};
+
+const EDITION: &str = "[package.metadata.doudou]\nedition = \"2027\"\n";
+
+/// Runs the generator on a trait and its items, with this end of the manifest.
+fn diagnose(manifest: &str, attributes: &str, methods: &str, items: &str) -> Diagnostics {
     let source = format!(
         "use doudou_rt::{{EventStream, Result, db}};
         #[doudou_rt::service] {attributes} pub trait Shop {{\n{methods}\n}}\n{items}"
@@ -11,13 +13,54 @@ fn check(attributes: &str, methods: &str, items: &str, expected: &str) {
     let source = source.replace("pub struct", "#[derive(Serialize, Deserialize)] pub struct");
     let [home, out] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     std::fs::write(home.path().join("svc.rs"), &source).unwrap();
+    if !manifest.is_empty() {
+        let manifest = format!("[package]\nname = \"shop\"\n{manifest}");
+        std::fs::write(home.path().join("Cargo.toml"), manifest).unwrap();
+    }
     let builder = doudou_build::configure().case(doudou_build::Case::Snake).client(false);
-    let output = builder.root(home.path()).out_dir(out.path()).try_compile("svc.rs");
-    let found = output.unwrap_or_else(|error| panic!("{source}\n{error}")).diagnostics;
-    assert_eq!(found.iter().count(), usize::from(!expected.is_empty()), "{source}\n{found}");
-    assert!(found.to_string().contains(expected), "{source}\n{found}");
+    match builder.root(home.path()).out_dir(out.path()).try_compile("svc.rs") {
+        Ok(output) => output.diagnostics,
+        Err(Error::Service(diagnostics)) => *diagnostics,
+        Err(error) => panic!("{source}\n{error}"),
+    }
+}
+
+/// Asserts that the only message has this severity and contains `expected`, or that there is none
+/// if `expected` is empty.
+#[track_caller]
+fn assert_only(found: &Diagnostics, severity: Severity, expected: &str) {
+    assert_eq!(found.iter().count(), usize::from(!expected.is_empty()), "{expected}\n{found}");
+    assert!(found.iter().all(|it| it.severity == severity), "{found}");
+    assert!(found.to_string().contains(expected), "{expected}\n{found}");
+}
+
+/// Expects a warning without the edition.
+#[track_caller]
+fn check(attributes: &str, methods: &str, items: &str, expected: &str) {
+    let found = diagnose("", attributes, methods, items);
+    assert_only(&found, Severity::Warning, expected);
     // An import leaves out every part that has a mistake.
-    assert!(!found.iter().any(super::is_mistake), "{source}\n{found}");
+    assert!(!found.iter().any(super::is_mistake), "{found}");
+}
+
+/// Like [`check`], and expects an error with the edition.
+#[track_caller]
+fn refuses(attributes: &str, methods: &str, items: &str, expected: &str) {
+    check(attributes, methods, items, expected);
+    assert_only(&diagnose(EDITION, attributes, methods, items), Severity::Error, expected);
+}
+
+#[test]
+fn an_unknown_edition_is_an_error_and_a_misspelt_key_a_warning() {
+    for (line, severity, expected) in [
+        ("edition = 2027", Severity::Error, ""),
+        ("edition = '2024'", Severity::Error, "unknown edition `2024`"),
+        ("edition.workspace = true", Severity::Error, "can't be inherited"),
+        ("Editon = '2027'", Severity::Warning, "did you mean `edition`"),
+    ] {
+        let found = diagnose(&format!("[package.metadata.doudou]\n{line}"), "", "", "");
+        assert_only(&found, severity, expected);
+    }
 }
 
 #[test]
@@ -31,13 +74,68 @@ fn a_secret_column_is_found_in_every_kind_of_response() {
     for (method, expected) in [
         ("async fn post_a(&self, account: Account) -> Result<()>;", ""),
         ("async fn get_a(&self) -> Result<Hidden>;", ""),
-        ("async fn get_a(&self) -> Result<Account>; async fn b(&self) -> Result<Account>;", SENT),
         ("async fn get_a(&self) -> Result<Page<Option<Account>>>;", SENT),
         ("async fn get_a(&self) -> Result<EventStream<Event>>;", SENT),
         ("async fn get_a(&self) -> Result<(), Failure>;", SENT),
         ("/// Finds one.\n#[tool] async fn get_a(&self) -> Result<Account>;", SENT),
     ] {
-        check("", method, items, expected);
+        refuses("", method, items, expected);
+    }
+}
+
+#[test]
+fn a_comment_covers_only_the_method_and_the_field_that_it_is_for() {
+    for (on_method, on_field, other_field, expected) in [
+        ("// doudou: keep", "", "", "`list` sends `Hook.secret`"),
+        ("", "// doudou: keep create", "", "`list` sends `Hook.secret`"),
+        ("// doudou: keep", "// doudou: keep for list", "", ""),
+        ("", "// doudou: keep all", "", ""),
+        (
+            "// doudou: keep secret",
+            "// doudou: keep list",
+            "// doudou: keep list\napi_key: String",
+            "`create` sends `Hook.api_key`",
+        ),
+    ] {
+        let methods = format!(
+            "{on_method}\nasync fn create(&self) -> Result<Hook>;\nasync fn list(&self) -> Result<Vec<Hook>>;"
+        );
+        let items = format!(
+            "#[derive(Table)] pub struct Hook {{\n{on_field}\nsecret: String,\n{other_field} }}"
+        );
+        refuses("", &methods, &items, expected);
+    }
+    let methods = "async fn a(&self) -> Result<Hook>;\nasync fn b(&self) -> Result<Hook>;";
+    let items = "#[derive(Table)] pub struct Hook {\n// doudou: keep\nsecret: String }";
+    assert_eq!(diagnose(EDITION, "", methods, items).iter().count(), 2);
+}
+
+#[test]
+fn a_request_that_would_erase_a_hidden_column_is_refused() {
+    const ERASES: &str = "`put_a` takes a row without `Row.hash`";
+    for (derive, field, expected) in [
+        ("Table", "#[serde(skip)] hash: String", ERASES),
+        ("Table", "#[serde(skip_deserializing)] hash: String", ERASES),
+        ("Table", "#[serde(skip_serializing)] hash: Option<String>", ERASES),
+        (
+            "Table",
+            "#[serde(skip)] #[dd(references(A.id, on_update = \"cascade\"))] hash: u8",
+            ERASES,
+        ),
+        ("Table", "#[dd(embed)] login: Login", "without `Login.hash`"),
+        ("Table", "document: Login", ""),
+        ("Table", "#[serde(skip_serializing)] hash: String", ""),
+        ("Table", "#[serde(skip)] #[dd(skip)] hash: String", ""),
+        ("Table", "#[serde(skip_deserializing)] #[dd(pk, auto)] id: u64", ""),
+        ("Table", "#[serde(skip)] #[dd(deleted)] gone: bool", ""),
+        ("Debug", "#[serde(skip)] hash: String", ""),
+    ] {
+        let items = format!(
+            "#[derive({derive})] pub struct Row {{ name: String, {field} }}
+            pub struct Login {{ user: String, #[serde(skip)] hash: String }}"
+        );
+        refuses("", "async fn put_a(&self, rows: Vec<Row>) -> Result<()>;", &items, expected);
+        refuses("", "async fn get_a(&self) -> Result<Row>;", &items, "");
     }
 }
 
@@ -61,40 +159,75 @@ fn only_a_stored_secret_that_is_serialized_gets_a_warning() {
             "#[derive({derive})] pub struct Row {{\n{field} }}
             pub struct Hash(String); pub struct Login {{ totp_secret: String }}"
         );
-        check("", "async fn get_a(&self) -> Result<Row>;", &items, expected);
+        refuses("", "async fn get_a(&self) -> Result<Row>;", &items, expected);
     }
 }
 
 #[test]
-fn a_method_that_drops_a_scope_of_its_trait_gets_a_warning() {
+fn a_method_that_widens_the_access_of_its_trait_is_refused() {
     for (attribute, expected) in [
         ("", ""),
         ("#[security(none)]", ""),
         (r#"#[scopes("write", "read", "admin")]"#, ""),
         ("// doudou: keep\n#[scopes(\"write\")]", ""),
         (r#"#[scopes("write", "read")]"#, r#"write `#[scopes("admin", "write", "read")]`"#),
+        (r#"#[roles("A")] #[callers("a")]"#, ""),
+        (r#"#[roles("A", "C")]"#, "so `delete_a` admits `C` alone"),
+        (r#"#[callers("c")]"#, "so `delete_a` admits `c` alone"),
+        ("#[security(none | bearer)]", "doesn't need the trait's `A`"),
     ] {
         let method = format!("{attribute}\nasync fn delete_a(&self) -> Result<()>;");
-        check(r#"#[security(bearer)] #[scopes("admin", "read")]"#, &method, "", expected);
+        let guards = r#"#[scopes("admin", "read")] #[roles("A", "B")] #[callers("a", "b")]"#;
+        refuses(&format!("#[security(bearer)] {guards}"), &method, "", expected);
     }
 }
 
 #[test]
-fn an_open_change_of_a_protected_path_gets_a_warning() {
-    for (attributes, expected) in [
-        (r#"#[post("/books/{key}")]"#, ""),
-        (r#"#[delete("/carts/{key}")]"#, ""),
-        (r#"#[delete("/books/{key}")] #[security(none)]"#, ""),
-        (r#"#[delete("/books/{key}")] #[security(basic)]"#, ""),
-        (r#"#[delete("/books/{key}")] #[callers("orders")]"#, ""),
-        (r#"#[delete("/books/{key}")]"#, "`change` needs no authentication, unlike `read`"),
-        (r#"#[put("/books/{key}")]"#, "`#[security(none)]`"),
+fn beside_a_guarded_method_every_method_states_its_access() {
+    const OPEN: &str = "`change` has no `#[security]`, unlike `read`";
+    for (on_trait, on_other, own, expected) in [
+        ("", "", "", ""),
+        ("", "#[security(none)]", "", ""),
+        ("", "#[security(bearer)]", "", OPEN),
+        ("", "#[security(none | bearer)]", "// doudou: keep", OPEN),
+        ("", r#"#[callers("a")]"#, "", OPEN),
+        ("#[security(none)]", "#[security(bearer)]", "", ""),
+        ("", "#[security(bearer)]", "#[security(none)]", ""),
+        ("", "#[security(bearer)]", r#"#[callers("a")]"#, ""),
     ] {
         let methods = format!(
-            r#"{attributes} async fn change(&self, key: u8) -> Result<()>;
-            #[get("/books/{{id}}")] #[security(bearer)] async fn read(&self, id: u8) -> Result<u8>;"#
+            "{own}\nasync fn change(&self) -> Result<()>; {on_other} async fn read(&self) -> Result<()>;"
         );
-        check("", &methods, "", expected);
+        refuses(on_trait, &methods, "", expected);
+    }
+}
+
+#[test]
+fn a_method_that_any_scoped_key_passes_gets_a_warning_unless_sessions_refuse_the_key() {
+    const KEYS: &str = r#"#[security(api_key(header = "X-Key"))]"#;
+    const PASSES: &str = "`remove` has no `#[scopes]`";
+    let methods = |own| {
+        format!(
+            r#"#[scopes("a")] async fn count(&self) -> Result<()>; {own} async fn remove(&self) -> Result<()>;"#
+        )
+    };
+    check(KEYS, &methods(""), "", PASSES);
+    check(KEYS, &methods("#[security(bearer)]"), "", "");
+    let logins = format!("{EDITION}[dependencies]\ndoudou-rt = {{ features = ['logins'] }}");
+    for (manifest, expected) in [(EDITION, PASSES), (&logins, "")] {
+        assert_only(&diagnose(manifest, KEYS, &methods(""), ""), Severity::Warning, expected);
+    }
+}
+
+#[test]
+fn an_annotation_that_looks_like_a_guard_gets_a_warning() {
+    for (key, expected) in [("roles", "write `#[roles("), ("scope", "`#[scopes("), ("audit", "")] {
+        check(
+            "",
+            &format!(r#"#[annotation({key} = "A")] async fn a(&self) -> Result<()>;"#),
+            "",
+            expected,
+        );
     }
 }
 

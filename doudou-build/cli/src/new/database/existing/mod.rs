@@ -7,6 +7,7 @@ mod journal;
 mod methods;
 mod structs;
 
+use doudou_build::model::Method;
 use quote::ToTokens;
 use toml_edit::{Item, Value};
 
@@ -23,6 +24,9 @@ use crate::template::quoted;
 use journal::Journal;
 use methods::Site;
 use structs::Domain;
+
+const ANY_LOGIN: &str = "every authenticated caller can read and change all rows through the new \
+    methods: add `#[roles]`, or check the owner in each, before you deploy them";
 
 pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let workspace = Workspace::load()?;
@@ -66,11 +70,16 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     recogniser.finish()?;
     if !resources.is_empty() {
         add_dependencies(&resources, domain.new_code(), &mut journal)?;
-        Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
-            failure.help("no file was changed; remove the cause, then try again")
-        })?;
-        if !Site::read(package, service)?.is_protected() {
-            output::note(UNPROTECTED);
+        let extended =
+            Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
+                failure.help("no file was changed; remove the cause, then try again")
+            })?;
+        // All new methods have the access of the trait.
+        let is_new = |new: &&Method| service.methods.iter().all(|old| old.name != new.name);
+        match extended.iter().flat_map(|it| &it.model.methods).find(is_new) {
+            Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}
+            Some(new) if !new.security.is_empty() && !new.anonymous => output::note(ANY_LOGIN),
+            _ => output::note(UNPROTECTED),
         }
         if declared.proto.is_some() {
             output::note("run `doudou generate` to add the methods to the .proto file");

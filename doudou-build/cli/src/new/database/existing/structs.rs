@@ -294,7 +294,7 @@ pub(super) fn add_serde(resource: &mut Resource, journal: &mut Journal<'_>) -> R
                     if !crates.text(scope)[lines].contains("// doudou: keep") {
                         return Err(failure!(
                             "responses would contain `{name}`; put `#[serde(skip)]` on that field, or \
-                             `// doudou: keep` if it is no secret"
+                             `// doudou: keep all` if it is no secret"
                         ));
                     }
                     field.is_secret = false;

@@ -6,6 +6,7 @@ use serde_repr::{Deserialize_repr, Serialize_repr};
 
 /// Stays a comment: */ `${text}` */*
 #[doudou_rt::service]
+#[security(none)]
 pub trait Probe {
     #[get("/site/{*path}")]
     async fn site(&self, path: String) -> Result<Download>;

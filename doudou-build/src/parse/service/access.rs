@@ -1,0 +1,123 @@
+//! Finds the methods that admit more callers than their trait or their neighbours suggest.
+
+use std::collections::HashMap;
+
+use syn::{ItemTrait, TraitItem};
+
+use crate::diagnostics::{Diagnostic, Span};
+use crate::model::Method;
+use crate::parse::attributes::operation::OperationSyntax;
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+/// Formats the arguments of an attribute.
+fn quoted<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    Vec::from_iter(names.into_iter().map(|name| format!("{name:?}"))).join(", ")
+}
+
+impl Types<'_> {
+    pub(super) fn check_access(&mut self, module: ModuleId, item: &ItemTrait, methods: &[Method]) {
+        let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
+        let by_span = HashMap::<_, _>::from_iter(methods.iter().map(|it| (it.span, it)));
+        let guarded = methods.iter().find(|it| !it.security.is_empty() || !it.callers.is_empty());
+        let scoped = methods.iter().find(|it| it.accepts_keys() && !it.scopes.is_empty());
+        self.warn_of_annotations(self.modules.span(module, item.ident.span()), &inherited);
+        for member in &item.items {
+            let TraitItem::Fn(function) = member else { continue };
+            let span = self.modules.span(module, function.sig.ident.span());
+            let Some(method) = by_span.get(&span) else { continue };
+            let own = OperationSyntax::read(&function.attrs, &mut Vec::new());
+            if let Some(other) = guarded
+                && own.security.is_none()
+                && inherited.security.is_none()
+                && method.callers.is_empty()
+            {
+                let message = format!(
+                    "`{}` has no `#[security]`, unlike `{}`, so anyone can call it",
+                    method.name, other.name
+                );
+                let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
+                            for public access";
+                self.modules.diagnostics.push(self.refusal(message, span).with_help(help));
+            }
+            for (at, message, help) in widenings(method, &own, &inherited) {
+                let at = at.map_or(span, |at| self.modules.span(module, at));
+                self.push_unless_kept(self.refusal(message, at).with_help(help));
+            }
+            // With the edition, `Sessions` refuses these keys. Other code can't be made to.
+            if let Some(other) = scoped
+                && method.accepts_keys()
+                && method.scopes.is_empty()
+                && !(self.options.has_edition && self.options.has_logins)
+            {
+                let message = format!(
+                    "`{}` has no `#[scopes]`, so an API key that is meant only for `{}` passes it too",
+                    method.name, other.name
+                );
+                let help = "give it `#[scopes(…)]`, or a `#[security]` without API keys";
+                self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(help));
+            }
+            self.warn_of_annotations(span, &own);
+        }
+    }
+
+    /// Warns of annotations that look like guards.
+    fn warn_of_annotations(&mut self, span: Span, own: &OperationSyntax) {
+        for (key, _) in &own.annotations {
+            let plural = format!("{}s", key.trim_end_matches('s'));
+            if matches!(&*plural, "roles" | "scopes") {
+                let message = format!("`#[annotation({key} = …)]` restricts no caller by itself");
+                let help = format!("write `#[{plural}(\"…\")]`");
+                self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(help));
+            }
+        }
+    }
+}
+
+/// Lists the attributes of a method that admit a caller which its trait would refuse, each with a
+/// message and a cure. `#[security(none)]` alone states that clearly enough.
+fn widenings(
+    method: &Method,
+    own: &OperationSyntax,
+    inherited: &OperationSyntax,
+) -> Vec<(Option<proc_macro2::Span>, String, String)> {
+    let name = &method.name;
+    let mut found = Vec::new();
+    let dropped = inherited.scopes.iter().flatten().filter(|it| !method.scopes.contains(it));
+    if own.scopes.is_some()
+        && let Some(scope) = dropped.clone().next()
+    {
+        found.push((
+            own.scopes_at,
+            format!("these scopes replace those of the trait, so `{name}` doesn't need `{scope}`"),
+            format!("write `#[scopes({})]`", quoted(dropped.chain(&method.scopes))),
+        ));
+    }
+    for (kind, at, own, inherited) in [
+        ("roles", own.roles_at, &own.roles, &inherited.roles),
+        ("callers", own.callers_at, &own.callers, &inherited.callers),
+    ] {
+        let Some((own, inherited)) = own.as_ref().zip(inherited.as_ref()) else { continue };
+        if let Some(added) = own.iter().find(|it| !inherited.contains(it)) {
+            found.push((
+                at,
+                format!(
+                    "these {kind} replace those of the trait, so `{name}` admits `{added}` alone"
+                ),
+                format!(
+                    "list only {kind} of the trait ({}), or move the method",
+                    quoted(inherited)
+                ),
+            ));
+        }
+    }
+    let mut grants = inherited.roles.iter().chain(&inherited.scopes).flatten();
+    if let Some(grant) = grants.next().filter(|_| method.anonymous) {
+        found.push((
+            own.security_at,
+            format!("`none` makes `{name}` public, so it doesn't need the trait's `{grant}`"),
+            "remove `none`".to_owned(),
+        ));
+    }
+    found
+}

@@ -1,0 +1,52 @@
+//! The edition of a package, which selects the safe defaults that released programs can't be given.
+
+use std::path::Path;
+
+use super::package_settings;
+use crate::diagnostics::Diagnostic;
+use crate::model::{EDITION, closest};
+use crate::source::Sources;
+
+const KEY: &str = "edition";
+
+/// Whether the package in `dir` has `edition = "2027"` under `[package.metadata.doudou]`.
+#[must_use]
+pub fn has_edition(dir: &Path) -> bool {
+    package_settings(dir).iter().any(|(key, value)| key == KEY && value == EDITION)
+}
+
+/// Whether a key of `[package.metadata.doudou]` is the edition's, or an attempt at it.
+#[must_use]
+pub fn is_edition_key(key: &str) -> bool {
+    key.starts_with("edition.") || closest(&key.to_lowercase(), [KEY]).is_some()
+}
+
+/// Reports an unknown edition, and a misspelt key for it, of the package in `dir`.
+pub fn check_edition(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
+    let mut settings = package_settings(dir).into_iter();
+    let (key, value) =
+        settings.find(|(key, value)| is_edition_key(key) && (key != KEY || value != EDITION))?;
+    let span = sources.setting(dir, key.split('.').next()?)?;
+    let found = match key.strip_prefix(KEY) {
+        Some("") => Diagnostic::error(format!("unknown edition `{value}` of doudou"), span, ""),
+        Some(".workspace") => Diagnostic::error("doudou's edition can't be inherited", span, ""),
+        _ => {
+            Diagnostic::warning(format!("unknown setting `{key}`; did you mean `{KEY}`?"), span, "")
+        }
+    };
+    Some(
+        found.with_help(format!("write `{KEY} = \"{EDITION}\"`, the only edition of this version")),
+    )
+}
+
+impl Sources {
+    /// Returns the span of a key of `[package.metadata.doudou]` in the manifest in `dir`.
+    #[doc(hidden)]
+    pub fn setting(&mut self, dir: &Path, key: &str) -> Option<crate::Span> {
+        let file = self.read(&dir.join("Cargo.toml")).ok()?;
+        let text = self.text(file);
+        let table = text.find("metadata").unwrap_or(0);
+        let start = text[table..].find(key).map(|at| table + at);
+        Some(self.begin(file).part(start.map_or(0..0, |at| at..at + key.len())))
+    }
+}

@@ -29,7 +29,7 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         "DELETE" => "delete",
         _ => "method",
     };
-    let schemes = route.security.iter().map(|scheme| Html::badge("set", scheme_name(*scheme)));
+    let schemes = route.security.iter().map(|scheme| Html::badge("set", scheme.describe()));
     let schemes = schemes.chain(route.anonymous.then(|| Html::faint("optional")));
     let without_schemes = if route.callers().next().is_some() { "only services" } else { "open" };
     let annotations = route.annotations.iter().map(|(key, value)| match *value {
@@ -46,15 +46,6 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         Html::words(roles.chain(scopes)),
         Html::words(annotations),
     ]
-}
-
-fn scheme_name(scheme: Scheme) -> String {
-    match scheme {
-        Scheme::Basic => "basic".to_owned(),
-        Scheme::Bearer => "bearer".to_owned(),
-        Scheme::Token { prefix } => format!("bearer ({prefix})"),
-        Scheme::ApiKey { place, name } => format!("{place} {name}"),
-    }
 }
 
 /// Renders the routes as JSON.

@@ -141,6 +141,7 @@ impl Listening {
             has_registry: options.metadata.registry.is_some(),
             has_checks: !checks.is_empty(),
             has_tools: services.tool_route().is_some(),
+            has_fallback: fallback.is_some(),
             serves_health: overrides.health_enabled()? && (config.manage_enable || !has_own_health),
         };
         #[cfg(feature = "grpc")]

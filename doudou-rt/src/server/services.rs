@@ -1,6 +1,5 @@
 //! The services of a server and the checks of their routes.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +7,6 @@ use http::Method;
 
 use super::{Conflict, ServeError, WrongAnnotation};
 use crate::config::duration;
-use crate::path::RootPath;
 use crate::path::template::probe;
 use crate::service::Router;
 use crate::{Description, Route, Service};
@@ -63,24 +61,6 @@ impl Services {
         self.descriptions.iter().any(|description| description.peer)
     }
 
-    /// Returns the name, method and full path of each route. With several services, names are
-    /// qualified.
-    pub(super) fn rows(&self, root: &RootPath) -> Vec<[Cow<'static, str>; 3]> {
-        let several = self.descriptions.len() > 1;
-        let mut rows = Vec::new();
-        for Description { name, routes, .. } in &self.descriptions {
-            rows.extend(routes.iter().map(|route| {
-                let mut row = row(route, root);
-                if several {
-                    row[0] = Cow::Owned(format!("{name}.{}", route.name));
-                }
-                row
-            }));
-        }
-        rows.extend(self.tool_route().map(|route| row(route, root)));
-        rows
-    }
-
     /// Fails if a service shadows a route of a later one, or if tools collide.
     pub(super) fn check(&self) -> Result<(), ServeError> {
         #[cfg(feature = "mcp")]
@@ -105,9 +85,4 @@ impl Services {
         let conflicts: Vec<Conflict> = routes.iter().filter_map(conflict).collect();
         if conflicts.is_empty() { Ok(()) } else { Err(ServeError::Conflicts(conflicts)) }
     }
-}
-
-/// The name, the method and the full path of a route.
-pub(super) fn row(route: &Route, root: &RootPath) -> [Cow<'static, str>; 3] {
-    [Cow::Borrowed(route.name), Cow::Borrowed(route.method), root.join(route.path)]
 }

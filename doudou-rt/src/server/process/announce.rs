@@ -7,12 +7,12 @@ use std::time::Instant;
 use doudou_text::dotenv::is_development;
 use tracing::Level;
 
-use super::banner;
 use super::unused::{self, Usage};
+use super::{banner, routes};
 use crate::Config;
 use crate::config::{self, LogFormat, Overrides, notice};
-use crate::manage::{self, Endpoints, PREFIX};
-use crate::server::services::{self, Services};
+use crate::manage::{Endpoints, PREFIX};
+use crate::server::services::Services;
 
 /// The log target, which users' filters may name.
 const TARGET: &str = "doudou_rt::server::bound";
@@ -43,6 +43,7 @@ impl Announcement<'_> {
             tracing::warn!(target: TARGET, "{warning}");
         }
         self.warn_of_passed_sockets();
+        self.warn_of_capped_limits();
         match self.endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
             None => tracing::info!(
                 target: TARGET,
@@ -61,14 +62,11 @@ impl Announcement<'_> {
 
     fn banner(&self) {
         let Config { route_root_path: root, banner_text, log_format, .. } = self.config;
-        let mut rows = self.services.rows(root);
-        let pages = manage::routes(&self.services.descriptions).iter();
-        let served = pages.filter(|page| self.endpoints.is_some_and(|it| it.serves(page.path)));
-        rows.extend(served.map(|page| services::row(page, root)));
+        let rows = routes::rows(self.services, self.endpoints, self.usage.has_fallback, root);
         if *log_format == LogFormat::Json {
             tracing::info!(target: TARGET, "{banner_text}");
-            for [name, method, path] in rows {
-                tracing::info!(target: TARGET, %name, %method, %path, "route");
+            for [name, method, path, access] in rows {
+                tracing::info!(target: TARGET, %name, %method, %path, %access, "route");
             }
         } else {
             let mut out = io::stdout();
@@ -106,6 +104,21 @@ impl Announcement<'_> {
             notice(format_args!("{what} {url}"));
         } else {
             tracing::info!(target: TARGET, "{what} {url}");
+        }
+    }
+
+    fn warn_of_capped_limits(&self) {
+        for route in self.services.routes() {
+            let limit = route.annotation("#[limit]").and_then(|bytes| bytes.parse::<u64>().ok());
+            if let Some(limit) = limit.filter(|limit| *limit > self.config.body_limit) {
+                tracing::warn!(
+                    target: TARGET,
+                    "`{}` has a `#[limit]` of {limit} bytes, but GDD_BODY_LIMIT refuses a body of \
+                     more than {}; raise that setting",
+                    route.name,
+                    self.config.body_limit
+                );
+            }
         }
     }
 

@@ -29,16 +29,19 @@ pub(crate) fn banner(text: &str, colour: bool) -> String {
     lines
 }
 
-/// The names, methods and paths of routes as a table with a border.
-pub(crate) fn table(routes: &[[Cow<'_, str>; 3]]) -> String {
-    let mut rows = vec![["NAME", "METHOD", "PATTERN"]];
+/// Renders the routes as a table with a border.
+pub(crate) fn table(routes: &[[Cow<'_, str>; 4]]) -> String {
+    let mut rows = vec![["NAME", "METHOD", "PATTERN", "ACCESS"]];
     rows.extend(routes.iter().map(|row| row.each_ref().map(|cell| &**cell)));
-    let [a, b, c] = [0, 1, 2]
+    let widths = [0, 1, 2, 3]
         .map(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default());
-    let border = format!("+{}+{}+{}+\n", "-".repeat(a + 2), "-".repeat(b + 2), "-".repeat(c + 2));
+    let border = format!("+{}+\n", widths.map(|width| "-".repeat(width + 2)).join("+"));
     let mut table = border.clone();
-    for (index, [name, method, path]) in rows.iter().enumerate() {
-        let _ = writeln!(table, "| {name:a$} | {method:b$} | {path:c$} |");
+    for (index, row) in rows.iter().enumerate() {
+        for (cell, width) in row.iter().zip(widths) {
+            let _ = write!(table, "| {cell:width$} ");
+        }
+        table.push_str("|\n");
         if index == 0 {
             table.push_str(&border);
         }
@@ -137,13 +140,13 @@ mod tests {
 
     #[test]
     fn the_table_is_as_wide_as_its_longest_cells() {
-        let routes = [["page_users", "POST", "/page/users"].map(Cow::Borrowed)];
+        let routes = [["page_users", "POST", "/page/users", "public"].map(Cow::Borrowed)];
         let expected = "\
-+------------+--------+-------------+
-| NAME       | METHOD | PATTERN     |
-+------------+--------+-------------+
-| page_users | POST   | /page/users |
-+------------+--------+-------------+
++------------+--------+-------------+--------+
+| NAME       | METHOD | PATTERN     | ACCESS |
++------------+--------+-------------+--------+
+| page_users | POST   | /page/users | public |
++------------+--------+-------------+--------+
 ";
         assert_eq!(table(&routes), expected);
     }

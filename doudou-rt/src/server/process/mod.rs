@@ -4,6 +4,7 @@ pub(super) mod announce;
 mod banner;
 pub(super) mod exit;
 pub(super) mod logging;
+mod routes;
 pub(super) mod signals;
 #[cfg(unix)]
 pub(super) mod systemd;

@@ -18,6 +18,7 @@ pub(crate) struct Usage {
     pub(crate) has_registry: bool,
     pub(crate) has_checks: bool,
     pub(crate) has_tools: bool,
+    pub(crate) has_fallback: bool,
     pub(crate) serves_health: bool,
 }
 

@@ -75,7 +75,11 @@ pub fn client<S: Service>(service: S) -> Client {
         Box::pin(async move {
             let is_head = request.method() == Method::HEAD;
             let mut current = Current::with_deadline(request.headers());
-            let mut work = pin!(service.call(request));
+            let work = service.call(request);
+            #[cfg(feature = "logins")]
+            let work =
+                crate::context::charges::IN_MEMORY.scope(std::cell::RefCell::default(), work);
+            let mut work = pin!(work);
             let mut response = poll_fn(|context| match &mut current {
                 Some(current) => current.during(|| work.as_mut().poll(context)),
                 None => work.as_mut().poll(context),

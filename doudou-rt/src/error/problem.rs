@@ -177,6 +177,10 @@ impl Problem {
         if let Some(detail) = self.detail.as_ref().filter(|_| self.status.is_server_error()) {
             crate::context::blame::error(detail);
         }
+        #[cfg(feature = "logins")]
+        if self.status == StatusCode::TOO_MANY_REQUESTS {
+            crate::context::charges::refund();
+        }
         let mut response = HttpResponse::new(Body::empty());
         *response.status_mut() = self.status;
         if let Some(message) = self.message.declared() {

@@ -2,13 +2,15 @@
 
 use std::time::{Duration, SystemTime};
 
+use doudou_db::__private::warn_once;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::sessions::Sessions;
+use super::sessions::owners::Marks;
+use super::sessions::{Sessions, invalid};
 use super::table::{New, Row};
 use crate::db::{self, Db, Keyed};
-use crate::{Error, Result};
+use crate::{Error, Result, Route};
 
 pub(super) const KIND: &str = "api-key";
 
@@ -36,9 +38,31 @@ struct Detail {
     /// The account's tenant at the key's creation, by which `Db::delete_tenant` finds the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
+    /// The tag of the account's table, and the marks of its row; see `owners`.
+    table: Option<String>,
+    #[serde(default)]
+    marks: Marks,
 }
 
-pub(super) fn read(row: &Row) -> Result<ApiKey> {
+impl ApiKey {
+    /// Fails with the edition if the key has scopes, and the route asks for none.
+    pub(super) fn check_reach(&self, route: &Route) -> Result<()> {
+        // The tool of a call has a route of its own.
+        if self.scopes.is_empty() || !route.scopes.is_empty() || route.name == "mcp" {
+            return Ok(());
+        } else if route.refuses_scoped_keys {
+            return Err(Error::forbidden("the API key has scopes, and this method asks for none"));
+        }
+        warn_once(format!(
+            "an API key with scopes has passed `{}`, which asks for none; give that method \
+             `#[scopes]`, or set doudou's edition, which refuses such a key",
+            route.name
+        ));
+        Ok(())
+    }
+}
+
+fn read(row: &Row) -> Result<ApiKey> {
     let Detail { name, scopes, .. } = serde_json::from_str(&row.detail)?;
     let now = SystemTime::now();
     let id = row.id.clone();
@@ -52,7 +76,8 @@ pub(super) fn tenant(row: &Row) -> Option<String> {
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns a new key for `#[security(api_key(header = …))]`. Only its digest is stored, so it
-    /// can't be shown again. It has the account's roles and these scopes.
+    /// can't be shown again. It has the account's roles and these scopes. With the edition, a key
+    /// that has scopes passes only the methods that ask for one of them.
     ///
     /// The longest lifetime, as with [`Duration::MAX`], is about 1,000 years.
     pub async fn create_key(
@@ -63,25 +88,62 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        let mut tenant = self.nearby(&key).await?.as_ref().and_then(Db::tenant_of);
-        if T::HAS_TENANT && tenant.is_none() {
-            tenant = match self.table.0.all_tenants().get::<T>(account).await {
-                Err(db::Error::NotFound { .. }) => None,
-                found => Db::tenant_of(&found?),
-            };
-        }
+        let row = self.owner(account).await?;
+        row.iter().try_for_each(|row| self.check(row))?;
         let account = &key;
-        let scopes = scopes.iter().copied().map(str::to_owned).collect();
-        let content = Detail { name: name.to_owned(), scopes, tenant };
+        let content = Detail {
+            name: name.to_owned(),
+            scopes: scopes.iter().copied().map(str::to_owned).collect(),
+            tenant: row.as_ref().and_then(Db::tenant_of),
+            table: Some(Self::own_tag()),
+            marks: row.map(|row| self.marks(&row)).unwrap_or_default(),
+        };
         let detail = &serde_json::to_string(&content)?;
         let new = New { kind: KIND, account, detail, lifetime, ..New::default() };
         self.issue(new, content.tenant.as_deref()).await
     }
 
+    /// Returns the account with this key, of whichever tenant.
+    async fn owner(&self, account: T::Key) -> Result<Option<T>> {
+        if let Some(row) = self.nearby(&serde_json::to_string(&account)?).await? {
+            return Ok(Some(row));
+        }
+        match self.table.0.all_tenants().get::<T>(account).await {
+            Err(db::Error::NotFound { .. }) => Ok(None),
+            found => Ok(Some(found?)),
+        }
+    }
+
+    /// Fails unless the key of `row` was created for this very account.
+    pub(super) async fn verify_key(&self, row: &Row, account: &T) -> Result<ApiKey>
+    where
+        T: Sync,
+    {
+        let detail: Detail = serde_json::from_str(&row.detail)?;
+        let marks = self.marks(account);
+        if !self.owns_key(&marks, detail.table.as_deref(), &detail.marks) {
+            tracing::info!(account = row.account, "refused an API key of another table or row");
+            return Err(invalid());
+        }
+        let table = detail.table.as_ref().map(|_| Self::own_tag());
+        if table.is_some() && (table != detail.table || marks != detail.marks) {
+            let current = serde_json::to_string(&Detail { table, marks, ..detail })?;
+            // After a failure, the remaining marks still identify the row.
+            let _ = self.table.rewrite(&row.id, &row.detail, &current).await;
+        }
+        read(row)
+    }
+
     /// Returns the valid keys of an account, the newest first.
     pub async fn keys(&self, account: T::Key) -> Result<Vec<ApiKey>> {
-        let account = serde_json::to_string(&account)?;
-        let mut rows = self.list(KIND, &account).await?;
+        let mut rows = self.list(KIND, &serde_json::to_string(&account)?).await?;
+        // The key of a sharded account can be ambiguous.
+        let marks = self.owner(account).await.ok().flatten().map(|row| self.marks(&row));
+        let marks = marks.unwrap_or_default();
+        rows.retain(|row| {
+            let detail = serde_json::from_str::<Detail>(&row.detail).ok();
+            detail.is_none_or(|it| self.owns_key(&marks, it.table.as_deref(), &it.marks))
+        });
         rows.sort_by_key(|row| row.age);
         rows.iter().map(read).collect()
     }

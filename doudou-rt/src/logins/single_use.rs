@@ -37,6 +37,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             Some(row) => row,
             None => self.table.0.checked_later().get::<T>(account).await?,
         };
+        self.check(&row)?;
         let stamp = self.stamp(&row);
         let tenant = Db::tenant_of(&row);
         let account = &key;
@@ -61,9 +62,12 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub async fn redeem(&self, token: &str, purpose: &str) -> Result<T> {
         let row = self.find(KIND, token.trim()).await?;
         let account = self.account(KIND, &row).await?;
-        if row.detail != digest(&[purpose, &self.stamp(&account)]) {
+        if row.detail != digest(&[purpose, &self.stamp(&account)])
+            || !self.owns_token(&account, token.trim())
+        {
             return Err(invalid());
         }
+        self.check(&account)?;
         let rows = self.with_purpose(&row.account, &row.detail).await?;
         // All calls delete in the same order, so the first one gets all rows, without a deadlock.
         let (db, rows, row) = (&self.table.0, &rows, &row);

@@ -1,8 +1,9 @@
 //! The table `doudou_logins`. It holds digests of tokens, never tokens.
 //!
-//! Rows are written one at a time and by their ids, so that no two statements can deadlock. Times
-//! are milliseconds since 1970 on the database's clock.
+//! Rows are written by their ids, and one at a time except by quotas, so that no two statements
+//! can deadlock. Times are milliseconds since 1970 on the database's clock.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use doudou_jobs::Store;
@@ -12,9 +13,10 @@ use crate::Result;
 use crate::db::{self, Db};
 
 const TABLE: &str = "doudou_logins";
+const COLUMNS: &str = "(id, kind, holder, parent, account, detail, created_at, expires_at)";
 
 /// The longest lifetime, about 1,000 years. Adding it to a time can't overflow.
-const FOREVER: i64 = 32_000_000_000_000;
+pub(super) const FOREVER: i64 = 32_000_000_000_000;
 
 pub(super) fn millis(time: Duration) -> i64 {
     time.as_millis().try_into().unwrap_or(FOREVER).min(FOREVER)
@@ -45,6 +47,17 @@ pub(super) fn digest(parts: &[&str]) -> String {
     }
     hex(&hasher.finalize())
 }
+
+/// Repeats the last item until the length is a power of two, so that few statements are prepared.
+fn padded<T: Clone>(mut items: Vec<T>) -> Vec<T> {
+    if let Some(last) = items.last().cloned() {
+        items.resize(items.len().next_power_of_two(), last);
+    }
+    items
+}
+
+/// The id of a row, the milliseconds to add to its lifetime, and the longest lifetime before that.
+pub(super) type Extension<'a> = (&'a str, i64, Duration);
 
 /// A row to insert.
 #[derive(Default)]
@@ -84,10 +97,8 @@ impl Table {
     /// Inserts a row. Also deletes expired rows in the background, at most once a minute.
     pub(super) async fn insert(&self, new: New<'_>) -> db::Result<()> {
         let (table, now) = self.sql();
-        let sql = format!(
-            "INSERT INTO {table} (id, kind, holder, parent, account, detail, created_at, \
-             expires_at) VALUES (?, ?, ?, ?, ?, ?, {now}, {now} + ?)"
-        );
+        let sql =
+            format!("INSERT INTO {table} {COLUMNS} VALUES (?, ?, ?, ?, ?, ?, {now}, {now} + ?)");
         let New { id, kind, holder, parent, account, detail, lifetime } = new;
         self.0
             .internal()
@@ -143,11 +154,59 @@ impl Table {
         Ok(self.0.internal().execute(&sql, (new, millis(lifetime), id, old)).await? > 0)
     }
 
-    /// Returns the remaining lifetime of a row, which is zero after its expiry.
-    pub(super) async fn remaining(&self, id: &str) -> db::Result<Option<Duration>> {
+    /// Replaces the detail of a row, if it is `old`.
+    pub(super) async fn rewrite(&self, id: &str, old: &str, new: &str) -> db::Result<()> {
+        let sql = format!("UPDATE {} SET detail = ? WHERE id = ? AND detail = ?", self.sql().0);
+        self.0.internal().execute(&sql, (new, id, old)).await.map(drop)
+    }
+
+    /// Returns the remaining lifetimes of the existing rows. That of an expired one is zero.
+    pub(super) async fn remaining(
+        &self,
+        ids: impl Iterator<Item = &str>,
+    ) -> db::Result<HashMap<String, Duration>> {
         let (table, now) = self.sql();
-        let sql = format!("SELECT expires_at - {now} FROM {table} WHERE id = ?");
-        Ok(self.0.internal().query(&sql, (id,)).await?.pop().map(duration))
+        let ids = padded(Vec::from_iter(ids.map(db::Bound::from)));
+        let marks = vec!["?"; ids.len()].join(", ");
+        let sql = format!("SELECT id, expires_at - {now} FROM {table} WHERE id IN ({marks})");
+        let rows = self.0.internal().query::<(String, i64)>(&sql, ids).await?;
+        Ok(rows.into_iter().map(|(id, left)| (id, duration(left))).collect())
+    }
+
+    /// Inserts rows that have only a lifetime, all or none.
+    pub(super) async fn insert_all(&self, kind: &str, rows: &[Extension<'_>]) -> db::Result<()> {
+        let (table, now) = self.sql();
+        let row = format!("(?, '{kind}', '', '', '', '', {now}, {now} + ?)");
+        let sql =
+            format!("INSERT INTO {table} {COLUMNS} VALUES {}", vec![row; rows.len()].join(", "));
+        let values = rows.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
+        self.0.internal().execute(&sql, Vec::from_iter(values)).await?;
+        Store::of(&self.0).expire(TABLE);
+        Ok(())
+    }
+
+    /// Extends all rows, or none if one is missing or has too long a lifetime.
+    pub(super) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
+        let (store, all) = (Store::of(&self.0), padded(rows.to_vec()));
+        let by_id = format!("CASE id{} END", " WHEN ? THEN 0 + ?".repeat(all.len()));
+        let sql = format!(
+            "UPDATE {} SET expires_at = {} + {by_id} WHERE id IN ({}) AND expires_at - {} <= {by_id}",
+            store.by_id(TABLE),
+            store.not_before_now("expires_at"),
+            vec!["?"; all.len()].join(", "),
+            store.now(),
+        );
+        let times = all.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
+        let limits = all.iter().flat_map(|&(id, _, most)| [id.into(), millis(most).into()]);
+        let values = Vec::from_iter(times.chain(all.iter().map(|row| row.0.into())).chain(limits));
+        // The error `None` rolls back an update that has missed a row.
+        let update = async move |db: Db| match db.execute(&sql, values).await? {
+            count if count == rows.len() as u64 => Ok(()),
+            _ => Err(None::<db::Error>),
+        };
+        let db = self.0.internal();
+        let result = if rows.len() == 1 { update(db).await } else { db.transaction(update).await };
+        result.map_or_else(|error| error.map_or(Ok(false), Err), |()| Ok(true))
     }
 
     /// Adds to the remaining lifetime of a row, if that is at most `most`.

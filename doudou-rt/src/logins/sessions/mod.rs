@@ -10,14 +10,17 @@
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
 //! effect at once on all replicas.
 
+pub(super) mod owners;
 mod tenants;
 
 use std::fmt;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::num::NonZeroU64;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime};
 
+use doudou_db::__private::warn_once;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -25,6 +28,7 @@ use super::hashing::stamp;
 use super::table::{New, Row, Table, digest, new_secret};
 use super::{api_keys, single_use};
 use crate::config::origin;
+use crate::config::process::USES_SESSIONS;
 use crate::db::{self, Db, Keyed};
 use crate::idempotency::lasting::Lasting;
 use crate::service::admission::Admission;
@@ -79,7 +83,10 @@ pub struct Sessions<T: Keyed> {
     name: Arc<str>,
     identify: Identify<T>,
     has_role: fn(&T, &str) -> bool,
+    check: Arc<Check<T>>,
 }
+
+type Check<T> = dyn Fn(&T) -> Result<()> + Send + Sync;
 
 type Identify<T> = fn(&T) -> (<T as Keyed>::Key, &str);
 
@@ -100,8 +107,8 @@ pub struct Tokens {
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Reads the `SESSION_*` variables, which all have defaults.
     ///
-    /// `name` keeps the tokens of different tables and services in one database apart. Changing it
-    /// invalidates all tokens and keys.
+    /// `name` keeps the tokens of different services in one database apart. Give each table of
+    /// accounts its own. Changing it invalidates all tokens and keys.
     ///
     /// `identify` returns the primary key and the password hash of an account. For an account
     /// without a password, it returns `""` as the hash. A password change ends all sessions of the
@@ -153,9 +160,19 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(ConfigError::Settings { mistakes });
         }
         let own_name = name.to_owned();
-        db.register_accounts(name, move |account: &T| {
-            Some(digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]))
+        let namesake = db.register_accounts(name, move |account: &T| {
+            let holder = digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]);
+            Some((holder, owners::marks(account, identify)))
         });
+        if let Some(other) = namesake {
+            let own = &Db::table_names::<T>()[0];
+            warn_once(format!(
+                "the `Sessions` of `{other}` and `{own}` are both named `{name}`, so a logout or a \
+                 deletion in one table also hits the same id in the other, and API keys from before \
+                 doudou 0.1.11 open both; rename one of them"
+            ));
+        }
+        USES_SESSIONS.store(true, Ordering::Relaxed);
         let table = Table(db.clone());
         Ok(Self {
             table,
@@ -163,6 +180,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             name: name.into(),
             identify,
             has_role: |_, _| false,
+            check: Arc::new(|_| Ok(())),
         })
     }
 
@@ -171,6 +189,31 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     #[must_use]
     pub fn with_roles(self, has_role: fn(&T, &str) -> bool) -> Self {
         Self { has_role, ..self }
+    }
+
+    /// Sets the function that refuses an account, such as a disabled one, with its error.
+    ///
+    /// It runs for each request, and in [`start`](Self::start), [`renew`](Self::renew),
+    /// [`single_use`](Self::single_use), [`redeem`](Self::redeem) and
+    /// [`create_key`](Self::create_key). A refusal ends no session, and uses up no token.
+    ///
+    /// ```
+    /// # use doudou_rt::{Error, db::Keyed, logins::Sessions};
+    /// # trait Row { fn is_disabled(&self) -> bool; }
+    /// # fn f<Account: Keyed<Key = u64> + Row>(sessions: Sessions<Account>) {
+    /// let sessions = sessions.with_check(|account| match account.is_disabled() {
+    ///     true => Err(Error::forbidden("the account is disabled")),
+    ///     false => Ok(()),
+    /// });
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn with_check(self, check: impl Fn(&T) -> Result<()> + Send + Sync + 'static) -> Self {
+        Self { check: Arc::new(check), ..self }
+    }
+
+    pub(super) fn check(&self, account: &T) -> Result<()> {
+        (self.check)(account)
     }
 
     /// Returns a clone that runs its statements in a transaction. Don't call [`renew`](Self::renew)
@@ -189,6 +232,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Starts a session for the row that [`Passwords::verify`](super::Passwords::verify) has
     /// returned. It checks no password itself.
     pub async fn start(&self, account: &T) -> Result<Tokens> {
+        self.check(account)?;
         let stamp = &self.stamp(account);
         let tenant = Db::tenant_of(account);
         let account = serde_json::to_string(&(self.identify)(account).0)?;
@@ -216,9 +260,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let stamp = self.stamp(&account);
         let tenant = Db::tenant_of(&account);
         let lifetime = self.lifetime(row.age);
-        if lifetime.is_zero() {
+        if lifetime.is_zero() || !self.owns_token(&account, session) {
             return Err(invalid());
         }
+        self.check(&account)?;
         // The rotation comes last, so that the old token survives a failure of the database.
         let salt = new_secret()?;
         let new = digest(&[old, &salt]);
@@ -316,7 +361,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Inserts the row of a new token, and returns the token.
     pub(super) async fn issue(&self, new: New<'_>, tenant: Option<&str>) -> Result<String> {
-        let token = new_secret()?;
+        let mut token = new_secret()?;
+        token.extend((new.kind != api_keys::KIND).then(Self::own_tag));
         let id = &self.id(new.kind, &token);
         self.table.insert(New { id, holder: &self.holder(new.account), ..new }).await?;
         if let Some(tenant) = tenant.filter(|_| self.is_sharded()) {
@@ -367,14 +413,21 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
     }
 
-    async fn admit(&self, kind: &str, token: &str, caller: &Caller<'_>) -> Result<T> {
-        let row = self.find(kind, token).await?;
+    async fn admit(&self, kind: &str, token: &str, caller: &Caller<'_>) -> Result<T>
+    where
+        T: Sync,
+    {
+        let row = self.table.find(&self.id(kind, token)).await?;
+        let row = row.ok_or_else(|| unknown(kind, caller))?;
         let account = self.account(kind, &row).await?;
-        if kind == ACCESS && row.detail != self.stamp(&account) {
-            return Err(invalid());
-        }
         // Scopes restrict keys. A session acts for the user without a restriction.
-        let key = (kind == api_keys::KIND).then(|| api_keys::read(&row)).transpose()?;
+        let key = match kind {
+            api_keys::KIND => Some(self.verify_key(&row, &account).await?),
+            _ if row.detail == self.stamp(&account) && self.owns_token(&account, token) => None,
+            _ => return Err(invalid()),
+        };
+        self.check(&account)?;
+        key.iter().try_for_each(|key| key.check_reach(caller.route()))?;
         let has_scope = |scope: &str| {
             key.as_ref().is_none_or(|key| key.scopes.iter().any(|granted| granted == scope))
         };
@@ -391,9 +444,27 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     }
 }
 
+const INVALID: &str = "the token is unknown, used or expired";
+
 pub(super) fn invalid() -> Error {
-    let detail = "the token is unknown, used or expired";
+    invalid_token(INVALID)
+}
+
+fn invalid_token(detail: impl fmt::Display) -> Error {
     Problem::new(401).with_code("InvalidToken").with_detail(detail).into()
+}
+
+/// Returns the error for an unknown token. It may be an API key in the wrong place.
+fn unknown(kind: &str, caller: &Caller<'_>) -> Error {
+    let is_key =
+        |it: &&Scheme| matches!(it, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
+    match caller.route().security.iter().find(is_key).filter(|_| kind == ACCESS) {
+        Some(scheme) => invalid_token(format_args!(
+            "{INVALID}; an API key belongs in the {}",
+            scheme.describe()
+        )),
+        None => invalid(),
+    }
 }
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for Sessions<T> {
@@ -424,8 +495,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for
 
 impl<T: Keyed> Clone for Sessions<T> {
     fn clone(&self) -> Self {
-        let settings = self.settings.clone();
-        Self { table: self.table.clone(), settings, name: self.name.clone(), ..*self }
+        let (settings, check) = (self.settings.clone(), self.check.clone());
+        Self { table: self.table.clone(), settings, name: self.name.clone(), check, ..*self }
     }
 }
 

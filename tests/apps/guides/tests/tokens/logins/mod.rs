@@ -1,6 +1,7 @@
 //! Passwords and sessions, on every database.
 
 mod idempotent;
+mod owners;
 mod passwords;
 mod proof;
 mod quotas;

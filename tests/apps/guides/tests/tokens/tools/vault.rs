@@ -22,6 +22,7 @@ pub trait Vault {
 
     /// Counts the rows of the caller's tenant, which is the length of the caller's name.
     #[tool]
+    // doudou: keep
     async fn get_tickets(&self, context: Context<Customer>) -> Result<u64>;
 }
 

@@ -1,0 +1,169 @@
+//! A credential belongs to one row of one table, and reaches only what it was made for.
+
+use std::time::Duration;
+
+use bookshop::dao::{account, book};
+use bookshop::domain::{Account, Book};
+use doudou_rt::db::{Db, Keyed};
+use doudou_rt::logins::Sessions;
+use doudou_rt::{Error, KeyPlace, Route, Scheme, codec, http::Request};
+use doudou_test_support::numbers::Numbers;
+
+use super::{databases, new_account, status};
+use crate::tokens::hooks::statuses;
+
+const HOUR: Duration = Duration::from_hours(1);
+const KEY: Scheme = Scheme::ApiKey { place: KeyPlace::Header, name: "x-key" };
+static ANY: Route = Route::new("any", "GET", "/").secured(&[KEY], &[]);
+
+fn of_accounts(db: &Db) -> Sessions<Account> {
+    Sessions::from_values(db, "shop", |row: &Account| (row.id, &row.password_hash), []).unwrap()
+}
+
+async fn opens<T>(sessions: &Sessions<T>, route: &'static Route, key: &str) -> u16
+where
+    T: Keyed<Key = u64> + Sync,
+{
+    let parts = Request::get("/").header("x-key", key).body(()).unwrap().into_parts().0;
+    let refusal = codec::admit(sessions, route, &parts).await.err();
+    refusal.map_or(200, |refusal| refusal.into_response().status().into())
+}
+
+#[tokio::test]
+async fn two_tables_with_one_name_share_no_credential() {
+    for db in databases().await {
+        let accounts = of_accounts(&db);
+        let books = Sessions::from_values(&db, "shop", |row: &Book| (row.id, &row.title), []);
+        let books = books.unwrap();
+        for hash in ["", "the same"] {
+            let id = new_account(&db, hash, hash).await;
+            let key = accounts.create_key(id, "a", &[], HOUR).await.unwrap();
+            let tokens = accounts.start(&db.get(id).await.unwrap()).await.unwrap();
+            let link = accounts.single_use(id, "reset", HOUR).await.unwrap();
+            assert_eq!(db.insert(book::New { title: hash.into(), price: 1 }).await.unwrap().id, id);
+            assert_eq!(opens(&books, &ANY, &key).await, 401);
+            assert_eq!(statuses(&books, &tokens.access_token).await[0], 401);
+            assert_eq!(status(books.renew(&tokens.refresh_token).await), 401);
+            assert_eq!(status(books.redeem(&link, "reset").await), 401);
+            assert!(books.keys(id).await.unwrap().is_empty());
+            assert_eq!(opens(&accounts, &ANY, &key).await, 200);
+            assert_eq!(status(accounts.renew(&tokens.refresh_token).await), 200);
+            assert_eq!(status(accounts.redeem(&link, "reset").await), 200);
+        }
+    }
+}
+
+/// The model: a key works for as long as its row lives, whatever else happens to that row.
+#[tokio::test]
+async fn a_key_survives_random_changes_of_its_row_but_not_the_reuse_of_its_id() {
+    for db in databases().await {
+        let sessions = of_accounts(&db);
+        let mut numbers = Numbers(3);
+        let id = new_account(&db, "first", "first").await;
+        let mut keys = Vec::<(String, bool)>::new();
+        for step in 0..120 {
+            let text = format!("text {step}");
+            let (name, password_hash) = (text.clone(), text.clone());
+            let old: Account = db.get(id).await.unwrap();
+            match numbers.next(8) {
+                0 | 1 => keys.push((sessions.create_key(id, "a", &[], HOUR).await.unwrap(), true)),
+                2 => _ = db.patch(id, account::PASSWORD_HASH.set(text)).await.unwrap(),
+                3 => {
+                    db.update(&Account { id, name, password_hash, is_admin: false }).await.unwrap()
+                }
+                4 => _ = db.update_where(account::all(), account::NAME.set(text)).await.unwrap(),
+                5 => _ = db.execute("UPDATE account SET password_hash = ?", (text,)).await.unwrap(),
+                way => {
+                    db.execute("DELETE FROM account", ()).await.unwrap();
+                    match way {
+                        6 => _ = db.insert(&old).await.unwrap(),
+                        _ => {
+                            _ = db
+                                .insert_many([&Account { name, password_hash, ..old }])
+                                .await
+                                .unwrap()
+                        }
+                    }
+                    keys.iter_mut().for_each(|key| key.1 = false);
+                }
+            }
+            if numbers.next(3) == 0 {
+                let listed = sessions.keys(id).await.unwrap().len();
+                assert_eq!(listed, keys.iter().filter(|key| key.1).count(), "step {step}");
+                for (key, works) in keys.iter().rev().take(4) {
+                    assert_eq!(opens(&sessions, &ANY, key).await == 200, *works, "step {step}");
+                }
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn without_a_unique_column_a_key_follows_the_password() {
+    for db in databases().await {
+        let books = Sessions::from_values(&db, "books", |row: &Book| (row.id, &row.title), []);
+        let books = books.unwrap();
+        let row = db.insert(book::New { title: "a".into(), price: 1 }).await.unwrap();
+        let key = books.create_key(row.id, "a", &[], HOUR).await.unwrap();
+        db.patch(row.id, book::TITLE.set("b")).await.unwrap();
+        assert_eq!(opens(&books, &ANY, &key).await, 200);
+        db.execute("DELETE FROM book", ()).await.unwrap();
+        db.insert_many([&Book { title: "c".into(), ..row }]).await.unwrap();
+        assert_eq!(opens(&books, &ANY, &key).await, 401);
+    }
+}
+
+#[tokio::test]
+async fn a_new_account_without_a_password_inherits_no_session() {
+    for db in databases().await {
+        let sessions = of_accounts(&db);
+        let old: Account = db.get(new_account(&db, "ada", "").await).await.unwrap();
+        let token = sessions.start(&old).await.unwrap().access_token;
+        db.execute("DELETE FROM account", ()).await.unwrap();
+        db.insert_returning_key(&Account { name: "eve".into(), ..old }).await.unwrap();
+        assert_eq!(statuses(&sessions, &token).await[0], 401);
+    }
+}
+
+#[tokio::test]
+async fn with_the_edition_a_key_with_scopes_passes_only_methods_that_ask_for_one() {
+    let routes = bookshop::reports::api::ROUTES.iter().chain(bookshop::apps::api::ROUTES);
+    let strict = routes.filter(|route| **route == route.refusing_scoped_keys());
+    assert_eq!(Vec::from_iter(strict.map(|route| route.name)), ["post_reports"]);
+    static STRICT: Route = ANY.refusing_scoped_keys();
+    static SCOPED: Route = ANY.scoped(&["read"]);
+    let db = Db::test(bookshop::dao::TABLES).await;
+    let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "").await);
+    for (scopes, expected) in [(&["read"][..], [200, 403, 200]), (&[], [200, 200, 403])] {
+        let key = sessions.create_key(id, "a", scopes, HOUR).await.unwrap();
+        for (route, expected) in [&ANY, &STRICT, &SCOPED].into_iter().zip(expected) {
+            assert_eq!(opens(&sessions, route, &key).await, expected, "{scopes:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn one_check_stops_every_use_of_a_disabled_account() {
+    let db = Db::test(bookshop::dao::TABLES).await;
+    let sessions = of_accounts(&db).with_check(|account| match account.is_admin {
+        true => Err(Error::forbidden("disabled")),
+        false => Ok(()),
+    });
+    let id = new_account(&db, "ada", "").await;
+    let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
+    let tokens = sessions.start(&db.get(id).await.unwrap()).await.unwrap();
+    let link = sessions.single_use(id, "reset", HOUR).await.unwrap();
+    for (is_disabled, expected) in [(true, 403), (false, 200)] {
+        let row = db.patch(id, account::IS_ADMIN.set(is_disabled)).await.unwrap();
+        let found = [
+            opens(&sessions, &ANY, &key).await,
+            statuses(&sessions, &tokens.access_token).await[0],
+            status(sessions.start(&row).await),
+            status(sessions.renew(&tokens.refresh_token).await),
+            status(sessions.single_use(id, "other", HOUR).await),
+            status(sessions.redeem(&link, "reset").await),
+            status(sessions.create_key(id, "b", &[], HOUR).await),
+        ];
+        assert_eq!(found, [expected; 7]);
+    }
+}

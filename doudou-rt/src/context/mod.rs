@@ -3,6 +3,8 @@
 
 pub(crate) mod blame;
 pub(crate) mod bookmark;
+#[cfg(feature = "logins")]
+pub(crate) mod charges;
 pub(crate) mod forwarded;
 #[cfg_attr(not(all(feature = "client", feature = "jobs")), allow(dead_code))]
 pub(crate) mod idempotency_key;

@@ -1,28 +1,20 @@
 //! The shared buckets of one quota, and the health of their database.
 
-use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
-use doudou_jobs::Store;
-use tokio::sync::{OnceCell, Semaphore};
-use tokio::time::{Instant, sleep, timeout};
+use prometheus::{IntCounter, IntCounterVec, Opts};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use super::ledger::{GRACE, KIND, Ledger, Placed};
 use super::lock;
-use super::share::{Grant, Order};
-use crate::db::{self, Db};
-use crate::logins::table::{New, Table, digest};
-
-const KIND: &str = "quota";
-
-const CONNECTIONS: u32 = 3;
+use super::share::Grant;
+use crate::db::Db;
+use crate::logins::table::digest;
 
 /// Number of timeouts after which requests stop waiting for a slow database. After only one, a
 /// brief delay would let each replica admit a whole burst.
 pub(super) const PATIENCE: u32 = 3;
-
-/// Time for which a late refill continues in the background.
-const GRACE: Duration = Duration::from_secs(10);
 
 /// Time after an error or a timeout before the next refill.
 const BACKOFF: Duration = Duration::from_secs(1);
@@ -33,13 +25,17 @@ const PROBE_LIFETIME: Duration = Duration::from_mins(5);
 /// Minimum time between two warnings.
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
+static FALLBACKS: LazyLock<prometheus::Result<IntCounterVec>> = LazyLock::new(|| {
+    let help = "Requests that a quota admitted without its database.";
+    let counters =
+        IntCounterVec::new(Opts::new("quota_fallback_requests_total", help), &["quota"])?;
+    crate::metrics::shared().register(Box::new(counters.clone())).map(|()| counters)
+});
+
 pub(super) struct Buckets {
     pub(super) name: String,
-    /// The table in a pool of its own. In the service's pool, a flood would delay its own limit.
-    table: OnceCell<Table>,
-    db: Db,
-    has_one_writer: bool,
-    permits: Semaphore,
+    pub(super) ledger: Arc<Ledger>,
+    pub(super) fallbacks: Option<IntCounter>,
     health: Mutex<Health>,
 }
 
@@ -61,45 +57,44 @@ impl Health {
 
 impl Buckets {
     pub(super) fn new(db: &Db, name: &str) -> Self {
-        let db = db.pool().internal();
-        let has_one_writer = Store::of(&db).has_one_writer();
         Self {
             name: name.to_owned(),
-            // A second pool would only bypass the queue of the single writer.
-            table: OnceCell::new_with(has_one_writer.then(|| Table(db.clone()))),
-            db,
-            has_one_writer,
-            permits: Semaphore::new(CONNECTIONS as usize),
+            ledger: Ledger::of(db),
+            fallbacks: FALLBACKS.as_ref().ok().map(|all| all.with_label_values(&[name])),
             health: Mutex::default(),
         }
     }
 
     /// Whether a refill may start. Once requests have stopped waiting, refills don't queue.
     pub(super) fn accepts_orders(&self) -> bool {
-        let is_ready = |time| Instant::now() >= time && self.permits.available_permits() > 0;
+        let is_ready = |time| Instant::now() >= time && self.ledger.has_idle_connection();
         let health = lock(&self.health);
         health.is_responsive() || health.retry_at.is_none_or(is_ready)
     }
 
-    /// Whether a refill should end in time. The caller's own transaction blocks a single writer.
+    /// Whether a refill should end in time.
     pub(super) fn is_responsive(&self) -> bool {
-        let is_blocked = self.has_one_writer && self.db.encloses_caller();
-        !is_blocked && lock(&self.health).is_responsive()
+        !self.ledger.is_blocked() && lock(&self.health).is_responsive()
     }
 
-    /// Takes credit from a bucket. The database is healthy if that succeeds within `limit`.
-    pub(super) async fn refill(&self, id: &str, order: Order, limit: Duration) -> Option<Grant> {
-        let mut work = pin!(self.take(id, order));
-        let result = if let Ok(result) = timeout(limit, &mut work).await {
-            result.inspect(|_| lock(&self.health).give_up_at = None)
-        } else {
-            self.fall_back(&format!("no response within {limit:?}"), limit * (PATIENCE - 1));
-            timeout(GRACE, work).await.ok()?
+    /// Awaits the grant of an order. The database is healthy if it responds within `limit`.
+    pub(super) async fn receive(
+        &self,
+        (progress, mut result): Placed,
+        limit: Duration,
+    ) -> Option<Grant> {
+        let result = loop {
+            let since = self.ledger.owed_since(&progress);
+            let deadline = since + limit.min(GRACE);
+            if let Ok(result) = timeout_at(deadline, &mut result).await {
+                break result.ok()?.inspect(|_| lock(&self.health).give_up_at = None);
+            } else if self.ledger.owed_since(&progress) == since {
+                let delay = limit.min(GRACE) * (PATIENCE - 1);
+                self.fall_back(&format!("no response within {:?}", deadline - since), delay);
+                break timeout(GRACE, result).await.ok()?.ok()?;
+            }
         };
-        if let Err(error) = &result {
-            self.fall_back(&error.to_string(), Duration::ZERO);
-        }
-        result.ok()
+        result.inspect_err(|error| self.fall_back(error, Duration::ZERO)).ok()
     }
 
     /// Tries a write until one succeeds within `limit`, unless another task does so. Otherwise the
@@ -112,7 +107,8 @@ impl Buckets {
         while Arc::strong_count(&self) > 1 && self.keeps_probing() {
             let start = Instant::now();
             let id = digest(&["probe"]);
-            let write = async { self.table().await?.extend(&id, KIND, PROBE_LIFETIME).await };
+            let write =
+                async { self.ledger.table().await?.extend(&id, KIND, PROBE_LIFETIME).await };
             match timeout(GRACE, write).await {
                 Ok(Ok(())) if start.elapsed() <= limit => lock(&self.health).give_up_at = None,
                 _ => sleep(BACKOFF).await,
@@ -124,37 +120,6 @@ impl Buckets {
         let mut health = lock(&self.health);
         health.is_probing = health.give_up_at.is_some();
         health.is_probing
-    }
-
-    /// Opens the pool before the first request needs it. After a failure, that request tries again.
-    pub(super) async fn connect(self: Arc<Self>) {
-        let _ = timeout(GRACE, self.table()).await;
-    }
-
-    async fn table(&self) -> db::Result<&Table> {
-        let open = || async { self.db.side_pool(CONNECTIONS).await.map(Table) };
-        self.table.get_or_try_init(open).await
-    }
-
-    async fn take(&self, id: &str, order: Order) -> db::Result<Grant> {
-        let _permit = self.permits.acquire().await;
-        let table = self.table().await?;
-        loop {
-            let level = table.remaining(id).await?;
-            let grant = order.grant(level.unwrap_or_default());
-            let new = New { id, kind: KIND, lifetime: grant.amount, ..New::default() };
-            let written = match level {
-                _ if grant.amount.is_zero() => Ok(true),
-                Some(_) => table.extend_if(id, grant.amount, grant.max_level).await,
-                None => table.insert(new).await.map(|()| true),
-            };
-            match written {
-                Ok(true) => return Ok(grant),
-                // Another replica has changed the row.
-                Ok(false) | Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}
-                Err(error) => return Err(error),
-            }
-        }
     }
 
     /// Records a failure. Requests stop waiting after `delay` at the latest.

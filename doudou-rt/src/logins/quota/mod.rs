@@ -1,19 +1,23 @@
-//! Rate limits that all replicas share. `share` has the algorithm, and `buckets` the statements.
+//! Rate limits that all replicas share. `share` has the algorithm, `ledger` the queue of
+//! statements, and `buckets` the reaction to an outage.
 
 mod buckets;
+mod ledger;
 mod share;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use std::{fmt, mem};
 
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use self::buckets::{Buckets, PATIENCE};
-use self::share::{Order, Share};
+use self::ledger::{Placed, Progress};
+use self::share::Share;
 use super::table::digest;
+use crate::context::charges;
 use crate::db::Db;
 use crate::layer::rate::{Rate, refusal};
 use crate::service::admission::RECHECK;
@@ -23,10 +27,14 @@ use crate::{Authenticate, Caller, Credentials, KeyPlace, Result, Scheme};
 /// Number of keys in one generation of [`Entries`].
 const GENERATION: usize = 25_000;
 
+/// Time for which refunded tokens stay in this process. A flood would otherwise write for each.
+const REFUND_DELAY: Duration = Duration::from_millis(200);
+
 /// A rate limit per user, API key or tenant, which all replicas share through the database.
 ///
-/// Create a quota once. It opens up to three connections beyond `DB_POOL_SIZE`, so that a flood
-/// can't crowd it out, and keeps at most 50,000 keys in memory. Clones are cheap, and share both.
+/// Create a quota once. It keeps at most 50,000 keys in memory, which its clones share. All quotas of
+/// a [`Db`] together open up to three connections beyond `DB_POOL_SIZE`, so that a flood can't
+/// crowd them out.
 ///
 /// ```
 /// use doudou_rt::{Authenticate, db::Db, layer::Rate, logins::Quota};
@@ -42,20 +50,22 @@ const GENERATION: usize = 25_000;
 /// Each key has a token bucket in one row of `doudou_logins`. A replica takes tokens from it in
 /// batches, and spends them in memory. A batch starts at one token, and grows with the key's
 /// traffic to about 3% of the burst, or up to 10% if the burst refills within two seconds. When the
-/// bucket is empty, the replica remembers for how long, and rejects requests without a query. The
-/// row expires when the bucket is full again.
+/// bucket is empty, the replica rejects requests, and reads the row again at most every two seconds.
+/// The row expires when the bucket is full again.
 ///
-/// A key's first ten requests on a replica cost a write each, unless they arrive together. So does
-/// every admitted request under a low rate with a burst below 64.
+/// A key's first ten requests on a replica need a write each, unless they arrive together. So does
+/// every admitted request under a low rate with a burst below 64. Keys that wait at the same time
+/// share their statements.
 ///
 /// On SQLite, a quota uses the service's pool. There, [`check`](Self::check) inside a transaction
 /// doesn't wait for a batch, which that transaction would block.
 ///
 /// # Database outages
 ///
-/// If a batch doesn't arrive within [the timeout](Self::with_timeout), the replica admits the
-/// request, and logs a warning. After an error, or three times the timeout without a timely
-/// response, requests stop waiting until the database responds in time again, which the replica
+/// A request waits for its turn for as long as the database responds. If the database doesn't respond
+/// within [the timeout](Self::with_timeout), the replica admits the request, logs a warning, and
+/// counts it in `quota_fallback_requests_total`. After an error, or three times the timeout without a
+/// timely response, requests stop waiting until the database responds in time again, which the replica
 /// tests every second. Meanwhile, each replica allows the whole rate by itself. It reports those
 /// requests with the key's next batch, so a caller who has exceeded the quota waits longer
 /// afterwards.
@@ -79,7 +89,8 @@ struct Entries {
 
 #[derive(Default)]
 struct Entry {
-    share: Mutex<Share>,
+    /// The share, and its running refill.
+    state: Mutex<(Share, Option<Progress>)>,
     refilled: Notify,
 }
 
@@ -104,33 +115,44 @@ impl Entries {
 impl Quota {
     /// Allows each key this rate. Quotas with the same database, name and rate count together.
     pub fn new(db: &Db, name: &str, rate: Rate) -> Self {
-        let buckets = Arc::new(Buckets::new(db, name));
-        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(buckets.clone().connect());
-        }
         Self {
             rate,
             timeout: Duration::from_millis(500),
             start: Instant::now(),
-            buckets,
+            buckets: Arc::new(Buckets::new(db, name)),
             entries: Arc::default(),
         }
     }
 
-    /// Sets the longest time that a request waits for the database. The default is 500 ms.
+    /// Sets the longest time that a request waits for a response of the database. The default is
+    /// 500 ms, and a time above 10 seconds counts as 10 seconds.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
 
     /// Counts a request for `key`. Call it in a hook of [`Authenticate::and_then`], or in a method.
-    /// A rollback doesn't undo it.
+    /// A rollback doesn't undo it. If another quota rejects the same request, and the response is
+    /// that 429, the count is undone. So check all quotas before the work that they limit.
     ///
     /// # Errors
     ///
     /// 429 with `Retry-After` if the key has exceeded the rate. A database failure is only logged.
     pub async fn check(&self, key: impl fmt::Display) -> Result<()> {
         self.admit(key.to_string()).await
+    }
+
+    /// Gives `key` its whole burst again. Other replicas follow within two seconds.
+    ///
+    /// # Errors
+    ///
+    /// The database has failed.
+    pub async fn reset(&self, key: impl fmt::Display) -> Result<()> {
+        let id = self.id(&key.to_string());
+        self.buckets.ledger.table().await?.delete(&id).await?;
+        let entry = lock(&self.entries).get(&id);
+        lock(&entry.state).0 = Share::default();
+        Ok(())
     }
 
     /// Counts each API key that `auth` accepts from a header or the query. Other credentials
@@ -143,55 +165,98 @@ impl Quota {
         self.start.elapsed().as_nanos().try_into().unwrap_or(u64::MAX)
     }
 
+    fn id(&self, key: &str) -> String {
+        // A level is a time, which would mean another number of requests at another rate.
+        let rate = format!("{} {}", self.rate.interval, self.rate.burst);
+        digest(&["quota", &self.buckets.name, &rate, key])
+    }
+
     async fn admit(&self, key: String) -> Result<()> {
         if RECHECK.try_get().is_ok() {
             return Ok(());
         }
-        // A level is a time, which would mean another number of requests at another rate.
-        let rate = format!("{} {}", self.rate.interval, self.rate.burst);
-        let id = digest(&["quota", &self.buckets.name, &rate, &key]);
+        let id = self.id(&key);
         let entry = lock(&self.entries).get(&id);
-        let arrival = self.now();
+        let (arrival, address) = (Instant::now(), Arc::as_ptr(&self.buckets).addr());
         loop {
             let refilled = entry.refilled.notified();
-            let Some(wait) = self.try_admit(&id, &entry, arrival)? else { return Ok(()) };
-            let _ = timeout(wait, refilled).await;
+            match self.try_admit(&id, &entry, arrival) {
+                Ok(Some(wait)) => _ = timeout(wait, refilled).await,
+                Ok(None) => break,
+                Err(wait) => {
+                    charges::note(address, None);
+                    return Err(refusal(wait).into());
+                }
+            }
         }
+        charges::note(address, Some(Box::new(self.refund(id, &entry))));
+        Ok(())
     }
 
-    /// Admits or rejects a request, or returns the longest time that it should wait for a refill.
-    fn try_admit(&self, id: &str, entry: &Arc<Entry>, arrival: u64) -> Result<Option<Duration>> {
-        let mut share = lock(&entry.share);
+    /// Admits a request, or returns the longest time that it should wait for a refill. The error is
+    /// the time until a rejected request would be admitted.
+    fn try_admit(
+        &self,
+        id: &str,
+        entry: &Arc<Entry>,
+        arrival: Instant,
+    ) -> Result<Option<Duration>, Duration> {
+        let Buckets { ledger, fallbacks, .. } = &*self.buckets;
+        let (share, refill) = &mut *lock(&entry.state);
         let now = self.now();
-        if !share.covers(self.rate, now).map_err(refusal)? {
-            if share.refill_start.is_none() && self.buckets.accepts_orders() {
+        let is_covered = share.covers(self.rate, now);
+        if is_covered.map_or_else(|wait| share.is_stale(wait, now), |is_covered| !is_covered) {
+            if refill.is_none() && self.buckets.accepts_orders() {
                 // The map holds one reference, and each waiting request another.
-                let order = share.order(self.rate, Arc::strong_count(entry) - 1, now);
-                // A task of its own outlives the request, and is outside of its transaction.
-                tokio::spawn(self.clone().refill(id.to_owned(), entry.clone(), order));
+                let placed =
+                    ledger.place(id, share.order(self.rate, Arc::strong_count(entry) - 1, now));
+                *refill = Some(placed.0.clone());
+                tokio::spawn(self.clone().refill(entry.clone(), placed));
             }
-            if let Some(start) = share.refill_start {
-                let left = |since: u64, timeouts: u32| {
-                    let elapsed = Duration::from_nanos(now.saturating_sub(since));
-                    self.timeout.saturating_mul(timeouts).saturating_sub(elapsed)
+            if let Some(since) = refill.as_ref().map(|progress| ledger.owed_since(progress)) {
+                let left = |since: Instant, timeouts: u32| {
+                    self.timeout.saturating_mul(timeouts).saturating_sub(since.elapsed())
                 };
-                let wait = left(arrival, 1).min(left(start, PATIENCE));
+                let wait = left(arrival.max(since), 1).min(left(since, PATIENCE));
                 if !wait.is_zero() && self.buckets.is_responsive() {
                     return Ok(Some(wait));
                 }
             }
         }
+        if let (false, Some(fallbacks)) = (is_covered?, fallbacks) {
+            fallbacks.inc();
+        }
         share.spend(self.rate, now);
         Ok(None)
     }
 
-    async fn refill(self, id: String, entry: Arc<Entry>, order: Order) {
-        let grant = self.buckets.refill(&id, order, self.timeout).await;
-        lock(&entry.share).receive(grant.as_ref(), self.now());
+    async fn refill(self, entry: Arc<Entry>, placed: Placed) {
+        let grant = self.buckets.receive(placed, self.timeout).await;
+        {
+            let (share, refill) = &mut *lock(&entry.state);
+            share.receive(grant.as_ref(), self.now());
+            *refill = None;
+        }
         entry.refilled.notify_waiters();
         // A reference would count as a waiting request.
         drop(entry);
         self.buckets.probe(self.timeout).await;
+    }
+
+    /// Returns the function that undoes the count of a request. It keeps nothing alive.
+    fn refund(&self, id: String, entry: &Arc<Entry>) -> impl FnOnce() + use<> {
+        let (rate, entry, ledger) =
+            (self.rate, Arc::downgrade(entry), Arc::downgrade(&self.buckets.ledger));
+        let give_back = move |entry: Weak<Entry>| async move {
+            sleep(REFUND_DELAY).await;
+            let order = lock(&entry.upgrade()?.state).0.give_back(rate)?;
+            ledger.upgrade()?.place(&id, order).1.await.ok()
+        };
+        move || {
+            if entry.upgrade().is_some_and(|entry| lock(&entry.state).0.refund(rate)) {
+                tokio::spawn(give_back(entry));
+            }
+        }
     }
 }
 

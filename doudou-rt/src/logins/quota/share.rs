@@ -10,12 +10,17 @@ use std::time::Duration;
 use crate::layer::Rate;
 
 const MILLISECOND: i128 = 1_000_000;
+const FOREVER: i128 = crate::logins::table::FOREVER as i128;
 
 /// Minimum capacity of a shared bucket. A smaller one would need a write for each request.
 const MIN_CAPACITY: i128 = 250 * MILLISECOND;
 
 /// Minimum time until a full bucket is read again.
 const MIN_PAUSE: i128 = 100 * MILLISECOND;
+
+/// Time after which a rejection is checked against the shared bucket again. A reset, a refund or a
+/// corrected clock may have made room.
+const MAX_AGE: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(super) struct Share {
@@ -26,8 +31,10 @@ pub(super) struct Share {
     full_until: u64,
     /// The number of admitted requests.
     admitted: u32,
-    /// The start of the running refill.
-    pub(super) refill_start: Option<u64>,
+    /// The end of the latest refill.
+    refilled_at: u64,
+    /// The credit from refunds that has yet to return to the shared bucket.
+    refunded: i128,
 }
 
 /// A request for credit.
@@ -40,8 +47,12 @@ pub(super) struct Order {
 
 /// The result of an [`Order`] at one level of the shared bucket.
 pub(super) struct Grant {
-    /// The time to add to the level, in whole milliseconds.
-    pub(super) amount: Duration,
+    /// The milliseconds to add to the level. They are negative if it must sink.
+    pub(super) amount: i64,
+    /// The part of the amount that becomes credit.
+    credit: i128,
+    /// The level after the change.
+    level: i128,
     /// The highest level to which it may be added.
     pub(super) max_level: Duration,
     /// The time until the bucket has room for a further request.
@@ -71,6 +82,31 @@ impl Share {
         if wait.is_zero() { Ok(is_covered) } else { Err(wait) }
     }
 
+    /// Whether a long wait from [`covers`](Self::covers) rests on an old level of the bucket.
+    pub(super) fn is_stale(&self, wait: Duration, now: u64) -> bool {
+        wait.min(Duration::from_nanos(now.saturating_sub(self.refilled_at))) > MAX_AGE
+    }
+
+    /// Undoes [`spend`](Self::spend). Returns whether the caller must see to [`Self::give_back`].
+    pub(super) fn refund(&mut self, rate: Rate) -> bool {
+        self.busy = self.busy.saturating_sub(rate.interval);
+        self.credit += i128::from(rate.interval);
+        self.refunded += i128::from(rate.interval);
+        self.refunded == i128::from(rate.interval)
+    }
+
+    /// Gives up the refunded credit that is still unspent, and returns the order that frees it for
+    /// the other replicas.
+    pub(super) fn give_back(&mut self, rate: Rate) -> Option<Order> {
+        let credit =
+            std::mem::take(&mut self.refunded).min(self.credit) / MILLISECOND * MILLISECOND;
+        (credit > 0).then(|| {
+            self.credit -= credit;
+            self.full_until = 0;
+            Order { rate, credit, requests: 0 }
+        })
+    }
+
     /// Counts a request that [`covers`](Self::covers) has not rejected.
     pub(super) fn spend(&mut self, rate: Rate, now: u64) {
         self.busy = rate.admit(self.busy, now).unwrap_or(self.busy);
@@ -82,7 +118,6 @@ impl Share {
     pub(super) fn order(&mut self, rate: Rate, waiting: usize, now: u64) -> Order {
         // Forgive the debt that would have leaked out by now, so that an outage locks no caller out.
         self.credit = self.credit.max(-i128::from(self.busy.saturating_sub(now)));
-        self.refill_start = Some(now);
         // Other replicas can't use this credit. So it is small, compared both with the bucket and
         // with the traffic that this process has seen.
         let capacity = capacity(rate);
@@ -94,27 +129,38 @@ impl Share {
 
     /// Ends a refill. A failed one has no grant.
     pub(super) fn receive(&mut self, grant: Option<&Grant>, now: u64) {
-        self.refill_start = None;
+        self.refilled_at = now;
         if let Some(grant) = grant {
-            self.credit += grant.amount.as_nanos().cast_signed();
+            self.credit += grant.credit;
             self.full_until = now.saturating_add(grant.pause);
+            // The level includes all that this process has spent, unless the key was reset.
+            self.busy = self.busy.min(now.saturating_add(clamped(grant.level - self.credit)));
         }
     }
 }
 
 impl Order {
     /// Grants as many whole requests as fit above `level`. A debt is added even if it doesn't fit.
+    /// An order without requests returns its credit.
     pub(super) fn grant(self, level: Duration) -> Grant {
         let interval = i128::from(self.rate.interval);
         let capacity = capacity(self.rate);
-        let room = capacity - level.as_nanos().cast_signed() + self.credit;
+        // A clock that was set back raises all levels by the same time.
+        let excess = rounded(level.as_nanos().cast_signed() - 2 * capacity);
+        let level = level.as_nanos().cast_signed() - excess;
+        let room = capacity - level + self.credit;
         let requests = (room / interval).clamp(0, self.requests);
-        let amount = rounded(requests * interval - self.credit);
+        let credit = match self.requests {
+            0 => -self.credit.min(level),
+            _ => rounded(requests * interval - self.credit),
+        };
         let missing = (requests + 1) * interval - room;
-        let duration = |time: i128| Duration::from_millis(clamped(time / MILLISECOND));
+        let max_level = Duration::from_millis(clamped((capacity - credit) / MILLISECOND));
         Grant {
-            amount: duration(amount),
-            max_level: if requests == 0 { Duration::MAX } else { duration(capacity - amount) },
+            amount: ((credit - excess) / MILLISECOND).clamp(-FOREVER, FOREVER) as i64,
+            credit,
+            level: level + credit,
+            max_level: if requests == 0 { Duration::MAX } else { max_level },
             pause: if missing > 0 { clamped(missing.max(MIN_PAUSE)) } else { 0 },
         }
     }
@@ -145,7 +191,7 @@ mod tests {
                 let level = self.expires_at.saturating_sub(clock);
                 let grant = share.order(rate, 1, now).grant(level);
                 assert!(level <= grant.max_level);
-                self.expires_at = clock + level + grant.amount;
+                self.expires_at = clock + Duration::from_nanos(clamped(grant.level));
                 self.reads += 1;
                 share.receive(Some(&grant), now);
                 assert_ne!(share.covers(rate, now), Ok(false));
@@ -200,6 +246,13 @@ mod tests {
         fleet.is_down = false;
         assert!(fleet.admits(0, rate, 0));
         assert!(!fleet.admits(1, rate, 0));
+    }
+
+    #[test]
+    fn a_clock_that_was_set_back_blocks_a_key_for_at_most_two_bursts() {
+        let rate = Rate::per_minute(60).burst(60);
+        let grant = Share::default().order(rate, 1, 0).grant(Duration::from_mins(61));
+        assert_eq!((grant.amount, grant.credit, grant.pause), (-59 * 60_000, 0, 61 * SECOND));
     }
 
     #[test]

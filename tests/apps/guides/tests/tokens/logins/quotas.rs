@@ -1,7 +1,10 @@
-//! Rate limits that replicas share. Each `Quota::new` stands for one replica.
+//! Rate limits that replicas share. Each `Quota::new` stands for one replica, although all
+//! share the connections of their pool.
 
 use std::time::Duration;
 
+use bookshop::orders::{self, Customer, api::OrdersClient, api::OrdersServer};
+use doudou_rt::{Authenticate, Jwt, testing};
 use doudou_rt::{db::Db, layer::Rate, logins::Quota};
 use futures_util::{FutureExt, future::join_all};
 
@@ -118,4 +121,72 @@ async fn requests_stop_waiting_after_three_timeouts() {
     });
     // The third timeout and the end of the waiting may come in either order.
     assert!(matches!(frozen.await.unwrap(), 3 | 4));
+}
+
+/// Returns the number of requests that a quota has admitted without its database.
+async fn fallbacks(quota: &str) -> f64 {
+    let url = crate::tokens::serve(bookshop::greeter::server()).await;
+    let text = reqwest::get(format!("{url}/go-doudou/prometheus")).await.unwrap();
+    let text = text.text().await.unwrap();
+    let series = format!("quota_fallback_requests_total{{quota=\"{quota}\"}} ");
+    text.lines().find_map(|line| line.strip_prefix(&series)).unwrap().parse().unwrap()
+}
+
+#[tokio::test]
+async fn a_crowd_shares_statements_and_is_no_outage() {
+    for db in databases().await {
+        let rate = Rate::new(1, Duration::from_hours(24)).burst(2);
+        let quota = || Quota::new(&db, "crowd", rate).with_timeout(Duration::from_secs(5));
+        let replicas = [quota(), quota(), quota()];
+        let checks = (0..3000).flat_map(|key| replicas.iter().map(move |it| it.check(key)));
+        let results = join_all(checks).await;
+        assert!(results.chunks(3).all(|own| own.iter().filter(|it| it.is_ok()).count() == 2));
+    }
+    assert_eq!(fallbacks("crowd").await, 0.0);
+    let db = Db::test(bookshop::dao::TABLES).await;
+    db.execute("DROP TABLE doudou_logins", ()).await.unwrap();
+    assert_eq!(admitted(&Quota::new(&db, "lost", Rate::per_minute(1).burst(3)), "a", 9).await, 3);
+    assert_eq!(fallbacks("lost").await, 3.0);
+}
+
+#[tokio::test]
+async fn a_reset_reaches_every_replica() {
+    join_all(databases().await.iter().map(|db| async move {
+        let [one, other] = [(); 2].map(|()| daily(db, 2));
+        assert_eq!(admitted(&one, "ada", 5).await + admitted(&other, "ada", 5).await, 2);
+        other.reset("ada").await.unwrap();
+        assert_eq!(admitted(&other, "ada", 1).await, 1);
+        until(async || admitted(&one, "ada", 1).await == 1).await;
+        assert_eq!(admitted(&one, "ada", 5).await + admitted(&other, "ada", 5).await, 0);
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn a_request_that_one_quota_rejects_uses_up_no_other() {
+    for (db, is_served) in databases().await.iter().zip([false, true].into_iter().cycle()) {
+        let [first, elsewhere] = [(); 2].map(|()| daily(db, 10));
+        let second = Quota::new(db, "second", Rate::per_minute(1).burst(2));
+        let second = second.with_timeout(Duration::from_secs(10));
+        let limited = Jwt::<Customer>::test().and_then(async move |customer| {
+            first.check("ada").await?;
+            second.check("ada").await.map(|()| customer)
+        });
+        let server = OrdersServer::new(orders::App, limited);
+        let client = match is_served {
+            true => doudou_rt::Client::new(&crate::tokens::serve(server).await).unwrap(),
+            false => testing::client(server),
+        };
+        let token = Jwt::test().issue(&serde_json::json!({"sub": "ada", "scope": "orders:read"}));
+        let client = OrdersClient::from(client).with_bearer(&token.unwrap());
+        let results = join_all((0..8).map(|_| client.get_orders())).await;
+        assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 2, "{results:?}");
+        let mut left = 0;
+        until(async || {
+            left += admitted(&elsewhere, "ada", 10).await;
+            left >= 8
+        })
+        .await;
+        assert_eq!(left, 8);
+    }
 }

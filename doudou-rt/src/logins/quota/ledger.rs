@@ -1,0 +1,201 @@
+//! The queue in which all quotas of a database wait to change their buckets.
+//!
+//! Each connection takes the waiting entries in one batch, which costs one read and at most two
+//! writes. So the work per request shrinks as the queue grows, and the queue stays short.
+
+use std::collections::{HashSet, VecDeque};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::time::Duration;
+
+use doudou_jobs::Store;
+use tokio::sync::{OnceCell, oneshot};
+use tokio::time::{Instant, timeout};
+
+use super::lock;
+use super::share::{Grant, Order};
+use crate::db::{self, Db};
+use crate::logins::table::Table;
+
+pub(super) const KIND: &str = "quota";
+
+const CONNECTIONS: u32 = 3;
+
+/// Maximum number of buckets in a batch.
+const BATCH: usize = 200;
+
+/// Longest time for a batch, which continues in the background when its requests have given up.
+pub(super) const GRACE: Duration = Duration::from_secs(10);
+
+static LEDGERS: Mutex<Vec<Weak<Ledger>>> = Mutex::new(Vec::new());
+
+pub(super) struct Ledger {
+    /// The table in a pool of its own. In the service's pool, a flood would delay its own limit.
+    table: OnceCell<Table>,
+    db: Db,
+    has_one_writer: bool,
+    queue: Mutex<Queue>,
+}
+
+struct Queue {
+    waiting: VecDeque<Item>,
+    /// The number of connections that are at work.
+    busy: u32,
+    /// The time at which the queue last moved: an idle connection or a response made room.
+    moved_at: Instant,
+}
+
+/// An order that waits or runs.
+struct Item {
+    id: String,
+    order: Order,
+    progress: Progress,
+    /// Gets the grant, or the text of an error.
+    result: oneshot::Sender<Result<Grant, String>>,
+}
+
+/// The times at which an order was placed and at which it left the queue.
+#[derive(Clone)]
+pub(super) struct Progress(Instant, Arc<OnceLock<Instant>>);
+
+/// An order that has been placed.
+pub(super) type Placed = (Progress, oneshot::Receiver<Result<Grant, String>>);
+
+impl Ledger {
+    /// Returns the ledger that the quotas of a pool share.
+    pub(super) fn of(db: &Db) -> Arc<Self> {
+        let (db, store) = (db.pool().internal(), Store::of(db));
+        let mut all = lock(&LEDGERS);
+        all.retain(|ledger| ledger.strong_count() > 0);
+        let mut known = all.iter().filter_map(Weak::upgrade);
+        if let Some(ledger) = known.find(|it| Store::of(&it.db).shares_pool_with(&store)) {
+            return ledger;
+        }
+        let has_one_writer = store.has_one_writer();
+        let ledger = Arc::new(Self {
+            // A second pool would only bypass the queue of the single writer.
+            table: OnceCell::new_with(has_one_writer.then(|| Table(db.clone()))),
+            db,
+            has_one_writer,
+            queue: Mutex::new(Queue {
+                waiting: VecDeque::new(),
+                busy: 0,
+                moved_at: Instant::now(),
+            }),
+        });
+        all.push(Arc::downgrade(&ledger));
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            // Opens the pool before the first request needs it. After a failure, that one tries again.
+            let ledger = Arc::clone(&ledger);
+            runtime.spawn(async move { _ = timeout(GRACE, ledger.table()).await });
+        }
+        ledger
+    }
+
+    pub(super) async fn table(&self) -> db::Result<&Table> {
+        let open = || async { self.db.side_pool(CONNECTIONS).await.map(Table) };
+        self.table.get_or_try_init(open).await
+    }
+
+    /// Whether the caller's own transaction blocks the single writer.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.has_one_writer && self.db.encloses_caller()
+    }
+
+    pub(super) fn has_idle_connection(&self) -> bool {
+        lock(&self.queue).busy < CONNECTIONS
+    }
+
+    /// Returns the time since which the database owes a response for an order. A wait in a queue
+    /// that moves doesn't count.
+    pub(super) fn owed_since(&self, Progress(placed, sent): &Progress) -> Instant {
+        let queue = lock(&self.queue);
+        sent.get().copied().unwrap_or(queue.moved_at.max(*placed))
+    }
+
+    /// Queues an order for the bucket with this id.
+    pub(super) fn place(self: &Arc<Self>, id: &str, order: Order) -> Placed {
+        let progress = Progress(Instant::now(), Arc::default());
+        let (result, receiver) = oneshot::channel();
+        let mut queue = lock(&self.queue);
+        let item = Item { id: id.to_owned(), order, progress: progress.clone(), result };
+        queue.waiting.push_back(item);
+        if queue.busy < CONNECTIONS {
+            queue.busy += 1;
+            // A task of its own outlives the request, and is outside of its transaction.
+            tokio::spawn(Arc::clone(self).work());
+        }
+        (progress, receiver)
+    }
+
+    async fn work(self: Arc<Self>) {
+        while let Some(mut batch) = self.next_batch() {
+            let error = match timeout(GRACE, self.run(&mut batch)).await {
+                Ok(Ok(())) => continue,
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => format!("no response within {GRACE:?}"),
+            };
+            for item in batch {
+                let _ = item.result.send(Err(error.clone()));
+            }
+        }
+    }
+
+    /// Takes the oldest orders, sorted by their distinct ids, or else leaves the connection idle.
+    fn next_batch(&self) -> Option<Vec<Item>> {
+        let mut queue = lock(&self.queue);
+        queue.moved_at = Instant::now();
+        let (mut batch, mut ids) = (Vec::new(), HashSet::new());
+        while batch.len() < BATCH
+            && let Some(item) = queue.waiting.pop_front_if(|item| ids.insert(item.id.clone()))
+        {
+            // A refill that has given up counts as failed, so its grant would be lost.
+            if !item.result.is_closed() {
+                item.progress.1.get_or_init(|| queue.moved_at);
+                batch.push(item);
+            }
+        }
+        if ids.is_empty() {
+            queue.busy -= 1;
+            return None;
+        }
+        // Replicas that lock rows in the same order can't deadlock.
+        batch.sort_by(|one, other| one.id.cmp(&other.id));
+        Some(batch)
+    }
+
+    /// Runs the orders, and removes each from the batch when it has its result.
+    async fn run(&self, batch: &mut Vec<Item>) -> db::Result<()> {
+        let table = self.table().await?;
+        while !batch.is_empty() {
+            let levels = table.remaining(batch.iter().map(|item| &*item.id)).await?;
+            let grant =
+                |item: &Item| item.order.grant(levels.get(&item.id).copied().unwrap_or_default());
+            let finish = |batch: &mut Vec<Item>, is_done: &(dyn Fn(&Item) -> bool + Sync)| {
+                for item in batch.extract_if(.., |item| is_done(item)) {
+                    let grant = grant(&item);
+                    let _ = item.result.send(Ok(grant));
+                }
+            };
+            finish(batch, &|item| grant(item).amount == 0);
+            for exists in [false, true] {
+                let is_part = |item: &Item| levels.contains_key(&item.id) == exists;
+                let changes = Vec::from_iter(batch.iter().filter(|it| is_part(it)).map(|item| {
+                    let Grant { amount, max_level, .. } = grant(item);
+                    (&*item.id, amount, max_level)
+                }));
+                let written = match exists {
+                    _ if changes.is_empty() => continue,
+                    true => table.extend_all_if(&changes).await,
+                    false => table.insert_all(KIND, &changes).await.map(|()| true),
+                };
+                match written {
+                    Ok(true) => finish(batch, &is_part),
+                    // Another replica has changed a row.
+                    Ok(false) | Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -58,6 +58,7 @@ pub(super) async fn run_all(servers: &Replicated) {
     the_rows_of_the_primary_find_their_parents(servers).await;
     if servers.primary.is_postgres() {
         a_pooler_hides_no_return_to_an_earlier_state(servers).await;
+        a_full_pooler_moves_no_running_read(servers).await;
     }
     a_replica_of_the_former_primary_is_not_used(servers).await;
 }
@@ -180,19 +181,43 @@ async fn the_rows_of_the_primary_find_their_parents(servers: &Replicated) {
     servers.resume().await;
 }
 
-async fn a_pooler_hides_no_return_to_an_earlier_state(servers: &Replicated) {
-    let Replicated { primary, replicas: [current, paused] } = servers;
+/// Starts PgBouncer in front of a proxy that leads to `server`. Returns both, and the URL.
+async fn pooled(server: &Server, size: u32) -> (std::sync::Arc<Proxy>, Process, String) {
     let switch = Proxy::new(|_| false).await;
-    switch.lead_to(current.address().parse().ok());
+    switch.lead_to(server.address().parse().ok());
     let settings = format!(
         "[databases]\n* = host=127.0.0.1 port={} user=app\n[pgbouncer]\nlisten_addr = 127.0.0.1\n\
-         listen_port = $PORT\nunix_socket_dir =\npool_mode = transaction\nauth_type = any\n",
+         listen_port = $PORT\nunix_socket_dir =\npool_mode = transaction\nauth_type = any\n\
+         default_pool_size = {size}\n",
         switch.url.rsplit(':').next().unwrap()
     );
     let start = move || Process::start("true", "pgbouncer ini", &[("ini".to_owned(), &*settings)]);
     // Its first login needs the proxy, which runs on this thread.
     let pooler = tokio::task::spawn_blocking(start).await.unwrap();
     let url = format!("postgres://app@127.0.0.1:{}/app", pooler.port);
+    (switch, pooler, url)
+}
+
+async fn a_full_pooler_moves_no_running_read(servers: &Replicated) {
+    let Replicated { primary, replicas: [replica, _] } = servers;
+    let (switch, _pooler, url) = pooled(replica, 1).await;
+    let mut options = options(&primary.url, &url, "5m").unwrap();
+    options.replica_tick = std::time::Duration::from_millis(600);
+    let db = Db::connect_with(options).await.unwrap();
+    until_served_by(&db, replica).await;
+    let report = format!("{} FROM pg_sleep(4)", port_query(&db));
+    assert_eq!(request(db.replica().query::<i64>(&report, ())).await.unwrap(), [replica.port]);
+    // A server that was frozen before the read is still left.
+    until_served_by(&db, replica).await;
+    switch.freeze.notify_waiters();
+    tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    let moved = tokio::time::timeout(std::time::Duration::from_mins(1), request(port(&db)));
+    assert_eq!(moved.await.unwrap(), primary.port);
+}
+
+async fn a_pooler_hides_no_return_to_an_earlier_state(servers: &Replicated) {
+    let Replicated { primary, replicas: [current, paused] } = servers;
+    let (switch, _pooler, url) = pooled(current, 20).await;
     let db = connect(&primary.url, &url, "5m").await.unwrap();
     paused.pause().await;
     set(&db, 15, 1).await;

@@ -26,7 +26,7 @@ mod watchdog;
 use std::collections::HashMap;
 use std::fmt::Display;
 use std::pin::pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -52,6 +52,9 @@ const STARTUP_WAIT: Duration = Duration::from_secs(1);
 const AVOIDANCE: Duration = Duration::from_secs(3);
 /// The time without trouble after which the next one is logged again.
 const QUIET: Duration = Duration::from_mins(1);
+
+/// The time for which an answer through a pooler shows that the next read will begin too.
+const RECENT: Duration = Duration::from_millis(5);
 
 /// Opens the pool of a replica.
 pub(crate) type Open = fn(&Options) -> BoxFuture<'_, Result<Arc<Pool>>>;
@@ -93,6 +96,8 @@ pub(crate) struct Node {
     probe: Arc<tokio::sync::Mutex<Probe>>,
     /// The latest time of each [`Trouble`].
     troubles: Mutex<[Option<Instant>; 2]>,
+    /// The time of the latest answer to a read behind a pooler.
+    answered: Mutex<Option<Instant>>,
 }
 
 /// The reason why a read has given up on a replica.
@@ -118,6 +123,8 @@ pub(crate) struct Choice<'a> {
     reached: Arc<Sample>,
     needed: Instant,
     has_bookmark: bool,
+    /// Whether the server, behind a pooler, has answered just before the read.
+    is_underway: AtomicBool,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -137,8 +144,8 @@ impl Replicas {
         tasks.spawn(monitor::sample_primary(Arc::clone(primary), Arc::clone(&signals)).await?);
         let mut nodes = Vec::new();
         for (name, options) in replicas {
-            let (pool, progress, probe, troubles) = Default::default();
-            let node = Arc::new(Node { name, options, pool, progress, probe, troubles });
+            let (pool, progress, probe, troubles, answered) = Default::default();
+            let node = Arc::new(Node { name, options, pool, progress, probe, troubles, answered });
             tasks.spawn(monitor::follow_replica(Arc::clone(&node), Arc::clone(&signals), open));
             nodes.push(node);
         }
@@ -195,7 +202,14 @@ impl Replicas {
             let others = [node.oldest_allowed(), history.last_elsewhere(node.id())];
             let needed = others.into_iter().flatten().fold(needed, Instant::max);
             let reached = lock(&node.progress).reached.clone().filter(|it| it.time > needed)?;
-            Some(Choice { node, pool: node.pool.get()?, reached, needed, has_bookmark })
+            Some(Choice {
+                node,
+                pool: node.pool.get()?,
+                reached,
+                needed,
+                has_bookmark,
+                is_underway: false.into(),
+            })
         }));
         if let count @ 2.. = suitable.len() {
             suitable.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % count);
@@ -284,10 +298,20 @@ impl Choice<'_> {
     ///
     /// The monitor's result isn't enough: the address may be a load balancer, or the server may
     /// have restarted from an earlier state. A pooler hides such a restart, so behind one, a read
-    /// with a bookmark always asks.
+    /// with a bookmark always asks. Another read asks there unless the server has just answered,
+    /// because the watchdog can't tell a frozen server from a full pool.
     pub(crate) async fn confirm(&self, connection: &mut Connection) -> Result<bool> {
+        if connection.link()?.keeps_session() {
+            return self.has_commits(connection, true).await;
+        }
+        let is_alive = lock(&self.node.answered).is_some_and(|time| time.elapsed() < RECENT);
+        let has_commits = self.has_commits(connection, is_alive && !self.has_bookmark).await?;
+        self.is_underway.store(true, Ordering::Relaxed);
+        Ok(has_commits)
+    }
+
+    async fn has_commits(&self, connection: &mut Connection, may_remember: bool) -> Result<bool> {
         let link = connection.link()?;
-        let may_remember = link.keeps_session() || !self.has_bookmark;
         if may_remember && link.tenure().and_then(|tenure| tenure.reached) > Some(self.needed) {
             return Ok(true);
         }
@@ -304,7 +328,12 @@ impl Choice<'_> {
     /// Returns whether a read has run on the server that [`Self::confirm`] has accepted.
     pub(crate) async fn confirm_again(&self, connection: &mut Connection) -> Result<bool> {
         // A connection that was lost may have logged in again by itself.
-        let is_same_login = connection.link()?.tenure().is_some_and(|it| it.reached.is_some());
-        Ok(is_same_login && self.confirm(connection).await?)
+        let link = connection.link()?;
+        let is_same_login = link.tenure().is_some_and(|it| it.reached.is_some());
+        let may_remember = link.keeps_session() || !self.has_bookmark;
+        if !link.keeps_session() {
+            *lock(&self.node.answered) = Some(Instant::now());
+        }
+        Ok(is_same_login && self.has_commits(connection, may_remember).await?)
     }
 }

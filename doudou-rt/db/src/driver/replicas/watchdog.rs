@@ -3,11 +3,15 @@
 //! A time limit would move the heaviest queries to the primary. So a read stays for as long as the
 //! replica's process list shows work on it. That one rule covers a lock, a frozen server and a
 //! connection that drops packets. A quick read ends before the first look, and costs no query.
+//!
+//! Behind a pooler, that look needs a session, and the reads themselves may hold them all. So a read
+//! that has begun there stays for much longer without a sign of work.
 
 use std::future::poll_fn;
 use std::mem;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use doudou_context::overload::Ticket;
@@ -25,12 +29,22 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The longest waits for a connection and for a sign of work. Their sum must stay below two seconds.
 const CONNECTION_TICKS: u8 = 2;
 const SILENCE_TICKS: u8 = 5;
+/// The longest wait for a sign of work behind a pooler: the default of its `query_wait_timeout`.
+const POOLED_SILENCE: Duration = Duration::from_mins(2);
 
 impl Choice<'_> {
     /// Sleeps in steps, so that a stall of this process counts as only one.
     async fn wait(&self, ticks: u8) {
         for _ in 0..ticks {
             sleep(self.node.options.replica_tick).await;
+        }
+    }
+
+    /// Waits until the lack of any sign of work shows a stall.
+    async fn silence(&self) {
+        self.wait(SILENCE_TICKS).await;
+        if self.is_underway.load(Ordering::Relaxed) {
+            sleep(POOLED_SILENCE).await;
         }
     }
 
@@ -69,8 +83,9 @@ impl Choice<'_> {
             result = read => Ok(result),
             cause = watchdog.until_stalled() => Err(cause),
         };
+        let has_begun = watchdog.last_work.is_some() || self.is_underway.load(Ordering::Relaxed);
         let cause = match ended {
-            Ok(Err(Error::Timeout)) if watchdog.last_work.is_none() && start.elapsed() >= limit => {
+            Ok(Err(Error::Timeout)) if !has_begun && start.elapsed() >= limit => {
                 "it has not begun a read within DB_TIMEOUT_MS"
             }
             Ok(Err(lost @ Error::Connection(_))) => {
@@ -107,7 +122,7 @@ impl Watchdog<'_> {
                 is_working = self.next_sign() => if !is_working {
                     return "a read waits for a lock, as during a schema migration";
                 },
-                () = choice.wait(SILENCE_TICKS) => return "it does not answer",
+                () = choice.silence() => return "it does not answer",
             }
         }
     }

@@ -56,7 +56,11 @@ soak() {
     routes | tools) DOUDOU_SOAK=200 run_tests migrations "edits::$1::" ;;
     conversions-*) DOUDOU_SOAK=1 run_tests migrations "conversions::on_$database" ;;
     large-table) DOUDOU_ROWS=5000000 run_tests migrations --nocapture a_killed_copy ;;
-    differential) DOUDOU_ROUNDS=1 run_tests orm differential:: ;;
+    differential)
+        DOUDOU_ROUNDS=1 run_tests orm differential::
+        # The edition changes only the writes of these two.
+        DOUDOU_ROUNDS=1 DOUDOU_EDITION=1 DOUDOU_DATABASES=mysql,mariadb run_tests orm differential::
+        ;;
     tenants) DOUDOU_SOAK=200 run_tests orm tenants:: ;;
     plans) DOUDOU_ROWS=1000000 run_tests orm per_parent searches_use ;;
     topics)
@@ -78,7 +82,7 @@ soak() {
     pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 with_orm run_tests ;;
     mysql-*)
         [[ -x $cache/$1/bin/mysqld ]] || conda_install "$cache/$1" "mysql-server=$database"
-        DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm predictions:: read_back::
+        DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm read_back:: single_statements::
         ;;
     # The skipped tests use MERGE, which came with version 15.
     postgres-14) on_postgres 14 --skip tenants::service:: ;;

@@ -1,27 +1,36 @@
-//! On MySQL and MariaDB, a write shares its round trip with the read of its row.
+//! On MySQL and MariaDB, a second statement reads the row of a write.
 
-use chrono::{DateTime, TimeDelta};
 use doudou_db::{Db, Error, Result};
 use doudou_test_support::counter::Counter;
 use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, servers};
-use doudou_test_tables::dao::{sample, team, user};
-use doudou_test_tables::domain::{Sample, Team};
+use doudou_test_tables::dao::{r#match, team, user};
+use doudou_test_tables::domain::{Match, Team};
 use futures_util::future::{BoxFuture, join_all};
 use rand::rngs::StdRng;
-use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
 use crate::{named, start};
 
-/// Runs a test on each server, with one connection of an account that may only change rows.
+/// Runs a test with and without the edition.
 async fn on_each(test: impl AsyncFn(&Db, &Counter, &Database)) {
+    for has_edition in [false, true] {
+        with_edition(has_edition, &test).await;
+    }
+}
+
+/// Runs a test on each server, with one connection of an account that may only change rows.
+async fn with_edition(has_edition: bool, test: impl AsyncFn(&Db, &Counter, &Database)) {
     for server in servers() {
         let database = server.database("read_back").await;
         start(&database.url, &[]).await.unwrap();
         let account = database.account("GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}").await;
         let counter = Counter::new(&account.url).await;
-        test(&counter.connect().await.without_returning(), &counter, &database).await;
+        let db = counter.connect_without_edition().await.without_returning();
+        if has_edition {
+            db.assume_edition();
+        }
+        test(&db, &counter, &database).await;
     }
 }
 
@@ -30,56 +39,106 @@ fn new(name: impl Into<String>) -> team::New {
 }
 
 #[tokio::test]
-async fn a_write_takes_two_round_trips_or_one_in_a_transaction() {
-    on_each(async |db, counter, _| {
-        let trips = async |db: Db, name: &str| {
-            let insert =
-                counter.lowest(async |run| db.insert(named(&format!("{name}{run}"))).await);
-            let patch = counter.lowest(async |_| db.patch(1, user::SCORE.increase(1)).await);
-            Ok::<_, Error>([insert.await, patch.await])
+async fn only_a_write_that_may_need_undoing_has_a_transaction_with_the_edition() {
+    for (has_edition, expected) in [(true, [2, 2, 4, 1]), (false, [4, 4, 4, 1])] {
+        with_edition(has_edition, async |db, counter, _| {
+            let trips = async |db: Db, name: &str| {
+                let new = |kind, run| new(format!("{name}{kind}{run}"));
+                Ok::<_, Error>([
+                    counter.lowest(async |run| db.insert(new(1, run)).await).await,
+                    counter
+                        .lowest(async |run| db.patch(1, team::NAME.set(run.to_string())).await)
+                        .await,
+                    counter.lowest(async |_| db.patch(1, team::PARENT_ID.increase(0)).await).await,
+                    counter.lowest(async |run| db.insert_returning_key(new(2, run)).await).await,
+                ])
+            };
+            db.insert(new("first")).await.unwrap();
+            assert_eq!(trips(db.clone(), "a").await.unwrap(), expected);
+            assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), expected);
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
+    with_edition(true, async |db, _, database| {
+        db.insert(new("a")).await.unwrap();
+        let trigger = "CREATE TRIGGER t BEFORE UPDATE ON team FOR EACH ROW \
+                       SET NEW.name = concat(NEW.name, get_lock(DATABASE(), 60))";
+        database.run(trigger).await.unwrap();
+        let other = Db::connect(&database.url).await.unwrap();
+        let gate = other.connection().await.unwrap();
+        gate.execute("DO get_lock(DATABASE(), 60)", ()).await.unwrap();
+        let until_runs = async |verb: &str| {
+            let sql = "SELECT count(*) FROM information_schema.processlist \
+                       WHERE db = DATABASE() AND (state = ? OR info LIKE ?)";
+            while other.query::<i64>(sql, (verb, format!("{verb}%"))).await.unwrap() == [0] {}
         };
-        assert_eq!(trips(db.clone(), "a").await.unwrap(), [2, 2]);
-        assert_eq!(db.transaction(|db| trips(db, "b")).await.unwrap(), [1, 1]);
+        // The deletion waits for the row, and so gets it before the read does.
+        let delete = async {
+            until_runs("User lock").await;
+            let open = async {
+                until_runs("DELETE").await;
+                tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+                gate.execute("DO release_lock(DATABASE())", ()).await.unwrap();
+            };
+            tokio::join!(other.delete::<Team>(1), open).0.unwrap();
+        };
+        let (patched, ()) = tokio::join!(db.patch(1, team::NAME.set("b")), delete);
+        assert!(matches!(patched, Err(Error::Unreturned(_))), "{patched:?}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn random_values_are_stored_and_returned_as_bound_ones_are() {
-    on_each(async |db, counter, _| {
-        let mut random = StdRng::seed_from_u64(1);
-        let pieces = ["'", "\\", "\"", "?", "\0", "; -- ", "/*", "`", "é", "😀", "\n", "12"];
-        let mut fewest = u64::MAX;
-        for run in 0..100 {
-            let text =
-                String::from_iter((0..run % 9).map(|_| *pieces.choose(&mut random).unwrap()));
-            let moment = DateTime::from_timestamp_nanos(random.random()).naive_utc();
-            let row = Sample {
-                small: random.random(),
-                big: random.random(),
-                single: f32::from_bits(random.random::<u32>() & !(1 << 23)),
-                double: f64::from_bits(random.random::<u64>() & !(1 << 52)),
-                letter: text.chars().next(),
-                bytes: Vec::from_iter((0..run).map(|_| random.random::<u8>())),
-                price: rust_decimal::Decimal::new(random.random_range(0..1 << 59), 2),
-                day: moment.date(),
-                span: TimeDelta::microseconds(random.random_range(-1 << 33..1 << 33)),
-                moment,
-                uuid: uuid::Uuid::from_u128(random.random()),
-                json: text.into(),
-                ..Sample::default()
-            };
-            db.insert_many([&row]).await.unwrap();
-            let mut written = Sample::default();
-            let trips = counter.during(async { written = db.insert(&row).await.unwrap() }).await;
-            fewest = fewest.min(trips);
-            let patched = db.patch(written.id, sample::DOUBLE.set(written.double)).await.unwrap();
-            for other in db.list(sample::all()).await.unwrap().into_iter().chain([patched]) {
-                assert_eq!(written, Sample { id: written.id, ..other });
-            }
-            db.execute("DELETE FROM sample", ()).await.unwrap();
+async fn a_key_from_a_trigger_never_returns_another_row() {
+    on_each(async |db, _, database| {
+        let user_id = db.insert(named("a")).await.unwrap().id;
+        let row =
+            |order: &str, kind| Match { user_id, order: order.into(), r#type: kind, gone: false };
+        db.insert(&row("old", 1)).await.unwrap();
+        for event in ["INSERT", "UPDATE"] {
+            let trigger = format!(
+                "CREATE TRIGGER t_{event} BEFORE {event} ON `match` FOR EACH ROW SET \
+                 NEW.`order` = IF(NEW.type = 9, NEW.`order`, uuid()), NEW.type = NEW.type % 9"
+            );
+            database.run(&trigger).await.unwrap();
         }
-        assert_eq!(fewest, 2);
+        let is_lost = |result: Result<Match>| {
+            assert!(
+                matches!(result, Err(Error::Unreturned(_) | Error::Unsupported(_))),
+                "{result:?}"
+            );
+        };
+        for given in [row("old", 1), row("old", 2), row("free", 1)] {
+            is_lost(db.insert(&given).await);
+        }
+        // A trigger that changes only other columns does no harm, also in a transaction.
+        assert_eq!(db.insert(&row("kept", 9)).await.unwrap(), row("kept", 0));
+        let inside = db.transaction(async |db| {
+            is_lost(db.insert(&row("old", 2)).await);
+            db.insert(&row("inside", 9)).await
+        });
+        assert_eq!(inside.await.unwrap(), row("inside", 0));
+        is_lost(db.patch(("kept".into(), user_id), r#match::ORDER.set("old")).await);
+        is_lost(db.patch(("kept".into(), user_id), r#match::TYPE.set(3)).await);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_trigger_sees_the_id_of_the_previous_insert() {
+    on_each(async |db, _, database| {
+        let trigger = "CREATE TRIGGER t BEFORE INSERT ON team FOR EACH ROW \
+                       SET NEW.parent_id = nullif(LAST_INSERT_ID(), 0)";
+        database.run(trigger).await.unwrap();
+        let both = db.transaction(async |db| {
+            Ok::<_, Error>((db.insert_returning_key(new("a")).await?, db.insert(new("b")).await?))
+        });
+        let (first, second) = both.await.unwrap();
+        assert_eq!(second.parent_id, Some(first));
     })
     .await;
 }
@@ -111,6 +170,9 @@ async fn an_id_from_a_trigger_neither_returns_nor_locks_an_older_row() {
             row
         });
         assert_eq!(inserted.await.unwrap().id, 99);
+        let old = Team { id: 1, name: "d".into(), parent_id: None };
+        assert_eq!(db.insert(&old).await.unwrap().id, 100);
+        assert_eq!(db.insert_returning_key(&Team { name: "e".into(), ..old }).await.unwrap(), 101);
     })
     .await;
 }
@@ -157,7 +219,7 @@ fn write_randomly(db: Db, seed: u64, depth: u32) -> BoxFuture<'static, Result<Ve
 
 #[tokio::test]
 async fn a_failure_undoes_exactly_its_own_writes() {
-    on_each(async |db, _, database| {
+    with_edition(false, async |db, _, database| {
         let trigger = "ALTER TABLE team MODIFY name varchar(64); CREATE TRIGGER t BEFORE INSERT \
                        ON team FOR EACH ROW SET NEW.name = nullif(NEW.name, 'unreadable')";
         database.run(trigger).await.unwrap();

@@ -47,6 +47,7 @@ async fn operations_take_the_round_trips_that_the_manual_lists() {
             db.update_where(team::ID.eq(run as u32), change()),
             db.delete::<Team>(6 + run as u32),
             db.delete_where(team::ID.eq(12 + run as u32)));
+        count!(run, "`insert_returning_key`": db.insert_returning_key(new("k", run)));
         count!(run, "`upsert` of a new row": db.upsert(moved("d", run), by_name));
         count!(run, "`upsert` of an existing row": db.upsert(moved("d", run), by_name));
         count!(run, "`insert_or_ignore` of an existing row": db.insert_or_ignore(new("d", run)));

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -64,6 +65,7 @@ pub(super) struct Shared {
     pub(super) replicas: OnceLock<Replicas>,
     pub(super) options: Options,
     pub(super) uses_returning: bool,
+    pub(super) assumes_edition: AtomicBool,
     #[cfg(feature = "pipeline")]
     pub(super) lanes: Lanes,
     pub(super) unmergeable: Unmergeable,
@@ -124,6 +126,7 @@ impl Db {
             replicas: OnceLock::new(),
             options,
             uses_returning: true,
+            assumes_edition: false.into(),
             #[cfg(feature = "pipeline")]
             lanes: Lanes::default(),
             unmergeable: Unmergeable::default(),
@@ -155,6 +158,12 @@ impl Db {
             Err(shared) => shared,
         };
         self
+    }
+
+    /// Makes the pool act as if all tables had the edition. For tests.
+    #[doc(hidden)]
+    pub fn assume_edition(&self) {
+        self.0.shared.assumes_edition.store(true, Ordering::Relaxed);
     }
 
     /// Returns the kind of database.
@@ -337,8 +346,7 @@ impl Shared {
         depth: usize,
     ) -> Result<Session<'_>> {
         let connection = lease.connection()?;
-        // A predictor's inspection can wait for a lock, so only writes and transactions start it.
-        if connection.link()?.is_outdated() && connection.link()?.predictor().is_none() {
+        if connection.link()?.is_outdated() {
             connection.refresh().await?;
         }
         Ok(Session {

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
+use super::row_source::RowSource;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use crate::driver::Access;
@@ -72,6 +73,10 @@ impl<S: Tenancy> Db<S> {
     /// The row is the table's `New`, or a reference to a whole row. A whole row sets all columns,
     /// but an `auto` column whose value is 0 gets a new id. So
     /// `db.insert(&User { id: 0, ..original })` copies a row, without its related rows.
+    ///
+    /// On MySQL, a second statement reads the row. With the edition and outside a transaction, the
+    /// row may then show a later change by another session, and is [`Error::Unreturned`] if that has
+    /// deleted it. [`insert_returning_key`](Self::insert_returning_key) needs no such read.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -196,21 +201,13 @@ fn unique_columns(shape: &Shape, row: &Changes) -> Option<Vec<usize>> {
     })
 }
 
-/// Selects a new row by its key. Also returns the column whose value is yet to be generated, which
-/// the query compares first, with a dummy.
-fn select_new(
-    shape: &'static Shape,
-    columns: &[usize],
-    key: &[Option<Bound>],
-) -> (Select, Option<usize>) {
-    let mut columns = columns.to_vec();
-    let mut values = Vec::from_iter(key.iter().map(|it| it.clone().unwrap_or(Bound::Integer(1))));
-    let generated = key.iter().position(Option::is_none).map(|at| {
-        columns.swap(0, at);
-        values.swap(0, at);
-        columns[0]
-    });
-    (Select::new(Rows::by(shape, &columns, values).with_deleted()), generated)
+/// Returns the value of an `auto` column, from the id that the server has reported for an insert.
+/// A trigger may have replaced the `given` one. A negative id is reported as its two's complement.
+pub(super) fn generated_id(given: Option<&Bound>, reported: u64) -> i128 {
+    match given {
+        Some(&Bound::Integer(id)) if reported == 0 || id as u64 == reported => id,
+        _ => reported.into(),
+    }
 }
 
 impl Session<'_> {
@@ -230,7 +227,7 @@ impl Session<'_> {
         for batch in batches {
             self.check_defaults(shape, &layout.columns, &batch[0])?;
             let statement =
-                self.builder.insert(shape, batch, InsertMode { returning: false, lock })?;
+                self.builder.insert(shape, batch, InsertMode { lock, ..InsertMode::default() })?;
             inserted += self.write(statement, false, batch, None).await?.affected;
         }
         if let Some(column) = narrow_id {
@@ -261,6 +258,33 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Adds the values that every new row gets, and removes those that the database computes.
+    pub(super) fn complete(
+        &self,
+        shape: &'static Shape,
+        columns: &[Column],
+        row: &mut Changes,
+    ) -> Result<()> {
+        omit_computed(row, columns);
+        self.builder.give_tenant(shape, row)?;
+        add_lost_defaults(row, shape, columns);
+        self.check_defaults(shape, columns, row)
+    }
+
+    /// Returns the values that a new row sets in some columns, as these store them.
+    pub(super) fn given_values(
+        &self,
+        shape: &'static Shape,
+        columns: &[usize],
+        row: &Changes,
+    ) -> Vec<Option<Bound>> {
+        columns.iter().map(|at| Some(self.builder.stored(shape, *at, row.value(*at)?))).collect()
+    }
+
+    pub(super) fn insert_source(&self) -> RowSource {
+        RowSource::new(self.builder.can.insert_returns && self.shared.uses_returning)
+    }
+
     /// Inserts a row and returns it. It may leave a transaction for [`Self::end`].
     ///
     /// For `lock`, see [`InsertMode::lock`].
@@ -270,59 +294,57 @@ impl Session<'_> {
         mut row: Changes,
         lock: Option<Index>,
     ) -> Result<Fetched> {
-        let (table, layout) = (shape.name(), self.builder.layout(shape));
+        let layout = self.builder.layout(shape);
         let Layout { columns, forms, .. } = &*layout;
-        omit_computed(&mut row, columns);
-        self.builder.give_tenant(shape, &mut row)?;
-        add_lost_defaults(&mut row, shape, columns);
-        let returning = self.builder.can.insert_returns && self.shared.uses_returning;
+        self.complete(shape, columns, &mut row)?;
+        let source = self.insert_source();
+        let returning = source == RowSource::Returning;
         let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
         let lacks_key = !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known));
         let unique = if lacks_key { unique_columns(shape, &row) } else { None };
         if lacks_key && unique.is_none() {
             return Err(Error::Unsupported(format!(
-                "{} cannot return a row of `{table}` without its key; set it or use `insert_many`",
-                self.builder.can.name
+                "{} cannot return a row of `{}` without its key; set it or use `insert_many`",
+                self.builder.can.name,
+                shape.name()
             )));
         }
         let key_columns = unique.as_deref().unwrap_or(shape.key());
-        self.check_defaults(shape, columns, &row)?;
-        let stored = |at: &usize| Some(self.builder.stored(shape, *at, row.value(*at)?));
-        let key: Vec<_> = key_columns.iter().map(stored).collect();
-        let is_unsure = |at: usize| {
-            let is_computed = columns[at].may_compute_unreadable();
-            (is_computed || forms[at].is_foreign && !columns[at].is_auto) && row.get(at).is_none()
+        let key = self.given_values(shape, key_columns, &row);
+        let by_key = |id: u64| {
+            let values = key_columns.iter().zip(&key).map(|(at, given)| match given {
+                Some(value) if !columns[*at].is_auto => value.clone(),
+                _ => Bound::Integer(generated_id(given.as_ref(), id)),
+            });
+            Rows::by(shape, key_columns, values.collect()).with_deleted()
         };
-        let needs_undo = !returning || (0..columns.len()).any(is_unsure);
-        let mut rows = [row];
-        let mut statement =
-            self.builder.insert(shape, &mut rows, InsertMode { returning, lock })?;
-        if !returning
-            && !lacks_key
-            && lock.is_none()
-            && self.may_predict(&rows[0])?
-            && let Some(result) =
-                Box::pin(self.insert_predicted(&statement, &rows[0])).await.transpose()
-        {
-            return self.undo_failed(result).await;
-        }
-        if !returning {
-            let (mut select, generated) = select_new(shape, key_columns, &key);
-            // A plain read would take the snapshot of a transaction that goes on.
-            select.for_update = self.lease.connection()?.depth > 0;
-            statement.read_back = self.read_along(&rows[0], &select, generated);
-        }
-        if needs_undo {
-            self.begin().await?;
-        }
-        let result = match self.write(statement, returning, &rows, None).await {
-            Ok(done) if !returning && done.rows.is_empty() => {
-                let key = key.into_iter().map(|value| value.unwrap_or(done.id.into())).collect();
-                self.read_back(Rows::by(shape, key_columns, key).with_deleted()).await
+        let is_unsure = |at: usize| match row.get(at) {
+            Some(change) => !returning && change.reads_row(),
+            None => {
+                columns[at].may_compute_unreadable() || forms[at].is_foreign && !columns[at].is_auto
             }
-            Ok(done) if done.rows.is_empty() => Box::pin(self.diverted_row(shape, key)).await,
-            other => other.map(|done| done.rows),
         };
+        let is_account = self.shared.accounts.has(shape);
+        let may_need_undo = is_account || (0..columns.len()).any(is_unsure);
+        let mode = InsertMode { returning, only_key: false, lock };
+        let mut result = if returning || key_columns.iter().any(|at| columns[*at].is_auto) {
+            let mut rows = [row];
+            let statement = self.builder.insert(shape, &mut rows, mode)?;
+            self.begin_write(shape, source, may_need_undo).await?;
+            match (self.write(statement, returning, &rows, None).await, source) {
+                (Err(error), _) => Err(error),
+                (Ok(done), RowSource::Read) => self.read_written(by_key(done.id)).await,
+                (Ok(done), RowSource::Returning) if done.rows.is_empty() => {
+                    Box::pin(self.diverted_row(shape, key.clone())).await
+                }
+                (Ok(done), RowSource::Returning) => Ok(done.rows),
+            }
+        } else {
+            Box::pin(self.insert_under_key(row, by_key(0), mode, may_need_undo)).await
+        };
+        if is_account && let Ok(found) = &result {
+            result = Box::pin(self.end_inherited_logins(shape, found)).await.and(result);
+        }
         self.undo_failed(result).await
     }
 }

@@ -91,6 +91,7 @@ impl Session<'_> {
             // The combined statement would involve all workers.
             || builder.is_spread(shape)
             || needs_more
+            || self.shared.accounts.has(shape)
             || self.shared.unmergeable.tables().iter().any(|known| std::ptr::eq(*known, *shape))
         {
             return None;
@@ -105,7 +106,11 @@ impl Session<'_> {
         };
         let projection = Projection::Terms(vec![Term::column(shape.deleted.unwrap_or(0))]);
         let find = builder.select(&Select { projection, ..Select::new(rows) });
-        let insert = builder.insert(shape, &mut [row], InsertMode { returning: true, lock: None });
+        let insert = builder.insert(
+            shape,
+            &mut [row],
+            InsertMode { returning: true, ..InsertMode::default() },
+        );
         builder.merge([find.ok()?, update.ok()?, insert.ok()?])
     }
 }

@@ -11,8 +11,8 @@ use super::lease::Lease;
 use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
-use crate::sql::tree::{Change, Changes, Rows, Select};
-use crate::sql::{Builder, Effect, ReadBack, Statement};
+use crate::sql::tree::{Rows, Select};
+use crate::sql::{Builder, Effect, Statement};
 use crate::value::Fetched;
 
 pub(super) struct Session<'a> {
@@ -88,11 +88,19 @@ impl Session<'_> {
         row_type: RowType,
         row: Result<Fetched>,
     ) -> Result<AnyRow> {
-        let can_undo =
-            self.lease.connection().is_ok_and(|connection| connection.depth > self.depth);
-        let is_final = self.has_written && !can_undo;
-        let failed = |error: Error| if is_final { error.after_write() } else { error };
-        self.end(row.and_then(|row| row_type.read(&row, 0).map_err(failed))).await
+        let row = row.and_then(|row| self.decode(row_type, &row));
+        self.end(row).await
+    }
+
+    /// Reads the row that a write returned.
+    pub(super) fn decode(&mut self, row_type: RowType, row: &Fetched) -> Result<AnyRow> {
+        let is_final = self.has_written && !self.can_undo();
+        row_type.read(row, 0).map_err(|error| if is_final { error.after_write() } else { error })
+    }
+
+    /// Whether [`Self::begin`] was called.
+    pub(super) fn can_undo(&mut self) -> bool {
+        self.lease.connection().is_ok_and(|connection| connection.depth > self.depth)
     }
 
     /// Makes a query see the current versions of its rows.
@@ -102,20 +110,6 @@ impl Session<'_> {
         } else {
             select
         }
-    }
-
-    /// Returns the [`Statement::read_back`] of a write. One with a formula has none, because the
-    /// database infers the types of a formula's arguments only if they are bound.
-    pub(super) fn read_along(
-        &self,
-        changes: &Changes,
-        select: &Select,
-        generated: Option<usize>,
-    ) -> Option<Box<ReadBack>> {
-        if changes.0.iter().any(|(_, change)| matches!(change, Change::Computed(_))) {
-            return None;
-        }
-        Some(Box::new(ReadBack { query: self.builder.select(select).ok()?, generated }))
     }
 
     /// Reads the current version of a row, even if the transaction's snapshot is older.

@@ -247,9 +247,6 @@ impl Db {
                 "set the isolation level on the outermost transaction".into(),
             ));
         }
-        if session.lease.connection()?.link()?.predictor().is_some() {
-            session.lease.connection()?.refresh().await?;
-        }
         session.lease.connection()?.begin(settings.isolation).await?;
         Ok(Open { slot: Slot::new(Some(session.lease).into()), depth: session.depth })
     }

@@ -3,15 +3,54 @@
 use sea_query::BinOper;
 
 use super::insert::add_lost_defaults;
+use super::row_source::RowSource;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::StoredCode;
 use crate::error::{Error, Result};
+use crate::sql::InsertMode;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::Shape;
 use crate::value::{Bound, Fetched};
 
 impl Session<'_> {
+    /// Inserts a row with a key of the caller's choice, and reads it back as `by_key`.
+    ///
+    /// A trigger may give the row another key, and an older row would then be taken for it. So the
+    /// key is looked up first. In a transaction, that would take its snapshot or lock a gap, so there
+    /// only a row that lacks one of the written values is in doubt.
+    pub(super) async fn insert_under_key(
+        &mut self,
+        row: Changes,
+        by_key: Rows,
+        mode: InsertMode,
+        may_need_undo: bool,
+    ) -> Result<Fetched> {
+        let shape = by_key.shape;
+        let rows = [row];
+        let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
+        let lookup = Select::new(by_key.clone());
+        let is_inside = self.lease.connection()?.depth > 0;
+        let was_taken = !is_inside && !self.select(&lookup).await?.is_empty();
+        let may_doubt = is_inside || was_taken;
+        self.begin_write(shape, RowSource::Read, may_need_undo || may_doubt).await?;
+        let copy = may_doubt.then(|| statement.clone());
+        self.write(statement, false, &rows, None).await?;
+        let found = self.read_written(by_key.clone()).await?;
+        let Some(statement) = copy.filter(|_| was_taken || !has_values(shape, &found, &rows[0]))
+        else {
+            return Ok(found);
+        };
+        // Only an older row outlasts the rollback.
+        self.lease.connection()?.roll_back(self.depth).await?;
+        self.begin().await?;
+        if !self.select(&lookup.locked()).await?.is_empty() {
+            return Err(self.lost_row(shape));
+        }
+        self.write(statement, false, &rows, None).await?;
+        self.read_written(by_key).await
+    }
+
     /// Updates the row that an upsert conflicts with although it has other values, as after a
     /// trigger that normalizes them. Returns `None` if the database cannot name that row.
     pub(super) async fn patch_conflict(&mut self, upsert: &Upsert) -> Result<Option<Fetched>> {
@@ -36,7 +75,7 @@ impl Session<'_> {
             0 => return Ok(None),
             id => vec![id.into()],
         };
-        match self.patch(among, shape.key(), key, changes, None).await {
+        match self.patch(among, shape.key(), key, changes).await {
             Err(Error::NotFound { .. }) => Ok(None),
             result => result.map(Some),
         }
@@ -140,4 +179,15 @@ impl Session<'_> {
             None => Ok(None),
         }
     }
+}
+
+/// Whether a stored row has the given values, as far as no column type changes their spelling.
+fn has_values(shape: &Shape, found: &Fetched, row: &Changes) -> bool {
+    row.0.iter().all(|(at, change)| match change {
+        Change::To(Bound::Null) => found.0.is_null(0, *at),
+        Change::To(
+            given @ (Bound::Integer(_) | Bound::Text(_) | Bound::Bytes(_) | Bound::Uuid(_)),
+        ) => found.rebind(0, *at, shape.field(*at)).is_ok_and(|stored| stored == *given),
+        _ => true,
+    })
 }

@@ -4,9 +4,11 @@ use std::slice;
 use std::time::UNIX_EPOCH;
 
 use doudou_schema::declared;
+use sea_query::BinOper;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
+use super::row_source::RowSource;
 use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
@@ -15,7 +17,6 @@ use super::unintended::warn_if_widened;
 use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
-use crate::sql::ReadBack;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select};
 use crate::table::{Keyed, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
@@ -54,6 +55,9 @@ impl<S: Tenancy> Db<S> {
     /// It succeeds even if `sets` is empty or changes no value. Unlike [`update`](Self::update), it
     /// can change the primary key. For the old values, read the row with `for_update()` first, in
     /// the same transaction.
+    ///
+    /// On MySQL and MariaDB, a second statement reads the row, as for [`insert`](Self::insert). The
+    /// result of a computed change, such as `increase`, is always that of this call.
     ///
     /// ```
     /// # use doudou_db::*;
@@ -177,7 +181,7 @@ impl Db {
         self.write("patch", Access::Shared, move |session| {
             Box::pin(async move {
                 let all = Rows::new(row_type.shape, Node::Absent);
-                let patched = session.patch(&all, all.shape.key(), key, &changes, None).await;
+                let patched = session.patch(&all, all.shape.key(), key, &changes).await;
                 session.end_with_row(row_type, patched).await
             })
         })
@@ -280,21 +284,10 @@ impl Session<'_> {
         changes: &Changes,
         returning: bool,
     ) -> Result<Outcome> {
-        self.update_and_read(rows, changes, returning, None).await
-    }
-
-    async fn update_and_read(
-        &mut self,
-        rows: &Rows,
-        changes: &Changes,
-        returning: bool,
-        read_back: Option<Box<ReadBack>>,
-    ) -> Result<Outcome> {
         if let Some(accounts) = self.shared.accounts.affected(rows, Some(changes)) {
             Box::pin(self.end_logins(accounts)).await?;
         }
-        let mut statement = self.builder.update(rows, changes, returning)?;
-        statement.read_back = read_back;
+        let statement = self.builder.update(rows, changes, returning)?;
         let is_computed = |it: &&(usize, Change)| {
             matches!(it.1, Change::By(_) | Change::From(_) | Change::Computed(_))
         };
@@ -307,7 +300,15 @@ impl Session<'_> {
                 column.check_all(&self.run(preview, true).await?.rows)?;
             }
         }
-        self.write(statement, returning, slice::from_ref(changes), Some(rows)).await
+        let owners = match self.shared.accounts.changes_marks(rows.shape, changes) {
+            true => Box::pin(self.key_owners(rows)).await?,
+            false => Vec::new(),
+        };
+        let done = self.write(statement, returning, slice::from_ref(changes), Some(rows)).await?;
+        if !owners.is_empty() {
+            Box::pin(self.replace_marks(rows.shape, owners)).await?;
+        }
+        Ok(done)
     }
 
     /// Fails if a new row would get a computed value that its field cannot read.
@@ -329,14 +330,13 @@ impl Session<'_> {
     }
 
     /// Updates and returns the row that has `values` in `columns`, which are unique `among` some
-    /// rows. `old` is that row, if it was read already. It may leave a transaction for [`Self::end`].
+    /// rows. It may leave a transaction for [`Self::end`].
     pub(super) async fn patch(
         &mut self,
         among: &Rows,
         columns: &[usize],
         mut values: Vec<Bound>,
         changes: &Changes,
-        old: Option<Fetched>,
     ) -> Result<Fetched> {
         let (shape, rows) = (among.shape, among.having(columns, values.clone()));
         let may_repeat = self.builder.may_repeat_keys(shape);
@@ -351,6 +351,8 @@ impl Session<'_> {
             }
             return self.read_back(rows).await;
         }
+        let old_values =
+            columns.iter().any(|at| changes.get(*at).is_some()).then(|| values.clone());
         for (column, value) in columns.iter().zip(&mut values) {
             match changes.get(*column) {
                 Some(Change::To(new)) => *value = self.builder.stored(shape, *column, new),
@@ -362,38 +364,34 @@ impl Session<'_> {
                 None => {}
             }
         }
-        let returning = self.builder.can.update_returns;
-        // In a transaction, reading the old row would take more round trips than reading the new one.
-        if !returning
-            && (self.depth == 0 || old.is_some())
-            && matches!(among.node, Node::Absent)
-            && self.may_predict(changes)?
-            && let Some(result) =
-                Box::pin(self.patch_predicted(&rows, changes, old)).await.transpose()
-        {
-            return self.undo_failed(result).await;
+        let source = RowSource::new(self.builder.can.update_returns);
+        let returning = source == RowSource::Returning;
+        let old_values = old_values.filter(|old| !returning && *old != values);
+        let stored = Rows::by(shape, columns, values).with_deleted();
+        // If another row has the new key, the update can succeed only through a trigger that changes it.
+        let mut is_taken = false;
+        if let Some(old) = &old_values {
+            let other = Node::Not(Box::new(Rows::by(shape, columns, old.clone()).node));
+            let other = Rows { node: stored.node.clone().combine(BinOper::And, other), ..stored };
+            is_taken = !self.select(&Select::new(other).locked()).await?.is_empty();
         }
         let layout = self.builder.layout(shape);
-        let is_unsure = layout.columns.iter().any(|column| !column.is_always_readable)
-            || layout.forms.iter().any(|form| form.is_foreign);
-        if !returning || is_unsure || may_repeat {
-            self.begin().await?;
-        }
-        let stored = self.latest(Select::new(Rows::by(shape, columns, values).with_deleted()));
-        // The read also runs if the update finds nothing, and must then lock no other row.
-        let is_same_row = matches!(among.node, Node::Absent)
-            && columns.iter().all(|column| changes.get(*column).is_none());
-        let read = (!returning && is_same_row).then(|| self.read_along(changes, &stored, None));
-        let result = match self.update_and_read(&rows, changes, returning, read.flatten()).await {
-            Ok(done) if returning && done.rows.is_empty() => {
+        let may_need_undo = may_repeat
+            || old_values.is_some()
+            || (0..layout.columns.len()).any(|at| layout.admits_unreadable(at))
+            || !returning && changes.0.iter().any(|(_, change)| change.reads_row());
+        self.begin_write(shape, source, may_need_undo).await?;
+        let result = match (self.update(&rows, changes, returning).await, source) {
+            (Err(error), _) => Err(error),
+            (Ok(done), RowSource::Returning) if done.rows.is_empty() => {
                 Box::pin(self.skipped_row(rows, changes)).await
             }
-            Ok(done) if returning => only_one(done.rows),
-            Ok(done) if done.affected > 0 && done.rows.is_empty() => {
-                self.read_back(stored.rows).await
-            }
-            Ok(done) if done.affected > 0 => Ok(done.rows),
-            other => other.and(Err(Error::NotFound { table: shape.name() })),
+            (Ok(done), RowSource::Returning) => only_one(done.rows),
+            (Ok(done), _) if done.affected == 0 => Err(Error::NotFound { table: shape.name() }),
+            _ if is_taken => Err(self.lost_row(shape)),
+            _ if self.operation == "patch" => self.read_written(stored).await,
+            // An upsert goes on to search for the row.
+            _ => self.read_back(stored).await,
         };
         self.undo_failed(result).await
     }

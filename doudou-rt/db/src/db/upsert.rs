@@ -343,7 +343,7 @@ impl Session<'_> {
             return self.insert(shape, upsert.row.clone(), None).await;
         }
         self.warn_of_match(upsert, &found, 0);
-        self.patch(among, columns, values.clone(), changes, None).await
+        self.patch(among, columns, values.clone(), changes).await
     }
 
     async fn patch_existing(&mut self, upsert: &Upsert) -> Result<Fetched> {
@@ -355,7 +355,7 @@ impl Session<'_> {
         } else {
             (columns.clone(), values.clone())
         };
-        self.patch(among, &columns, values, changes, None).await
+        self.patch(among, &columns, values, changes).await
     }
 
     /// The upserts of SQL would use up an id each time. Some also react to every unique index, and
@@ -381,7 +381,7 @@ impl Session<'_> {
                     Err(error) if upsert.is_computed => return Err(error),
                     Err(_) => (columns.clone(), values.clone()),
                 };
-                match self.patch(among, &columns, values, changes, Some(found)).await {
+                match self.patch(among, &columns, values, changes).await {
                     Err(Error::NotFound { .. }) => {}
                     other => return other,
                 }

@@ -8,7 +8,6 @@ use doudou_schema::declared::TableName;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
-use super::predictor::Predictor;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::tokens::{self, Token};
@@ -166,17 +165,12 @@ pub(crate) trait Link: Any + Send {
     /// Notes a query of the program in the open transaction, which may lock rows.
     fn note_query(&mut self, _query: &Statement) {}
 
-    /// Returns the means to know a written row without reading it back.
-    fn predictor(&mut self) -> Option<&mut dyn Predictor> {
-        None
-    }
-
     /// Returns whether [`Link::refresh`] is due.
     fn is_outdated(&self) -> bool {
         false
     }
 
-    /// Reads what the builder of statements or the predictor must know about the tables.
+    /// Reads what the builder of statements must know about the tables.
     fn refresh(&mut self) -> Attempt<'_, ()> {
         Box::pin(async { Ok(()) })
     }

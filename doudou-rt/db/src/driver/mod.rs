@@ -7,7 +7,6 @@ mod hints;
 pub(crate) mod kill;
 mod link;
 mod pool;
-mod predictor;
 mod prepared;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod remote;
@@ -27,7 +26,6 @@ pub(crate) use link::{
 pub(crate) use pool::Place;
 pub(crate) use pool::Pool;
 pub use pool::in_background;
-pub(crate) use predictor::{Prediction, Predictor, RowWrite};
 pub(crate) use prepared::{Keep, Prepared};
 
 tokio::task_local! {

@@ -69,6 +69,14 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
+    /// Returns the layout of only the primary key's columns, for a `RETURNING` clause.
+    pub(super) fn of_key(&self) -> Self {
+        let key = self.shape.key().iter();
+        let columns = key.clone().map(|at| self.columns[*at].clone()).collect();
+        let forms = key.map(|at| self.forms[*at].clone()).collect();
+        Self { shape: self.shape, columns, forms, shortcuts: Vec::new() }
+    }
+
     /// Whether a column accepts values that its field could not read.
     pub(crate) fn admits_unreadable(&self, column: usize) -> bool {
         !self.columns[column].is_always_readable || self.forms[column].is_foreign
@@ -240,17 +248,6 @@ pub(crate) struct Statement {
     /// Whether other statements can do its work. If the database refuses it, the error is
     /// `Unsupported`, and its transaction can continue.
     pub(crate) is_tentative: bool,
-    /// For a write without `RETURNING`: a query that the connection may send with it. If the
-    /// outcome has no rows, the row must be read separately.
-    pub(crate) read_back: Option<Box<ReadBack>>,
-}
-
-/// The query for the row that a statement writes.
-#[derive(Clone)]
-pub(crate) struct ReadBack {
-    pub(crate) query: Statement,
-    /// The column whose generated id takes the place of the query's first argument.
-    pub(crate) generated: Option<usize>,
 }
 
 /// The effect of a statement on its transaction.
@@ -276,7 +273,6 @@ impl Statement {
             effect: Effect::Lasting,
             settings: Settings::new(),
             is_tentative: false,
-            read_back: None,
         }
     }
 

@@ -144,7 +144,8 @@ impl Outline {
         mode: InsertMode,
     ) -> Vec<usize> {
         let mut outline = Self::new(shape, Kind::Insert);
-        outline.key.extend([count, mode.returning.into(), mode.lock.is_some().into()]);
+        let flags = [mode.returning, mode.only_key, mode.lock.is_some()];
+        outline.key.extend([count].into_iter().chain(flags.map(usize::from)));
         outline.columns(row);
         outline.key
     }

@@ -30,7 +30,7 @@ mod write;
 
 pub(crate) use arithmetic::Scaled;
 pub use builder::Sql;
-pub(crate) use builder::{Builder, Effect, Layout, ReadBack, Statement};
+pub(crate) use builder::{Builder, Effect, Layout, Statement};
 pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};

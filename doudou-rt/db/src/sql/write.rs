@@ -24,6 +24,8 @@ tokio::task_local! {
 pub(crate) struct InsertMode {
     /// Whether the statement returns the whole row.
     pub(crate) returning: bool,
+    /// Whether it returns only the primary key then.
+    pub(crate) only_key: bool,
     /// For an upsert in a transaction: the index to report for a conflict, which can be in any.
     ///
     /// After a plain insert has failed, updating the row could deadlock or not see it.
@@ -135,7 +137,11 @@ impl Builder {
             }
             self.writer().query(&QueryStatement::Insert(query))
         };
-        let writer = if mode.returning { writer.returning(&scope.layout) } else { writer };
+        let writer = match mode {
+            InsertMode { returning: false, .. } => writer,
+            InsertMode { only_key: true, .. } => writer.returning(&scope.layout.of_key()),
+            _ => writer.returning(&scope.layout),
+        };
         Ok(Statement { conflict: mode.lock, ..writer.finish(shape) })
     }
 

@@ -45,9 +45,11 @@ pub trait Keyed: Table {
 #[derive(Debug, Clone, Copy)]
 pub struct Tables(
     pub(crate) &'static [&'static Shape],
-    /// A bit for each [`Feature`] whose tables belong to them.
+    /// A bit for each [`Feature`] whose tables belong to them, and [`EDITION`].
     u8,
 );
+
+const EDITION: u8 = 1 << 7;
 
 impl Tables {
     #[doc(hidden)]
@@ -74,6 +76,17 @@ impl Tables {
     #[must_use]
     pub const fn with_topics(self) -> Self {
         self.with_jobs().with(Feature::Topics)
+    }
+
+    /// Notes that the package of the tables has the edition.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_edition(self) -> Self {
+        Self(self.0, self.1 | EDITION)
+    }
+
+    pub(crate) fn has_edition(self) -> bool {
+        self.1 & EDITION != 0
     }
 
     const fn with(self, feature: Feature) -> Self {

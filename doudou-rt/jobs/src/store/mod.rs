@@ -268,7 +268,7 @@ impl Store {
     }
 
     /// Returns a table's quoted name, followed by the hint to use its primary key.
-    fn by_id(&self, table: &str) -> String {
+    pub fn by_id(&self, table: &str) -> String {
         self.table(table) + &self.hint(table, None)
     }
 

@@ -11,6 +11,7 @@ use crate::{all_urls, named, names, quoted, start};
 on_each!(
     writes,
     writes_without_returning,
+    an_insert_can_return_only_its_key,
     writes_in_a_transaction,
     filters,
     relations,
@@ -18,6 +19,14 @@ on_each!(
     explicit_ids,
     locks
 );
+
+async fn an_insert_can_return_only_its_key(db: Db) {
+    let user_id = db.insert_returning_key(named("a")).await.unwrap();
+    assert_eq!(db.get::<User>(user_id).await.unwrap().name, "a");
+    let new = || r#match::New { user_id, order: "x".into() };
+    assert_eq!(db.insert_returning_key(new()).await.unwrap(), ("x".to_owned(), user_id));
+    fails!(db.insert_returning_key(new()), Error::Duplicate(_));
+}
 
 async fn writes_without_returning(db: Db) {
     writes(db.without_returning()).await;

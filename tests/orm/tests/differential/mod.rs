@@ -56,6 +56,15 @@ async fn sqlite_mysql_and_the_model_agree() {
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }
 
+/// Opens a database. `DOUDOU_EDITION` gives its tables the edition.
+async fn subject(name: &str, url: &str, tables: Tables) -> Subject {
+    let db = Db::test_on(url, tables).await;
+    if std::env::var_os("DOUDOU_EDITION").is_some() {
+        db.assume_edition();
+    }
+    Subject { name: name.to_owned(), db }
+}
+
 /// Returns a database with these tables on SQLite and on each server.
 async fn subjects(shapes: &[&'static Shape]) -> Vec<Subject> {
     let tables = Tables::new(shapes.to_vec().leak());
@@ -64,7 +73,7 @@ async fn subjects(shapes: &[&'static Shape]) -> Vec<Subject> {
     let servers = postgres.chain(mysql.map(|server| (&*server.name, &*server.url)));
     let mut subjects = Vec::new();
     for (name, url) in [("sqlite", "sqlite::memory:")].into_iter().chain(servers) {
-        subjects.push(Subject { name: name.to_owned(), db: Db::test_on(url, tables).await });
+        subjects.push(subject(name, url, tables).await);
     }
     subjects
 }
@@ -73,8 +82,7 @@ async fn subjects(shapes: &[&'static Shape]) -> Vec<Subject> {
 async fn compare(urls: impl Iterator<Item = (&'static str, &'static str)>) {
     let mut subjects = Vec::new();
     for (name, url) in [("sqlite", "sqlite::memory:")].into_iter().chain(urls) {
-        subjects
-            .push(Subject { name: name.to_owned(), db: Db::test_on(url, Tables::new(&[])).await });
+        subjects.push(subject(name, url, Tables::new(&[])).await);
     }
     // One run reports every table that fails.
     let (mut seen, mut failures) = (BTreeSet::new(), 0);

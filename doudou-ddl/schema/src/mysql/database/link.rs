@@ -7,6 +7,7 @@ use sqlx::{
 };
 
 use super::{ConnectOptions, Error, error, login};
+use crate::lexer::{self, Syntax, is_at};
 
 /// A logged-in connection without any session setup.
 pub(super) struct Link {
@@ -16,6 +17,8 @@ pub(super) struct Link {
     /// The server's `max_allowed_packet`, in bytes.
     pub(super) packet: usize,
     pub(super) round_trips: u64,
+    /// Whether a proxy refuses a packet with several statements, or runs only the first.
+    pub(super) sends_singly: bool,
 }
 
 impl Link {
@@ -25,13 +28,28 @@ impl Link {
         warnings: &mut Vec<String>,
     ) -> Result<Self, Error> {
         let (inner, driver) = login::open(options, warnings).await?;
-        Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0 })
+        Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0, sends_singly: false })
     }
 
-    /// Sends statements as one packet and reads all their results.
+    /// Sends statements, as one packet if possible, and reads their results up to the first error.
     ///
     /// Not cancel-safe: a dropped future leaves unread results, which the next query skips.
     pub(super) async fn query(&mut self, statements: String) -> Answer {
+        if !self.sends_singly {
+            return self.send(statements).await;
+        }
+        let mut all = Answer { sets: Vec::new(), error: None };
+        for statement in split(&statements) {
+            let Answer { sets, error } = self.send(statement.to_owned()).await;
+            all.sets.extend(sets);
+            if error.is_some() {
+                return Answer { error, ..all };
+            }
+        }
+        all
+    }
+
+    async fn send(&mut self, statements: String) -> Answer {
         self.round_trips += 1;
         let mut answer = Answer { sets: Vec::new(), error: None };
         let mut rows = Vec::new();
@@ -132,6 +150,26 @@ impl Row {
     }
 }
 
+/// Splits SQL at the semicolons outside of the bodies of triggers.
+fn split(sql: &str) -> Vec<&str> {
+    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
+    let (mut statements, mut start, mut first, mut depth) = (Vec::new(), 0, 0, 0);
+    for (at, token) in tokens.iter().enumerate() {
+        let follows = |words| at > 0 && tokens[at - 1].is(words);
+        if token.is(";") && depth == 0 {
+            statements.push(&sql[start..token.start]);
+            (start, first) = (token.start + 1, at + 1);
+        } else if token.is("BEGIN") && !follows(".") && tokens[first].is("CREATE") {
+            depth += i32::from(is_at(&tokens, first + 1, "TRIGGER"));
+        } else if token.is("END") && follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE") {
+            depth -= 1;
+        }
+    }
+    statements.push(&sql[start..]);
+    statements.retain(|statement| !statement.trim().is_empty());
+    statements
+}
+
 /// Returns the number of statements that fit into one packet, at least 1.
 fn packet_length(statements: &[String], bytes: usize) -> usize {
     // Half the limit leaves room for separators and large results.
@@ -147,6 +185,14 @@ fn packet_length(statements: &[String], bytes: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn statements_are_split_outside_of_texts_and_trigger_bodies() {
+        let trigger = " CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW BEGIN IF NEW.begin THEN \
+                       SET NEW.b = CASE WHEN 1 THEN 2 END; END IF; END";
+        let all = ["SELECT ';', `;`", " BEGIN", trigger, "\nUNLOCK TABLES"];
+        assert_eq!(split(&(all.join(";") + "; ")), all);
+    }
 
     #[test]
     fn statements_are_batched_up_to_the_packet_limit() {

@@ -103,9 +103,14 @@ pub(super) async fn configure(
         names.join("', '"),
         Node::VARIABLES
     );
-    let mut answer = link.query(format!("{limits}; {batch}")).await;
-    if answer.sets.is_empty() {
-        answer = link.query(batch).await;
+    let ask = async |link: &mut Link| match link.query(format!("{limits}; {batch}")).await {
+        answer if answer.sets.is_empty() => link.query(batch.clone()).await,
+        answer => answer,
+    };
+    let mut answer = ask(link).await;
+    if answer.sets.len() <= 1 && !answer.error.as_ref().is_some_and(error::is_lost) {
+        link.sends_singly = true;
+        answer = ask(link).await;
     }
     let answer = answer.complete(READING)?;
     let [.., facts, charsets, collations, variables] = &*answer else { return Err(incomplete()) };

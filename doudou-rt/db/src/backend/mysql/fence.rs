@@ -54,16 +54,11 @@ impl Fence {
         }
     }
 
-    /// Runs the statements that begin a transaction. The counts are read before them, because a
-    /// later read would take the snapshot too early.
-    pub(super) async fn begin(
-        &mut self,
-        link: &mut MySqlConnection,
-        sql: &str,
-    ) -> sqlx::Result<()> {
+    /// Reads the counts before a transaction begins. A read within it would take its snapshot too early.
+    pub(super) async fn begin(&mut self, link: &mut MySqlConnection) -> sqlx::Result<()> {
         self.locked.clear();
         self.seen.clear();
-        let sql = format!("SELECT name, beat FROM {LOCKS}; {sql}");
+        let sql = format!("SELECT name, beat FROM {LOCKS}");
         for row in link.fetch_all(AssertSqlSafe(sql)).await? {
             self.seen.insert(row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
         }
@@ -82,9 +77,10 @@ impl Fence {
             let sql = format!(
                 "/*M!110602 SET STATEMENT innodb_snapshot_isolation = 0 FOR */ \
                  INSERT INTO {LOCKS} VALUES ({name}, {node}, 1, 0) ON DUPLICATE KEY UPDATE \
-                 behind = IF(holder = {node}, behind, beat), holder = {node}, beat = beat + 1; \
-                 SELECT behind FROM {LOCKS} WHERE name = {name}"
+                 behind = IF(holder = {node}, behind, beat), holder = {node}, beat = beat + 1"
             );
+            link.execute(AssertSqlSafe(sql)).await?;
+            let sql = format!("SELECT behind FROM {LOCKS} WHERE name = {name}");
             for row in link.fetch_all(AssertSqlSafe(sql)).await? {
                 if row.try_get_unchecked::<i64, _>(0)? > self.seen.get(&table).copied().unwrap_or(0)
                 {

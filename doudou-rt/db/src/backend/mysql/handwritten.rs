@@ -77,9 +77,7 @@ pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome,
         }
         link.send("SAVEPOINT doudou_guard").await?;
     }
-    if !is_plain {
-        link.distrust_session();
-    }
+    link.is_distrusted |= !is_plain;
     state::note(link, &tokens, is_pinned);
     // These hold locks until the session ends.
     link.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
@@ -131,7 +129,11 @@ async fn send(
 
 /// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.
 async fn is_open(link: &mut MySqlLink) -> Result<bool, Failure> {
-    match link.inner.execute("SAVEPOINT doudou_guard; RELEASE SAVEPOINT doudou_guard").await {
+    let test = async {
+        link.inner.execute("SAVEPOINT doudou_guard").await?;
+        link.inner.execute("RELEASE SAVEPOINT doudou_guard").await
+    };
+    match test.await {
         Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
         Err(error) => Ok(errors::number(&error) != Some(errors::NO_SUCH_SAVEPOINT)),
         Ok(_) => Ok(true),
@@ -140,8 +142,11 @@ async fn is_open(link: &mut MySqlLink) -> Result<bool, Failure> {
 
 /// Fails unless the transaction is the one in which the guard was set, and will end as usual.
 async fn require_transaction(link: &mut MySqlLink, sql: &str) -> Result<(), Failure> {
-    let test = "RELEASE SAVEPOINT doudou_guard; SELECT 1 FROM DUAL WHERE @@autocommit";
-    match link.inner.fetch_all(test).await {
+    let test = async {
+        link.inner.execute("RELEASE SAVEPOINT doudou_guard").await?;
+        link.inner.fetch_all("SELECT 1 FROM DUAL WHERE @@autocommit").await
+    };
+    match test.await {
         Ok(rows) if !rows.is_empty() => Ok(()),
         Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
         _ => Err(Failure {

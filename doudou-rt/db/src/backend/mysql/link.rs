@@ -1,4 +1,7 @@
 //! A connection to the server.
+//!
+//! It sends one statement at a time. Some proxies refuse a query with several, or run only its first
+//! statement, and others stop sending reads to replicas after one.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -15,22 +18,17 @@ use sqlx::{
 
 use super::fence::Fence;
 use super::identity::{self, Identity};
-use super::prediction::Inspections;
-use super::rows::Responses;
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, handwritten, position, read_back, state};
+use super::{errors, handwritten, position, rows, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
-use crate::driver::{
-    Attempt, Cancel, Damage, Failure, Keep, Link, Outcome, Predictor, Prepared, Script, Step, kill,
-};
+use crate::driver::{Attempt, Cancel, Failure, Keep, Link, Outcome, Prepared, Script, Step, kill};
 use crate::error::{BoxError, Error};
 use crate::options::Isolation;
 use crate::sql::Statement;
 use crate::table::Shape;
-use crate::value::Fetched;
 
 pub(super) struct MySqlLink {
     pub(super) inner: MySqlConnection,
@@ -42,16 +40,12 @@ pub(super) struct MySqlLink {
     prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
-    /// The steps that are sent with or before the next statement. A release may wait for the next
-    /// savepoint, but can't be omitted: a full-text index loses rows if a savepoint is replaced.
-    pending: Vec<Step>,
     writes_latest: bool,
-    /// Whether raw SQL has set a session variable. In another charset, an argument and a literal
-    /// would store different texts.
-    pub(super) has_own_settings: bool,
+    /// Whether other code may have changed `autocommit` or `completion_type` since the last
+    /// transaction ended.
+    pub(super) is_distrusted: bool,
     pub(super) role: Option<Role>,
     pub(super) fence: Option<Fence>,
-    pub(super) inspections: Option<Inspections>,
     /// The statements that clear the session state of the current user.
     pub(super) undo: BTreeSet<String>,
     /// While sqlx has the connection, the [`state::counters`] from before.
@@ -76,12 +70,10 @@ impl MySqlLink {
             tenure,
             prepared: Prepared::default(),
             transaction: None,
-            pending: Vec::new(),
             writes_latest: false,
-            has_own_settings: false,
+            is_distrusted: false,
             role: None,
             fence: None,
-            inspections: None,
             undo: BTreeSet::new(),
             lent_at: None,
         }
@@ -89,13 +81,6 @@ impl MySqlLink {
 
     pub(super) fn is_in_transaction(&self) -> bool {
         self.transaction.is_some()
-    }
-
-    /// Notes that other code may change the settings of the session.
-    pub(super) fn distrust_session(&mut self) {
-        if let Some(inspections) = &mut self.inspections {
-            inspections.distrust();
-        }
     }
 
     pub(super) fn check_size(&self, text: &str, values: &[Value]) -> Result<(), Failure> {
@@ -168,51 +153,13 @@ impl MySqlLink {
         fetch: bool,
     ) -> impl Future<Output = sqlx::Result<Outcome>> {
         // `execute` would wrap this stream in two more.
-        let results = self.inner.fetch_many(query);
-        async move {
-            let mut responses = Responses::default();
-            responses.receive(results, fetch).await?;
-            Ok(responses.into_outcome(|rows, _| Fetched(Box::new(rows))))
-        }
+        rows::receive(self.inner.fetch_many(query), fetch)
     }
 
-    /// Runs statements that have neither arguments nor rows.
+    /// Runs a statement that has neither arguments nor rows.
     pub(super) async fn send(&mut self, sql: impl SqlSafeStr) -> Result<(), Failure> {
-        let sent =
-            Responses::default().receive(self.inner.fetch_many(sql.into_sql_str()), false).await;
-        sent.map_err(|error| self.failure(error, None))
-    }
-
-    /// Runs the pending steps and then `sql`, in one round trip.
-    async fn send_pending(
-        &mut self,
-        mut sql: String,
-        write: Option<&Statement>,
-    ) -> Result<Responses, Failure> {
-        let steps = self.pending.len();
-        while let Some(step) = self.pending.pop().and_then(|step| self.step_sql(step)) {
-            sql.insert_str(0, if sql.is_empty() { "" } else { "; " });
-            sql.insert_str(0, step.as_str());
-        }
-        let mut responses = Responses::default();
-        let sent = responses.receive(self.inner.fetch_many(AssertSqlSafe(sql)), true).await;
-        let mut failure = match (sent, write) {
-            (Ok(()), _) => return Ok(responses),
-            (Err(error), Some(write)) => self.failure_of(write, error),
-            (Err(error), None) => self.failure(error, None),
-        };
-        if responses.count < steps {
-            // The transaction or one of its savepoints is missing.
-            failure.damage = failure.damage.max(Damage::Transaction);
-        }
-        Err(failure)
-    }
-
-    async fn flush(&mut self) -> Result<(), Failure> {
-        if !self.pending.is_empty() {
-            Box::pin(self.send_pending(String::new(), None)).await?;
-        }
-        Ok(())
+        let sent = self.collect(sql.into_sql_str(), false).await;
+        sent.map(drop).map_err(|error| self.failure(error, None))
     }
 
     fn failure_of(&mut self, statement: &Statement, error: sqlx::Error) -> Failure {
@@ -228,70 +175,56 @@ impl MySqlLink {
         state::counters(&mut self.inner).await.map_err(|error| self.failure(error, None))
     }
 
-    /// Runs the SQL of a step, with the part that a Galera cluster adds to it.
-    async fn send_step(&mut self, step: Step, sql: SqlStr) -> Result<(), Failure> {
-        if matches!(step, Step::Commit | Step::Rollback) {
-            self.pending.clear();
-        } else if !self.pending.is_empty() {
-            return Box::pin(self.send_pending(sql.as_str().to_owned(), None)).await.map(drop);
+    async fn begin(&mut self, level: Option<Isolation>) -> Result<(), Failure> {
+        if let Some(fence) = &mut self.fence
+            && let Err(error) = fence.begin(&mut self.inner).await
+        {
+            // The table may be gone.
+            self.tenure.is_spoiled = true;
+            return Err(self.failure(error, None));
         }
-        match (&mut self.fence, step) {
-            (Some(fence), Step::Begin(_)) => {
-                let begun = fence.begin(&mut self.inner, sql.as_str()).await;
-                // The table may be gone.
-                self.tenure.is_spoiled |= begun.is_err();
-                return begun.map_err(|error| self.failure(error, None));
-            }
-            (Some(fence), Step::Commit) => match fence.pass(&mut self.inner).await {
+        if let Some(level) = level {
+            let sql = format!("SET TRANSACTION ISOLATION LEVEL {}", level.as_sql());
+            self.send(AssertSqlSafe(sql)).await?;
+        }
+        let begun = self.send("START TRANSACTION").await;
+        // The level must not reach a later transaction.
+        self.tenure.is_spoiled |= level.is_some() && (begun.is_err() || self.variables.is_vitess);
+        begun.map(|()| self.transaction = Some(level))
+    }
+
+    /// Commits or rolls back. Vitess knows neither `NO CHAIN` nor `NO RELEASE`, so the session's
+    /// `completion_type` must exclude both.
+    async fn finish(&mut self, commits: bool) -> Result<(), Failure> {
+        if let Some(fence) = self.fence.as_mut().filter(|_| commits) {
+            match fence.pass(&mut self.inner).await {
                 Ok(true) => {}
                 Ok(false) => return Err(Error::Deadlock.into()),
                 Err(error) => return Err(self.failure(error, None)),
-            },
-            _ => {}
+            }
         }
-        self.send(sql).await
+        if self.is_distrusted {
+            self.send("SET completion_type = 0").await?;
+        }
+        self.send(if commits { "COMMIT" } else { "ROLLBACK" }).await?;
+        self.transaction = None;
+        // A statement that failed may have left these settings behind.
+        if std::mem::take(&mut self.is_distrusted) && !commits {
+            self.send("SET autocommit = 1").await?;
+        }
+        if std::mem::take(&mut self.writes_latest) && !commits {
+            self.write_latest(false).await?;
+        }
+        Ok(())
     }
 
-    fn note_step(&mut self, step: Step) {
-        match step {
-            Step::Begin(level) => {
-                self.transaction = Some(level);
-                self.tenure.is_spoiled |= level.is_some() && self.variables.is_vitess;
-            }
-            Step::Commit | Step::Rollback => (self.transaction, self.writes_latest) = (None, false),
-            Step::WriteLatest(is_on) => self.writes_latest = is_on,
-            _ => {}
+    async fn write_latest(&mut self, is_on: bool) -> Result<(), Failure> {
+        if self.variables.checks_snapshot {
+            let sql = format!("SET innodb_snapshot_isolation = {}", u8::from(!is_on));
+            self.send(AssertSqlSafe(sql)).await?;
+            self.writes_latest = is_on;
         }
-    }
-
-    /// Returns the SQL of a step, unless it needs none.
-    fn step_sql(&self, step: Step) -> Option<SqlStr> {
-        let built = |sql: String| AssertSqlSafe(sql).into_sql_str();
-        // Without `AND NO CHAIN NO RELEASE`, `completion_type` would decide.
-        Some(SqlStr::from_static(match step {
-            Step::Begin(None) => "START TRANSACTION",
-            Step::Begin(Some(level)) => {
-                let level = level.as_sql();
-                return Some(built(format!(
-                    "SET TRANSACTION ISOLATION LEVEL {level}; START TRANSACTION"
-                )));
-            }
-            Step::Commit if self.variables.lacks_chaining => "COMMIT",
-            Step::Rollback if self.variables.lacks_chaining => "ROLLBACK; SET autocommit = 1",
-            Step::Commit => "COMMIT AND NO CHAIN NO RELEASE",
-            // A statement that failed may have left these settings behind.
-            Step::Rollback if self.writes_latest => {
-                "ROLLBACK AND NO CHAIN NO RELEASE; SET autocommit = 1, innodb_snapshot_isolation = 1"
-            }
-            Step::Rollback => "ROLLBACK AND NO CHAIN NO RELEASE; SET autocommit = 1",
-            Step::WriteLatest(_) if !self.variables.checks_snapshot => return None,
-            Step::WriteLatest(true) => "SET innodb_snapshot_isolation = 0",
-            Step::WriteLatest(false) => "SET innodb_snapshot_isolation = 1",
-            // Most writes in a transaction take these two.
-            Step::Savepoint(1) => "SAVEPOINT doudou_1",
-            Step::Release(1) => "RELEASE SAVEPOINT doudou_1",
-            _ => return step.savepoint_sql().map(built),
-        }))
+        Ok(())
     }
 }
 
@@ -313,49 +246,23 @@ pub(super) fn bind(values: &[Value]) -> Result<MySqlArguments, BoxError> {
 
 impl Link for MySqlLink {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
-        let builder = &self.server.remote.builder;
-        if self.server.combines
-            && !(self.has_own_settings || self.tenure.is_spoiled)
-            && let Some((sql, row)) = read_back::combine(&statement, builder, self.reads_lock())
-        {
-            return Box::pin(async move {
-                let responses = self.send_pending(sql, Some(&statement)).await?;
-                Ok(responses.into_outcome(|rows, id| row.verified(rows, id)))
-            });
-        }
         Box::pin(async move {
-            if !self.pending.iter().all(|step| matches!(step, Step::Release(_))) {
-                self.flush().await?;
-            }
             let result = self.run_built(&statement, fetch).await;
             result.map_err(|error| self.failure_of(&statement, error))
         })
     }
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
-        Box::pin(async move {
-            self.flush().await?;
-            handwritten::run(self, script).await
-        })
-    }
-
-    /// After a loan, the release of the savepoint tests whether the transaction is still open.
-    fn defers(&self, step: Step) -> bool {
-        let can_wait = match step {
-            Step::Begin(level) => level.is_none() && self.fence.is_none(),
-            step => matches!(step, Step::Savepoint(_) | Step::Release(_)),
-        };
-        can_wait && self.server.combines && self.lent_at.is_none()
+        Box::pin(handwritten::run(self, script))
     }
 
     fn driver(&mut self) -> &mut dyn Any {
-        self.distrust_session();
+        self.is_distrusted = true;
         &mut self.inner
     }
 
     fn lend(&mut self) -> Attempt<'_, ()> {
         Box::pin(async move {
-            self.flush().await?;
             self.lent_at = Some(self.counters().await?);
             self.undo.insert(state::RELEASE_LOCKS.to_owned());
             Ok(())
@@ -367,55 +274,34 @@ impl Link for MySqlLink {
     }
 
     fn reset(&mut self) -> BoxFuture<'_, sqlx::Result<()>> {
-        let sql = Vec::from_iter(std::mem::take(&mut self.undo)).join("; ");
-        let is_for_locks = sql == state::RELEASE_LOCKS;
         Box::pin(async move {
-            let result = self.inner.execute(AssertSqlSafe(sql)).await.map(drop);
-            // Some clusters have no named locks.
-            let number = result.as_ref().err().and_then(errors::number);
-            if is_for_locks && number == Some(errors::NOT_SUPPORTED) { Ok(()) } else { result }
-        })
-    }
-
-    fn predictor(&mut self) -> Option<&mut dyn Predictor> {
-        Some(self.inspections.as_mut()?)
-    }
-
-    fn is_outdated(&self) -> bool {
-        !self.is_in_transaction() && self.inspections.as_ref().is_some_and(Inspections::is_due)
-    }
-
-    fn refresh(&mut self) -> Attempt<'_, ()> {
-        Box::pin(async move {
-            let Some(inspections) = &mut self.inspections else { return Ok(()) };
-            let inspected = inspections.inspect(&mut self.inner).await;
-            // The session may still have the settings of the inspection.
-            self.tenure.is_spoiled |= inspected.is_err();
-            inspected.map_err(|error| self.failure(error, None))
+            for sql in std::mem::take(&mut self.undo) {
+                let is_for_locks = sql == state::RELEASE_LOCKS;
+                match self.inner.execute(AssertSqlSafe(sql)).await {
+                    // Some clusters have no named locks.
+                    Err(error)
+                        if is_for_locks
+                            && errors::number(&error) == Some(errors::NOT_SUPPORTED) => {}
+                    result => _ = result?,
+                }
+            }
+            Ok(())
         })
     }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
-        if self.defers(step) {
-            match step {
-                Step::Release(number) if self.pending.last() == Some(&Step::Savepoint(number)) => {
-                    self.pending.pop();
-                }
-                _ => self.pending.push(step),
-            }
-            self.note_step(step);
-            return Box::pin(async { Ok(()) });
-        }
         Box::pin(async move {
             // Every loan ends with a step.
             if let Some(before) = self.lent_at.take() {
                 let after = Box::pin(self.counters()).await?;
                 self.tenure.is_spoiled |= before != after;
             }
-            let Some(sql) = self.step_sql(step) else { return Ok(()) };
-            self.send_step(step, sql).await?;
-            self.note_step(step);
-            Ok(())
+            match (step, step.savepoint_sql()) {
+                (_, Some(sql)) => self.send(AssertSqlSafe(sql)).await,
+                (Step::Begin(level), _) => self.begin(level).await,
+                (Step::WriteLatest(is_on), _) => self.write_latest(is_on).await,
+                _ => self.finish(step == Step::Commit).await,
+            }
         })
     }
 

@@ -9,8 +9,6 @@ mod hosts;
 mod identity;
 mod link;
 mod position;
-mod prediction;
-mod read_back;
 mod rows;
 mod search;
 mod server;
@@ -69,7 +67,6 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let mut dialect = MySqlDialect::new(Some(&version), variables.packet);
     // A server that hides these settings is taken to have the default ones.
     let _ = dialect.tokenizer.learn(&mut first).await;
-    let combines = read_back::is_supported(&mut first, &variables).await;
     let _ = first.close().await;
     let builder = Builder::new(dialect, &options.prefix);
     let mut remote = Remote::new(target.to_string(), builder, !variables.node.is_read_only);
@@ -86,8 +83,6 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     let server = Arc::new(Server {
         remote,
         addresses: hosts.into_iter().map(address).map(Arc::new).collect(),
-        predicts_rows: combines && prediction::is_tested(&version),
-        combines,
         allows_unsafe_topology: options.allow_unsafe_topology,
     });
     Ok(Pool::new(Box::new(server), options.pool_size, options))

@@ -1,7 +1,7 @@
 //! Reads the log position of a server: its GTIDs, or the sequence number of a Galera node.
 
 use sqlx::mysql::MySqlRow;
-use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
+use sqlx::{Executor as _, MySqlConnection, Row as _};
 
 use super::session::Variables;
 use crate::driver::replicas::{Position, Replication};
@@ -20,7 +20,7 @@ const MARIADB: &str = "\
 /// The number of replication threads on MariaDB, and of the tables that were ever created. Unlike
 /// `SHOW REPLICA STATUS`, these need no privilege.
 const COUNTERS: &str =
-    "; SHOW GLOBAL STATUS LIKE 'Slaves_running'; SHOW GLOBAL STATUS LIKE 'Com_create_table'";
+    "SHOW GLOBAL STATUS LIKE 'Slaves_running'; SHOW GLOBAL STATUS LIKE 'Com_create_table'";
 const GALERA: &str = "\
     SELECT DATABASE(); SHOW GLOBAL STATUS LIKE 'wsrep_cluster_state_uuid'; \
     SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'";
@@ -37,7 +37,10 @@ pub(super) async fn read(
         _ => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
     };
     let counters = if is_replica && query == MARIADB { COUNTERS } else { "" };
-    let rows = link.fetch_all(AssertSqlSafe([query, counters].concat())).await?;
+    let mut rows = Vec::new();
+    for statement in query.split("; ").chain(counters.split("; ")).filter(|it| !it.is_empty()) {
+        rows.extend(link.fetch_all(statement).await?);
+    }
     let text = |row: usize, column: usize| -> sqlx::Result<&str> {
         let row = rows.get(row).ok_or(sqlx::Error::RowNotFound)?;
         Ok(row.try_get_unchecked::<Option<&str>, _>(column)?.unwrap_or_default())

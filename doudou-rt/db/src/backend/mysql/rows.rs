@@ -11,41 +11,23 @@ use crate::driver::Outcome;
 use crate::error::BoxError;
 use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
 
-/// The responses to a query, as far as they have arrived.
-#[derive(Default)]
-pub(super) struct Responses {
-    rows: Vec<MySqlRow>,
-    affected: u64,
-    id: u64,
-    /// The number of statements that have ended.
-    pub(super) count: usize,
-}
-
-impl Responses {
-    pub(super) async fn receive(
-        &mut self,
-        mut results: BoxStream<'_, sqlx::Result<Either<MySqlQueryResult, MySqlRow>>>,
-        fetch: bool,
-    ) -> sqlx::Result<()> {
-        while let Some(result) = results.try_next().await? {
-            match result {
-                Either::Left(done) => {
-                    self.count += 1;
-                    self.affected += done.rows_affected();
-                    self.id = self.id.max(done.last_insert_id());
-                }
-                Either::Right(row) if fetch => self.rows.push(row),
-                Either::Right(_) => {}
+/// Receives the responses to a statement, and keeps its rows if `fetch` is set.
+pub(super) async fn receive(
+    mut results: BoxStream<'_, sqlx::Result<Either<MySqlQueryResult, MySqlRow>>>,
+    fetch: bool,
+) -> sqlx::Result<Outcome> {
+    let (mut rows, mut affected, mut id) = (Vec::new(), 0, 0);
+    while let Some(result) = results.try_next().await? {
+        match result {
+            Either::Left(done) => {
+                affected += done.rows_affected();
+                id = done.last_insert_id().max(id);
             }
+            Either::Right(row) if fetch => rows.push(row),
+            Either::Right(_) => {}
         }
-        Ok(())
     }
-
-    /// `read` gets the rows and the generated id.
-    pub(super) fn into_outcome(self, read: impl FnOnce(Vec<MySqlRow>, u64) -> Fetched) -> Outcome {
-        let Self { rows, affected, id, .. } = self;
-        Outcome { rows: read(rows, id), affected, id, has_star: false, writes: false }
-    }
+    Ok(Outcome { rows: Fetched(Box::new(rows)), affected, id, has_star: false, writes: false })
 }
 
 impl ResultRows for Vec<MySqlRow> {

@@ -10,7 +10,6 @@ use super::fence::Fence;
 use super::hosts::{self, Address, Host};
 use super::identity::Identity;
 use super::link::MySqlLink;
-use super::prediction::Inspections;
 use super::{handwritten, session};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
@@ -22,10 +21,6 @@ pub(super) struct Server {
     /// There is at least one.
     pub(super) addresses: Vec<Arc<Address>>,
     pub(super) allows_unsafe_topology: bool,
-    /// Whether a write can share a query with its read, and with the steps of its transaction.
-    pub(super) combines: bool,
-    /// Whether the server supports the guard of a predicted row.
-    pub(super) predicts_rows: bool,
 }
 
 impl Server {
@@ -69,19 +64,13 @@ impl remote::Server for Server {
                 }
                 _ => None,
             };
-            let inspections = match self.predicts_rows {
-                true => Inspections::open(&mut inner, self.remote.builder.share()).await?,
-                false => None,
-            };
-            session::read_current(&mut inner, node).await.map(|()| (identity, fence, inspections))
+            session::read_current(&mut inner, node).await.map(|()| (identity, fence))
         };
         let completed = timeout(self.addresses[0].options.connect_timeout, complete).await;
         let late = |_| Err(sqlx::Error::Io(std::io::ErrorKind::TimedOut.into()));
-        let (identity, fence, inspections) =
-            completed.unwrap_or_else(late).map_err(|it| hosts::refusal(&it))?;
+        let (identity, fence) = completed.unwrap_or_else(late).map_err(|it| hosts::refusal(&it))?;
         let mut link = MySqlLink::new(inner, Arc::clone(self), variables, identity, tenure);
         (link.role, link.fence) = (Role::new(rank, self.is_listed()), fence);
-        link.inspections = inspections;
         Ok(link)
     }
 

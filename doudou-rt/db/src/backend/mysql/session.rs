@@ -36,8 +36,6 @@ pub(super) struct Variables {
     pub(super) checks_snapshot: bool,
     /// On Vitess, the level that is set for one transaction stays for the session.
     pub(super) is_vitess: bool,
-    /// Whether `COMMIT` and `ROLLBACK` take no options, as on `OceanBase`.
-    pub(super) lacks_chaining: bool,
     /// Whether the server has refused `SHOW REPLICA STATUS` in this session.
     pub(super) hides_replication: bool,
     /// `max_allowed_packet`, in bytes.
@@ -82,7 +80,6 @@ pub(super) async fn variables(link: &mut MySqlConnection) -> sqlx::Result<Variab
             "version" => {
                 found.is_mariadb = value.contains("MariaDB");
                 found.ignores_unknown_kills = value.contains("TiDB");
-                found.lacks_chaining = value.contains("OceanBase");
                 found.is_vitess = value.contains("Vitess") || value.contains("PlanetScale");
             }
             "tx_isolation" | "transaction_isolation" => {

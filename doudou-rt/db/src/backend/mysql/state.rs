@@ -51,7 +51,6 @@ pub(super) fn note(link: &mut MySqlLink, tokens: &[Token<'_>], is_pinned: bool) 
             let name = tokens[at..].iter().find(|name| !name.is("@ . SESSION LOCAL"));
             if let Some(name) = name.filter(|name| !name.is("GLOBAL PERSIST PERSIST_ONLY")) {
                 leave(&format!("SET {}", name.text), None);
-                link.has_own_settings = true;
             }
         } else if token.text.eq_ignore_ascii_case("GET_LOCK") && is(at + 1, "(") {
             leave("GET_LOCK", Some(RELEASE_LOCKS.to_owned()));

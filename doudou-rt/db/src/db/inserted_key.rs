@@ -1,0 +1,122 @@
+//! Inserts that return only the primary key.
+
+use super::any_row::RowType;
+use super::handle::Db;
+use super::insert::generated_id;
+use super::row_source::RowSource;
+use super::session::Session;
+use super::tenancy::{Tenancy, admit};
+use crate::driver::Access;
+use crate::error::{BoxError, Error, Result};
+use crate::query::IntoInsert;
+use crate::sql::InsertMode;
+use crate::sql::tree::Changes;
+use crate::table::{Column, Keyed};
+use crate::value::{Cell, Content, Fetched, Read, ResultRows};
+
+impl<S: Tenancy> Db<S> {
+    /// Like [`insert`](Self::insert), but returns only the primary key, in one round trip.
+    ///
+    /// As with [`insert_many`](Self::insert_many), a generated value that is too large for its field
+    /// goes unnoticed.
+    ///
+    /// It costs as much as `insert` for an account of `Sessions`, and for an `auto` column that can
+    /// outgrow its field. So it does on MySQL unless the key is one `auto` column, because that server
+    /// reports no other key. If you set the key yourself, `insert_many` takes one round trip.
+    ///
+    /// ```
+    /// # use doudou_db::*;
+    /// # async fn f<Book: Keyed<Key = u64>>(db: Db, TITLE: Column<Book, String>) -> Result<()> {
+    /// let id: u64 = db.insert_returning_key(Insert::new([TITLE.set("Emma")])).await?;
+    /// # Ok(()) }
+    /// ```
+    #[doc(alias("last insert id", "insertGetId"))]
+    pub fn insert_returning_key<T, I>(&self, row: I) -> impl Future<Output = Result<T::Key>>
+    where
+        T: Keyed<Key: Read>,
+        I: IntoInsert<Table = T>,
+    {
+        let db = admit!(self, mut T);
+        async move {
+            let key = db.insert_key(RowType::of::<T>(), row.into_insert().0).await?;
+            key.read(0, 0).map_err(Error::after_write)
+        }
+    }
+}
+
+impl Db {
+    async fn insert_key(&self, row_type: RowType, row: Changes) -> Result<Fetched> {
+        self.write("insert_returning_key", Access::Shared, move |session| {
+            Box::pin(async move {
+                let key = session.insert_key(row_type, row).await;
+                session.end(key).await
+            })
+        })
+        .await
+    }
+}
+
+impl Session<'_> {
+    /// Returns the columns of the new row's key. It may leave a transaction for [`Self::end`].
+    async fn insert_key(&mut self, row_type: RowType, mut row: Changes) -> Result<Fetched> {
+        let shape = row_type.shape;
+        let layout = self.builder.layout(shape);
+        let returning = self.insert_source() == RowSource::Returning;
+        let within = |found| Fetched(Box::new(Key::Within(found, shape.key())));
+        let is_reported = returning || matches!(*shape.key(), [at] if layout.columns[at].is_auto);
+        if !is_reported
+            || layout.columns.iter().any(Column::outgrows_field)
+            || self.shared.accounts.has(shape)
+        {
+            let found = Box::pin(self.insert(shape, row, None)).await?;
+            return self.decode(row_type, &found).and(Ok(within(found)));
+        }
+        self.complete(shape, &layout.columns, &mut row)?;
+        let key = self.given_values(shape, shape.key(), &row);
+        let mut rows = [row];
+        let mode = InsertMode { returning, only_key: true, lock: None };
+        let statement = self.builder.insert(shape, &mut rows, mode)?;
+        let done = self.write(statement, returning, &rows, None).await?;
+        match returning {
+            false => Ok(Fetched(Box::new(Key::Id(generated_id(key[0].as_ref(), done.id))))),
+            true if done.rows.is_empty() => {
+                Box::pin(self.diverted_row(shape, key)).await.map(within)
+            }
+            true => Ok(done.rows),
+        }
+    }
+}
+
+/// A primary key as one result row.
+enum Key {
+    /// The value of an `auto` column.
+    Id(i128),
+    /// A whole row, with the positions of the key's columns.
+    Within(Fetched, &'static [usize]),
+}
+
+impl ResultRows for Key {
+    fn len(&self) -> usize {
+        1
+    }
+
+    fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
+        match *self {
+            Self::Id(id @ ..0) => Ok(Cell(Content::Signed(id.try_into()?))),
+            Self::Id(id) => Ok(Cell(Content::Unsigned(id.try_into()?))),
+            Self::Within(ref found, columns) => found.0.cell(row, columns[column]),
+        }
+    }
+
+    fn is_null(&self, row: usize, column: usize) -> bool {
+        matches!(self, Self::Within(found, columns) if found.0.is_null(row, columns[column]))
+    }
+
+    fn names(&self, _: usize) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn starts_result(&self, _: usize) -> bool {
+        false
+    }
+}

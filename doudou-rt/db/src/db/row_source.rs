@@ -1,0 +1,81 @@
+//! How an insert or a patch gets the row that it returns, and whether it needs a transaction.
+
+use std::sync::atomic::Ordering;
+
+use super::session::Session;
+use crate::error::{Error, Result};
+use crate::sql::tree::Rows;
+use crate::table::Shape;
+use crate::value::Fetched;
+
+/// The origin of a written row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowSource {
+    /// The write has a `RETURNING` clause.
+    Returning,
+    /// A second statement reads the row by its key.
+    Read,
+}
+
+impl RowSource {
+    pub(super) fn new(can_return: bool) -> Self {
+        if can_return { Self::Returning } else { Self::Read }
+    }
+}
+
+impl Session<'_> {
+    /// Begins the transaction of a write, if it needs one. `may_need_undo` says that its row may be
+    /// unreadable, or is worthless after another session's change.
+    ///
+    /// Without the edition, no other session may come between a write and its read.
+    pub(super) async fn begin_write(
+        &mut self,
+        shape: &Shape,
+        source: RowSource,
+        may_need_undo: bool,
+    ) -> Result<()> {
+        let has_edition =
+            shape.domain.has_edition() || self.shared.assumes_edition.load(Ordering::Relaxed);
+        let is_single = matches!(
+            self.operation,
+            "insert" | "insert_or_ignore" | "insert_returning_key" | "patch"
+        );
+        if may_need_undo || source == RowSource::Read && !(has_edition && is_single) {
+            self.begin().await?;
+        }
+        Ok(())
+    }
+
+    /// Reads the row that was just written.
+    ///
+    /// The read locks also without a transaction, because a proxy may send other reads to a replica.
+    pub(super) async fn read_written(&mut self, rows: Rows) -> Result<Fetched> {
+        use Error::{Aborted, Connection, Deadlock, NotFound, Timeout};
+        let shape = rows.shape;
+        let found = self.read_back(rows).await;
+        self.has_written = true;
+        found.map_err(|error| match error {
+            NotFound { .. } => self.lost_row(shape),
+            // These end the caller's transaction, and so undo the write.
+            Aborted | Connection(_) | Deadlock | Timeout if self.depth > 0 => error,
+            _ if self.can_undo() => error,
+            _ => error.after_write(),
+        })
+    }
+
+    /// Returns the error for a written row that doesn't have the expected key.
+    pub(super) fn lost_row(&mut self, shape: &Shape) -> Error {
+        let table = shape.name();
+        let cure = "write it with `insert_many` or `update_where`, or use an `auto` key";
+        if self.can_undo() {
+            return Error::Unsupported(format!(
+                "a trigger of `{table}` has changed the row's key, so the row cannot be returned, \
+                 and nothing was written; {cure}"
+            ));
+        }
+        Error::Unreturned(format!(
+            "the row of `{table}` was written, but cannot be returned: another session has deleted \
+             it, or a trigger has changed its key; in that case, {cure}"
+        ))
+    }
+}

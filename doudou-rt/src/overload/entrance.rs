@@ -7,7 +7,9 @@
 
 use std::cell::Cell;
 use std::collections::HashMap;
+use std::fs::File;
 use std::future::poll_fn;
+use std::io::{Read as _, Seek as _};
 use std::pin::pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
@@ -97,8 +99,14 @@ impl Method {
 
 /// Returns the total time for which this thread has waited for a core, or `None` outside Linux.
 fn run_delay() -> Option<Duration> {
-    let numbers = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
-    numbers.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)
+    thread_local! {
+        /// It stays open, because opening it costs several times as much as reading it.
+        static STATISTICS: Option<File> = File::open("/proc/thread-self/schedstat").ok();
+    }
+    let mut text = [0; 96];
+    let read = |mut file: &File| file.rewind().and_then(|()| file.read(&mut text)).ok();
+    let length = STATISTICS.try_with(|file| file.as_ref().and_then(read)).ok()??;
+    str::from_utf8(&text[..length]).ok()?.split(' ').nth(1)?.parse().ok().map(Duration::from_nanos)
 }
 
 impl Entrance {

@@ -1,13 +1,16 @@
 -- The requests of wrk. The argument is the name of the load.
 local load
+local headers = { ["content-type"] = "application/json" }
 
 function init(arguments)
   load = arguments[1]
 end
 
 function request()
-  if load == "writes" or load == "mixed" and math.random(10) == 1 then
-    local headers = { ["content-type"] = "application/json" }
+  if load == "patches" then
+    local body = '{"title":"Emma","price":' .. math.random(1000000) .. '}'
+    return wrk.format("PATCH", "/books/" .. math.random(9000), headers, body)
+  elseif load == "writes" or load == "mixed" and math.random(10) == 1 then
     return wrk.format("POST", "/books", headers, '{"title":"Persuasion","price":1250}')
   elseif load == "articles" then
     return wrk.format("GET", "/articles?offset=" .. 20 * math.random(0, 4))

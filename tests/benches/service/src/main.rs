@@ -24,7 +24,7 @@ type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Resu
 const DATABASES: [&str; 7] =
     ["sqlite", "mysql", "mysql-distant", "mariadb", "postgres", "distant", "pgbouncer"];
 /// The reads come first, so that they always find the same rows.
-const LOADS: [&str; 5] = ["get", "page", "articles", "mixed", "writes"];
+const LOADS: [&str; 6] = ["get", "page", "articles", "mixed", "writes", "patches"];
 const SECONDS: u32 = 3;
 const MYSQL_GRANTS: &str = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}";
 const POSTGRES_GRANTS: &str =
@@ -132,7 +132,7 @@ fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<
     }
     let rounds = var("DOUDOU_ROUNDS").map_or(Ok(9), |rounds| rounds.parse())?;
     let mut rows = Vec::new();
-    for load in loads {
+    for load in loads.iter().filter(|load| **load != "patches" || names.contains(&"mysql_async")) {
         let mut samples = Vec::from_iter(names.iter().map(|_| Vec::new()));
         // This opens the connections and prepares the statements.
         services.iter().try_for_each(|service| service.measure(load, 1).map(drop))?;

@@ -24,6 +24,10 @@ impl Books for Shop {
     async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
         Ok(self.0.insert(book::New { title, price }).await?)
     }
+
+    async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
+        Ok(self.0.patch(id, [book::TITLE.set(title), book::PRICE.set(price)]).await?)
+    }
 }
 
 pub async fn serve() -> Result<()> {

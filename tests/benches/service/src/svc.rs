@@ -1,4 +1,4 @@
-//! The service of the first four loads.
+//! The service of all loads but "articles".
 
 use doudou_rt::Result;
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,9 @@ pub trait Books {
 
     #[post("/books")]
     async fn add(&self, book: Draft) -> Result<Book>;
+
+    #[patch("/books/{id}")]
+    async fn edit(&self, id: i64, book: Draft) -> Result<Book>;
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -30,6 +30,7 @@ const ADD: &str = "INSERT INTO book (title, price) VALUES (?, ?) \
     RETURNING id, title, price, created_at, updated_at";
 /// MySQL has no `RETURNING`, so [`READ`] follows, without a transaction.
 const INSERT: &str = "INSERT INTO book (title, price) VALUES (?, ?)";
+const EDIT: &str = "UPDATE book SET title = ?, price = ? WHERE id = ?";
 const COUNT: &str = "SELECT count(*) FROM article";
 const ARTICLES: &str = "SELECT a.id, slug, title, description, created_at, updated_at, username, bio, image, \
     (SELECT count(*) FROM favorite WHERE article_id = a.id) \
@@ -94,6 +95,9 @@ trait Store: Send + Sync + 'static {
     fn read(&self, id: i64) -> impl Future<Output = Result<Book>> + Send;
     fn page(&self, after: i64) -> impl Future<Output = Result<Vec<Book>>> + Send;
     fn add(&self, book: Draft) -> impl Future<Output = Result<Book>> + Send;
+    fn edit(&self, _id: i64, _book: Draft) -> impl Future<Output = Result<Book>> + Send {
+        async { Err("patches are measured only on MySQL".into()) }
+    }
     fn articles(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
 }
 
@@ -111,10 +115,13 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
     let read = async |store: State<Arc<S>>, id: Path<i64>| reply(store.read(*id).await);
     let page = async |store: State<Arc<S>>, at: Query<Position>| reply(store.page(at.after).await);
     let add = async |store: State<Arc<S>>, book: Json<Draft>| reply(store.add(book.0).await);
+    let edit = async |store: State<Arc<S>>, id: Path<i64>, book: Json<Draft>| {
+        reply(store.edit(*id, book.0).await)
+    };
     let articles =
         async |store: State<Arc<S>>, at: Query<Position>| reply(store.articles(at.after).await);
     let router = Router::new()
-        .route("/books/{id}", get(read))
+        .route("/books/{id}", get(read).patch(edit))
         .route("/books", get(page).post(add))
         .route("/articles", get(articles))
         .with_state(Arc::new(store));

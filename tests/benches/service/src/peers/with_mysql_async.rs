@@ -6,7 +6,7 @@ use mysql_async::Pool;
 use mysql_async::prelude::Queryable as _;
 
 use super::{
-    ARTICLES, ArticleRow, BookRow, COUNT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list,
+    ARTICLES, ArticleRow, BookRow, COUNT, EDIT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list,
 };
 use crate::Result;
 use crate::domain::Book;
@@ -43,6 +43,12 @@ impl Store for MysqlAsync {
         let mut connection = self.0.get_conn().await?;
         connection.exec_drop(INSERT, (title, price)).await?;
         let id = connection.last_insert_id();
+        Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
+    }
+
+    async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
+        let mut connection = self.0.get_conn().await?;
+        connection.exec_drop(EDIT, (title, price, id)).await?;
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
     }
 

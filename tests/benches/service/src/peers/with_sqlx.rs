@@ -5,7 +5,7 @@ use sqlx::query::QueryAs;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, MySql, Pool, Postgres, Sqlite, query_as, query_scalar};
 
-use super::{ArticleRow, COUNT, INSERT, READ, Sql, Store, book, list, numbered};
+use super::{ArticleRow, COUNT, EDIT, INSERT, READ, Sql, Store, book, list, numbered};
 use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
@@ -43,7 +43,7 @@ macro_rules! rows {
 }
 
 macro_rules! store {
-    ($pool:ty, $id:ty $(, $last_id:ident)?) => {
+    ($pool:ty, $id:ty $(, $last_id:ident, $edit:ident)?) => {
         impl Store for Sqlx<$pool> {
             async fn read(&self, id: i64) -> Result<Book> {
                 let query = query_as(AssertSqlSafe(self.1.read.clone())).bind(id);
@@ -67,6 +67,12 @@ macro_rules! store {
                 Ok(book(rows.pop().ok_or("no row")?))
             }
 
+            $(async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
+                let connection = &mut *self.0.acquire().await?;
+                sqlx::query($edit).bind(title).bind(price).bind(id).execute(&mut *connection).await?;
+                Ok(book(query_as(READ).bind(id).fetch_one(connection).await?))
+            })?
+
             async fn articles(&self, offset: i64) -> Result<List> {
                 let count = query_scalar(COUNT).fetch_one(&mut *self.0.acquire().await?).await?;
                 let rows: Vec<ArticleRow<$id>> = rows!(self.0.acquire(), self.1.articles, [offset]);
@@ -78,5 +84,5 @@ macro_rules! store {
 }
 
 store!(Pool<Sqlite>, i64);
-store!(Pool<MySql>, u64, last_insert_id);
+store!(Pool<MySql>, u64, last_insert_id, EDIT);
 store!(Pool<Postgres>, i64);

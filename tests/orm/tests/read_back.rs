@@ -129,6 +129,28 @@ async fn a_key_from_a_trigger_never_returns_another_row() {
 }
 
 #[tokio::test]
+async fn a_trigger_that_fills_a_placeholder_makes_an_insert_lock_no_gap() {
+    on_each(async |db, _, database| {
+        let user_id = db.insert(named("a")).await.unwrap().id;
+        let trigger = "CREATE TRIGGER t BEFORE INSERT ON `match` FOR EACH ROW \
+            SET NEW.`order` = lower(NEW.`order`), NEW.type = 7";
+        database.run(trigger).await.unwrap();
+        let inside = db.transaction(async |db| {
+            let row =
+                db.insert(&Match { user_id, order: "B".into(), r#type: 0, gone: false }).await;
+            let other = format!(
+                "SET innodb_lock_wait_timeout = 1; \
+                 INSERT INTO `match` (user_id, `order`) VALUES ({user_id}, 'a'), ({user_id}, 'c')"
+            );
+            database.run(&other).await.unwrap();
+            row
+        });
+        assert_eq!(inside.await.unwrap().r#type, 7);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_trigger_sees_the_id_of_the_previous_insert() {
     on_each(async |db, _, database| {
         let trigger = "CREATE TRIGGER t BEFORE INSERT ON team FOR EACH ROW \

@@ -181,13 +181,21 @@ impl Session<'_> {
     }
 }
 
-/// Whether a stored row has the given values, as far as no column type changes their spelling.
+/// Whether a stored row has the given values, apart from what column types and triggers commonly
+/// change: the spelling of a text, a document or a time, and a placeholder such as `NULL` or 0.
 fn has_values(shape: &Shape, found: &Fetched, row: &Changes) -> bool {
-    row.0.iter().all(|(at, change)| match change {
-        Change::To(Bound::Null) => found.0.is_null(0, *at),
-        Change::To(
-            given @ (Bound::Integer(_) | Bound::Text(_) | Bound::Bytes(_) | Bound::Uuid(_)),
-        ) => found.rebind(0, *at, shape.field(*at)).is_ok_and(|stored| stored == *given),
-        _ => true,
+    let letters = |text: &str| text.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+    row.0.iter().all(|(at, change)| {
+        let Change::To(given) = change else { return true };
+        let stored = || found.rebind(0, *at, shape.field(*at));
+        match given {
+            Bound::Text(text) if !text.is_empty() && shape.columns()[*at].is_text() => {
+                matches!(stored(), Ok(Bound::Text(stored)) if letters(&stored) == letters(text))
+            }
+            Bound::Integer(_) | Bound::Bytes(_) | Bound::Uuid(_) if *given != Bound::Integer(0) => {
+                stored().is_ok_and(|stored| stored == *given)
+            }
+            _ => true,
+        }
     })
 }

@@ -188,7 +188,8 @@ impl Table {
     /// Extends all rows, or none if one is missing or has too long a lifetime.
     pub(super) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
         let (store, all) = (Store::of(&self.0), padded(rows.to_vec()));
-        let by_id = format!("CASE id{} END", " WHEN ? THEN 0 + ?".repeat(all.len()));
+        // The product makes PostgreSQL take the argument for a number of 64 bits.
+        let by_id = format!("CASE id{} END", " WHEN ? THEN 0 * expires_at + ?".repeat(all.len()));
         let sql = format!(
             "UPDATE {} SET expires_at = {} + {by_id} WHERE id IN ({}) AND expires_at - {} <= {by_id}",
             store.by_id(TABLE),

@@ -174,7 +174,7 @@ async fn a_request_that_one_quota_rejects_uses_up_no_other() {
         });
         let server = OrdersServer::new(orders::App, limited);
         let client = match is_served {
-            true => doudou_rt::Client::new(&crate::tokens::serve(server).await).unwrap(),
+            true => doudou_rt::client::Client::new(&crate::tokens::serve(server).await).unwrap(),
             false => testing::client(server),
         };
         let token = Jwt::test().issue(&serde_json::json!({"sub": "ada", "scope": "orders:read"}));

@@ -47,11 +47,13 @@ struct Detail {
 impl ApiKey {
     /// Fails with the edition if the key has scopes, and the route asks for none.
     pub(super) fn check_reach(&self, route: &Route) -> Result<()> {
-        // The tool of a call has a route of its own.
-        if self.scopes.is_empty() || !route.scopes.is_empty() || route.name == "mcp" {
+        if self.scopes.is_empty() || !route.scopes.is_empty() {
             return Ok(());
         } else if route.refuses_scoped_keys {
             return Err(Error::forbidden("the API key has scopes, and this method asks for none"));
+        } else if route.name == "mcp" {
+            // The tool of a call has a route of its own.
+            return Ok(());
         }
         warn_once(format!(
             "an API key with scopes has passed `{}`, which asks for none; give that method \

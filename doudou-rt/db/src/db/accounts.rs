@@ -15,7 +15,8 @@ use super::handle::Db;
 use super::session::Session;
 use super::upsert::{Upsert, unmarked};
 use crate::driver::Script;
-use crate::error::Result;
+use crate::driver::errors::warn_once;
+use crate::error::{Error, Result};
 use crate::sql::Settings;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::{Shape, Table};
@@ -195,15 +196,36 @@ impl Session<'_> {
         script(format!("{start} FROM {table} WHERE holder IN (?{marks})"), holders.to_vec())
     }
 
-    /// Returns those of some holders that have a login of any kind, or an API key. Unlike a write,
-    /// this read locks no gap of the index, in which concurrent logins would deadlock.
+    /// Whether a read without a lock could take the snapshot of the caller's transaction too early.
+    fn shares_snapshot(&self) -> bool {
+        self.depth > 0 && !self.builder.can.sees_conflicts
+    }
+
+    /// Returns those of some holders that have a login of any kind, or an API key. Unlike a write, a
+    /// plain read locks no gap of the index, in which concurrent logins would deadlock.
+    ///
+    /// A program may write accounts although it lacks the table or the privilege to read it.
     async fn with_logins(&mut self, holders: &[Bound], only_keys: bool) -> Result<Vec<String>> {
         let mut found = Vec::new();
         for some in holders.chunks(BATCH) {
             let mut query =
                 Script { fetch: true, ..self.of_holders("SELECT DISTINCT holder", some) };
             query.text += if only_keys { " AND kind = 'api-key'" } else { "" };
-            found.extend(self.lease.connection()?.run_script(query).await?.rows.all::<String>()?);
+            query.text += if self.shares_snapshot() { " FOR UPDATE" } else { "" };
+            let connection = self.lease.connection()?;
+            let depth = connection.depth;
+            connection.begin(None).await?;
+            match connection.run_script(query).await {
+                Ok(done) => {
+                    connection.commit(depth).await?;
+                    found.extend(done.rows.all::<String>()?);
+                }
+                Err(error @ (Error::Schema(_) | Error::Other(_))) => {
+                    connection.roll_back(depth).await?;
+                    warn_once(format!("cannot keep logins in step with their accounts: {error}"));
+                }
+                Err(error) => return Err(error),
+            }
         }
         Ok(found)
     }
@@ -222,7 +244,10 @@ impl Session<'_> {
         new: &Fetched,
     ) -> Result<()> {
         // They could belong to a living account of another table or shard.
-        if self.shared.accounts.namesake(shape).is_some() || self.builder.key_omits_shard(shape) {
+        let may_be_foreign =
+            self.shared.accounts.namesake(shape).is_some() || self.builder.key_omits_shard(shape);
+        // With a lock, two transactions that each add an account and its session would deadlock.
+        if may_be_foreign || self.shares_snapshot() {
             return Ok(());
         }
         let all = holders(&self.shared.accounts.identities(shape, new));
@@ -250,10 +275,11 @@ impl Session<'_> {
         self.select(&if can_lock { select.locked() } else { select }).await
     }
 
-    /// Returns those of some accounts that have API keys, and then begins a transaction for their
-    /// update and [`Self::replace_marks`].
+    /// Returns those of some accounts that have API keys. It begins a transaction for their update and
+    /// [`Self::replace_marks`].
     pub(super) async fn key_owners(&mut self, accounts: &Rows) -> Result<Vec<Owner>> {
         let shape = accounts.shape;
+        self.begin().await?;
         let found = self.current(accounts.clone()).await?;
         let all = self.shared.accounts.identities(shape, &found);
         let with_keys = HashSet::<_>::from_iter(self.with_logins(&holders(&all), true).await?);
@@ -262,7 +288,6 @@ impl Session<'_> {
             if identities.iter().any(|(holder, _)| with_keys.contains(holder)) {
                 let key = shape.key().iter().map(|at| found.rebind(row, *at, shape.field(*at)));
                 owners.push((key.collect::<Result<_>>()?, identities));
-                self.begin().await?;
             }
         }
         Ok(owners)

@@ -64,7 +64,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub(in crate::logins) fn owns_key(&self, now: &Marks, tag: Option<&str>, then: &Marks) -> bool {
         let compare = |name: &str| Some(then.get(name)? == now.get(name)?);
         let results = Vec::from_iter(now.keys().filter_map(|name| compare(name)));
-        (results.is_empty() || results.contains(&true))
+        // The password's mark may be outdated while the key has others, whose indexes have changed.
+        let is_unknown = now.keys().all(|name| name == PASSWORD || !then.contains_key(name))
+            && then.keys().any(|name| name != PASSWORD);
+        (results.is_empty() || is_unknown || results.contains(&true))
             && tag.is_none_or(|tag| self.has_tag(tag, compare(PASSWORD) == Some(true)))
     }
 }

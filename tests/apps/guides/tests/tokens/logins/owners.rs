@@ -71,7 +71,9 @@ async fn a_key_survives_random_changes_of_its_row_but_not_the_reuse_of_its_id() 
                 3 => {
                     db.update(&Account { id, name, password_hash, is_admin: false }).await.unwrap()
                 }
-                4 => _ = db.update_where(account::all(), account::NAME.set(text)).await.unwrap(),
+                4 => {
+                    _ = db.update_where(account::ID.eq(id), account::NAME.set(text)).await.unwrap()
+                }
                 5 => _ = db.execute("UPDATE account SET password_hash = ?", (text,)).await.unwrap(),
                 way => {
                     db.execute("DELETE FROM account", ()).await.unwrap();
@@ -126,11 +128,54 @@ async fn a_new_account_without_a_password_inherits_no_session() {
 }
 
 #[tokio::test]
+async fn accounts_can_be_written_without_the_table_of_logins() {
+    for db in databases().await {
+        let _sessions = of_accounts(&db);
+        db.execute("DROP TABLE doudou_logins", ()).await.unwrap();
+        let id = new_account(&db, "ada", "").await;
+        let rename = db.transaction(async |db| db.patch(id, account::NAME.set("eve")).await);
+        assert_eq!(rename.await.unwrap().name, "eve");
+    }
+}
+
+#[tokio::test]
+async fn a_write_of_an_account_takes_no_snapshot_for_its_transaction() {
+    // SQLite has one writer at a time.
+    for db in databases().await.into_iter().skip(1) {
+        let _sessions = of_accounts(&db);
+        let books = db.transaction(async |inside| {
+            let id = new_account(&inside, "ada", "").await;
+            inside.patch(id, account::NAME.set("eve")).await?;
+            let db = db.clone();
+            let other = async move { db.insert(book::New { title: "a".into(), price: 1 }).await };
+            tokio::spawn(other).await.unwrap()?;
+            inside.count(book::all()).await
+        });
+        assert_eq!(books.await.unwrap(), 1);
+    }
+}
+
+#[tokio::test]
+async fn a_key_survives_a_new_password_and_then_a_new_index() {
+    let db = Db::test(bookshop::dao::TABLES).await;
+    let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "old").await);
+    let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
+    db.patch(id, account::PASSWORD_HASH.set("new")).await.unwrap();
+    // The key was made while the unique column had another name.
+    let rename = "UPDATE doudou_logins SET detail = \
+        json_set(json_remove(detail, '$.marks.name'), '$.marks.nick', 'ada')";
+    db.execute(rename, ()).await.unwrap();
+    assert_eq!(opens(&sessions, &ANY, &key).await, 200);
+}
+
+#[tokio::test]
 async fn with_the_edition_a_key_with_scopes_passes_only_methods_that_ask_for_one() {
     let routes = bookshop::reports::api::ROUTES.iter().chain(bookshop::apps::api::ROUTES);
     let strict = routes.filter(|route| **route == route.refusing_scoped_keys());
     assert_eq!(Vec::from_iter(strict.map(|route| route.name)), ["post_reports"]);
-    static STRICT: Route = ANY.refusing_scoped_keys();
+    // Only the endpoint of MCP is exempt, and not a method with its name.
+    static STRICT: Route =
+        Route::new("mcp", "GET", "/").secured(&[KEY], &[]).refusing_scoped_keys();
     static SCOPED: Route = ANY.scoped(&["read"]);
     let db = Db::test(bookshop::dao::TABLES).await;
     let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "").await);

@@ -155,6 +155,15 @@ pub fn whole_document(service: &Service) -> String {
     crate::emit::document(&service, crate::OpenApiVersion::default())
 }
 
+/// Returns the methods that accept API keys without asking for a scope, and whether `Sessions` refuses
+/// a key with scopes there. It is empty if no method asks a key for a scope.
+pub fn unscoped_methods(service: &Service) -> (Vec<&str>, bool) {
+    let with_keys = service.methods.iter().filter(|method| method.accepts_keys());
+    let (unscoped, scoped): (Vec<_>, Vec<_>) = with_keys.partition(|it| it.scopes.is_empty());
+    let names = unscoped.into_iter().filter(|_| !scoped.is_empty()).map(|it| &*it.name);
+    (names.collect(), service.has_edition)
+}
+
 /// Maps changes of the OpenAPI document to the source spans that caused them.
 pub fn locate_changes(service: &Service, changes: &[Change]) -> Vec<Diagnostic> {
     crate::compat::diagnostics(service, changes, "")

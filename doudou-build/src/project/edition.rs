@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::manifest::settings;
 use super::package_settings;
 use crate::diagnostics::Diagnostic;
 use crate::model::{EDITION, closest};
@@ -23,9 +24,13 @@ pub fn is_edition_key(key: &str) -> bool {
 
 /// Reports an unknown edition, and a misspelt key for it, of the package in `dir`.
 pub fn check_edition(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
-    let mut settings = package_settings(dir).into_iter();
-    let (key, value) =
-        settings.find(|(key, value)| is_edition_key(key) && (key != KEY || value != EDITION))?;
+    let own = package_settings(dir);
+    if !own.iter().any(|(key, _)| is_edition_key(key)) {
+        return check_workspace(dir, sources);
+    }
+    let (key, value) = own
+        .into_iter()
+        .find(|(key, value)| is_edition_key(key) && (key != KEY || value != EDITION))?;
     let span = sources.setting(dir, key.split('.').next()?)?;
     let found = match key.strip_prefix(KEY) {
         Some("") => Diagnostic::error(format!("unknown edition `{value}` of doudou"), span, ""),
@@ -37,6 +42,15 @@ pub fn check_edition(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
     Some(
         found.with_help(format!("write `{KEY} = \"{EDITION}\"`, the only edition of this version")),
     )
+}
+
+/// Reports an edition that only the workspace has, where it has no effect.
+fn check_workspace(dir: &Path, sources: &mut Sources) -> Option<Diagnostic> {
+    let has_key =
+        |dir: &&Path| settings(dir, "workspace.metadata.doudou.").iter().any(|(key, _)| key == KEY);
+    let span = sources.setting(dir.ancestors().find(has_key)?, KEY)?;
+    let found = Diagnostic::warning("a workspace can't supply doudou's edition", span, "");
+    Some(found.with_help("write it under `[package.metadata.doudou]` in each package"))
 }
 
 impl Sources {

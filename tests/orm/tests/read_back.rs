@@ -102,7 +102,7 @@ async fn a_key_from_a_trigger_never_returns_another_row() {
         for event in ["INSERT", "UPDATE"] {
             let trigger = format!(
                 "CREATE TRIGGER t_{event} BEFORE {event} ON `match` FOR EACH ROW SET \
-                 NEW.`order` = IF(NEW.type = 9, NEW.`order`, uuid()), NEW.type = NEW.type % 9"
+                 NEW.`order` = IF(NEW.type = 9, NEW.`order`, concat(uuid())), NEW.type = NEW.type % 9"
             );
             database.run(&trigger).await.unwrap();
         }
@@ -140,7 +140,8 @@ async fn a_trigger_that_fills_a_placeholder_makes_an_insert_lock_no_gap() {
                 db.insert(&Match { user_id, order: "B".into(), r#type: 0, gone: false }).await;
             let other = format!(
                 "SET innodb_lock_wait_timeout = 1; \
-                 INSERT INTO `match` (user_id, `order`) VALUES ({user_id}, 'a'), ({user_id}, 'c')"
+                 INSERT INTO `match` (user_id, `order`, gone) \
+                 VALUES ({user_id}, 'a', 0), ({user_id}, 'c', 0)"
             );
             database.run(&other).await.unwrap();
             row

@@ -207,6 +207,9 @@ impl Tally {
             changes.into_iter().partition(|change| change.impact == Impact::Breaking);
         self.compatible += compatible.len();
         self.name_wider_access(before, (new, source), &breaking)?;
+        if let Some((old, new)) = before.1.zip(source) {
+            self.compare_editions(old, new);
+        }
         if let Some(source) = source {
             answers::changes(old, source)?.iter().for_each(|change| self.report(change));
         }
@@ -240,6 +243,20 @@ impl Tally {
             output::line(format_args!("{change} [wider access]"));
         }
         Ok(())
+    }
+
+    /// Names the methods that the edition closes to API keys with scopes, or no longer does.
+    fn compare_editions(&mut self, old: &Declared, new: &Declared) {
+        let [(before, refused), (after, refuses)] =
+            [old, new].map(|it| tooling::unscoped_methods(&it.model));
+        for name in after.iter().filter(|name| refused != refuses && before.contains(name)) {
+            let keys = "the API keys of `Sessions` that have scopes";
+            if refuses {
+                self.report(&format!("with the edition, `{name}` now refuses {keys}"));
+            } else {
+                output::line(format_args!("`{name}` now admits {keys} [wider access]"));
+            }
+        }
     }
 
     fn describe(&self, changes: &[Change], source: Option<&Declared>) -> Vec<String> {

@@ -54,7 +54,11 @@ impl Types<'_> {
                     "`{}` has no `#[scopes]`, so an API key that is meant only for `{}` passes it too",
                     method.name, other.name
                 );
-                let help = "give it `#[scopes(…)]`, or a `#[security]` without API keys";
+                let mut help =
+                    "give it `#[scopes(…)]`, or a `#[security]` without API keys".to_owned();
+                if self.options.has_logins {
+                    help += "; with doudou's edition, such a key always gets a 403 here";
+                }
                 self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(help));
             }
             self.warn_of_annotations(span, &own);

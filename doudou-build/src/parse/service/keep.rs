@@ -1,6 +1,6 @@
 //! The comment `// doudou: keep`, which states that a suspicious declaration is intended.
 
-use crate::diagnostics::{Diagnostic, Severity, Span};
+use crate::diagnostics::{Diagnostic, Span};
 use crate::model::EDITION;
 use crate::parse::state::Types;
 
@@ -14,6 +14,15 @@ impl Types<'_> {
         let (before, after) = text.split_at_checked(span.range().start)?;
         let above = before.rsplit('\n').nth(1).and_then(|line| line.trim().strip_prefix(KEEP));
         above.or_else(|| Some(after.lines().next()?.split_once(KEEP)?.1))
+    }
+
+    /// Returns the rests of the comments among the attributes above a span's line.
+    pub(super) fn keep_comments_above(&self, span: Span) -> impl Iterator<Item = &str> {
+        let before = self.modules.sources.text(span.file).get(..span.range().start);
+        let lines = before.unwrap_or_default().rsplit('\n').skip(1).map(str::trim);
+        let is_head =
+            |line: &&str| line.starts_with("//") || line.starts_with("#[") && line.ends_with(']');
+        lines.take_while(is_head).filter_map(|line| line.strip_prefix(KEEP))
     }
 
     /// Warns of code that may have a purpose outside the service, unless a comment says so.
@@ -32,11 +41,9 @@ impl Types<'_> {
 
     /// Returns an error if the package has the edition, and otherwise a warning that announces it.
     pub(super) fn refusal(&self, message: String, span: Span) -> Diagnostic {
-        let error = Diagnostic::error(message, span, "");
         if self.options.has_edition {
-            return error;
+            return Diagnostic::error(message, span, "");
         }
-        let primary = (span, format!("an error in doudou's edition {EDITION}"));
-        Diagnostic { severity: Severity::Warning, primary, ..error }
+        Diagnostic::warning(format!("{message} (an error in doudou's edition {EDITION})"), span, "")
     }
 }

@@ -169,10 +169,12 @@ impl Types<'_> {
     /// Whether the comment at `span` covers one of its `count` findings, which concerns `name`. A
     /// comment for several must name each, so that it can't hide a later one.
     fn is_kept(&self, span: Span, count: usize, name: &str) -> bool {
-        self.keep_comment(span).is_some_and(|comment| {
+        let covers = |comment: &str| {
             let mut words = comment.split(|it: char| !it.is_alphanumeric() && it != '_');
-            count == 1 || comment.trim() == "all" || words.any(|word| word == name)
-        })
+            comment.trim() == "all" || words.any(|word| word == name)
+        };
+        self.keep_comment(span).is_some_and(|comment| count == 1 || covers(comment))
+            || self.keep_comments_above(span).any(covers)
     }
 
     /// Reports each use of a column, unless a comment on the field or the method covers it.
@@ -200,7 +202,9 @@ impl Types<'_> {
                      the field is harmless in every method, write `{KEEP} all` above the field"
                 );
                 let found = self.refusal(message(&method.name, &column), method.span);
-                self.modules.diagnostics.push(found.with_secondary(*span, "").with_help(help));
+                self.modules
+                    .diagnostics
+                    .push(found.with_secondary(*span, "the field").with_help(help));
             }
         }
     }

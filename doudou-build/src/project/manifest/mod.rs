@@ -34,10 +34,13 @@ pub fn dependency_features(dir: &Path, package: &str) -> Vec<String> {
 /// Returns the keys and values of `[package.metadata.doudou]` of the package in `dir`.
 #[must_use]
 pub fn package_settings(dir: &Path) -> Vec<(String, String)> {
+    settings(dir, "package.metadata.doudou.")
+}
+
+/// Returns the entries of the manifest in `dir` whose keys have a prefix, without that.
+pub(super) fn settings(dir: &Path, prefix: &str) -> Vec<(String, String)> {
     let entries = Manifest::read(dir).entries.into_iter();
-    let own = |(key, value): Entry| {
-        Some((key.join(".").strip_prefix("package.metadata.doudou.")?.to_owned(), value))
-    };
+    let own = |(key, value): Entry| Some((key.join(".").strip_prefix(prefix)?.to_owned(), value));
     entries.filter_map(own).collect()
 }
 

@@ -64,6 +64,9 @@ fn access(route: &Route, has_sessions: bool) -> String {
     if has_sessions && route.security.iter().any(carries_session) {
         scopes = scopes.map(|scopes| scopes + " (any session passes)");
     }
+    if has_sessions && route.refuses_scoped_keys {
+        scopes = scopes.or_else(|| Some("no key with scopes".to_owned()));
+    }
     let callers = list("service", &Vec::from_iter(route.callers()), " or ");
     let is_public = callers.is_none() && (route.anonymous || route.security.is_empty());
     let schemes = route.security.iter().map(|scheme| scheme.describe());
@@ -90,6 +93,11 @@ mod tests {
             (admin, false, guards),
             (admin, true, &format!("{guards} (any session passes)")),
             (open.secured(&[KEY], &[]).scoped(&["r"]), true, "header X-Key; scope r"),
+            (
+                open.secured(&[KEY], &[]).refusing_scoped_keys(),
+                true,
+                "header X-Key; no key with scopes",
+            ),
         ] {
             assert_eq!(access(&route, has_sessions), expected);
         }

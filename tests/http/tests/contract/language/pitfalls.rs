@@ -90,6 +90,7 @@ fn a_comment_covers_only_the_method_and_the_field_that_it_is_for() {
         ("", "// doudou: keep create", "", "`list` sends `Hook.secret`"),
         ("// doudou: keep", "// doudou: keep for list", "", ""),
         ("", "// doudou: keep all", "", ""),
+        ("// doudou: keep secret\n/// Adds.\n#[post(\"/a\")]", "// doudou: keep list", "", ""),
         (
             "// doudou: keep secret",
             "// doudou: keep list",

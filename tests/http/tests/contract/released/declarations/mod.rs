@@ -166,7 +166,9 @@ fn each_mistake_is_named_in_a_warning() {
         let out = tempfile::tempdir().unwrap();
         let output = options::builder(name).out_dir(out.path()).try_compile(format!("{name}.rs"));
         let output = output.unwrap();
-        let found: Vec<_> = output.warnings().map(|warning| &*warning.message).collect();
+        let mut found: Vec<_> = output.warnings().map(|warning| &*warning.message).collect();
+        // These services have one guarded method among public ones.
+        found.retain(|message| !message.contains("has no `#[security]`, unlike"));
         let is_named = found.iter().zip(expected).all(|(found, part)| found.contains(part));
         assert!(is_named && found.len() == expected.len(), "{found:#?}");
     }

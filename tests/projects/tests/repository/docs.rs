@@ -107,9 +107,20 @@ fn listed(page: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_reference_lists_exactly_the_metrics_of_the_code() {
-    let prefixes =
-        ["db_", "gdd_", "go_doudou_", "http_", "job_", "subscription_", "process_", "response_"];
-    let mut names = literals("doudou-rt", |it| it.contains("metrics") || it.contains("failures"));
+    let prefixes = [
+        "db_",
+        "gdd_",
+        "go_doudou_",
+        "http_",
+        "job_",
+        "subscription_",
+        "process_",
+        "quota_",
+        "response_",
+    ];
+    let mut names = literals("doudou-rt", |it| {
+        ["metrics", "failures", "buckets"].iter().any(|name| it.contains(name))
+    });
     names.retain(|name| prefixes.iter().any(|prefix| name.starts_with(prefix)));
     assert_eq!(names, listed("docs/reference/metrics.md"));
 }

@@ -45,6 +45,11 @@ async fn write(db: &Db, name: &str, level: Option<Isolation>, commits: bool) {
     let settings = level.map_or_else(Transaction::new, |it| Transaction::new().isolation(it));
     let new = team::New { name: name.to_owned() };
     let work = async move |db: Db| {
+        let undone = db.transaction(async |db| {
+            db.insert(team::New { name: "nested".into() }).await?;
+            Err::<(), _>(Error::Timeout)
+        });
+        fails!(undone, Error::Timeout);
         db.transaction(async |db| db.insert(new).await).await?;
         db.execute("SET @own = 1", ()).await?;
         if commits { Ok(()) } else { Err(Error::Timeout) }

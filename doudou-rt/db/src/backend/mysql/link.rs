@@ -297,7 +297,12 @@ impl Link for MySqlLink {
                 self.tenure.is_spoiled |= before != after;
             }
             match (step, step.savepoint_sql()) {
-                (_, Some(sql)) => self.send(AssertSqlSafe(sql)).await,
+                (_, Some(sql)) => {
+                    for statement in sql.split("; ") {
+                        self.send(AssertSqlSafe(statement.to_owned())).await?;
+                    }
+                    Ok(())
+                }
                 (Step::Begin(level), _) => self.begin(level).await,
                 (Step::WriteLatest(is_on), _) => self.write_latest(is_on).await,
                 _ => self.finish(step == Step::Commit).await,

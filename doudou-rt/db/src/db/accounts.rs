@@ -221,7 +221,7 @@ impl Session<'_> {
                     found.extend(done.rows.all::<String>()?);
                 }
                 Err(error @ (Error::Schema(_) | Error::Other(_))) => {
-                    connection.roll_back(depth).await?;
+                    connection.recover(depth).await?;
                     warn_once(format!("cannot keep logins in step with their accounts: {error}"));
                 }
                 Err(error) => return Err(error),

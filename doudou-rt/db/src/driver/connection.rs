@@ -405,6 +405,14 @@ impl Connection {
         self.control(if depth == 0 { Step::Rollback } else { Step::RollbackTo(depth) }, depth).await
     }
 
+    /// Rolls back a savepoint after an unknown error. That fails if the error has ended the transaction.
+    pub(crate) async fn recover(&mut self, depth: usize) -> Result<()> {
+        if self.state == (State::Failed { deadlock: false }) {
+            self.state = State::Ready;
+        }
+        self.roll_back(depth).await
+    }
+
     /// Returns the connection to the pool. If the database still has work or a transaction of it,
     /// a task ends these first and keeps the place in the pool until then.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {

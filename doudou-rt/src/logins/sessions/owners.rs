@@ -64,9 +64,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub(in crate::logins) fn owns_key(&self, now: &Marks, tag: Option<&str>, then: &Marks) -> bool {
         let compare = |name: &str| Some(then.get(name)? == now.get(name)?);
         let results = Vec::from_iter(now.keys().filter_map(|name| compare(name)));
-        // The password's mark may be outdated while the key has others, whose indexes have changed.
+        // The password's mark may be outdated if the table has had a unique index, then or now.
         let is_unknown = now.keys().all(|name| name == PASSWORD || !then.contains_key(name))
-            && then.keys().any(|name| name != PASSWORD);
+            && then.keys().chain(now.keys()).any(|name| name != PASSWORD);
         (results.is_empty() || is_unknown || results.contains(&true))
             && tag.is_none_or(|tag| self.has_tag(tag, compare(PASSWORD) == Some(true)))
     }

@@ -8,6 +8,7 @@ use doudou_rt::db::{Db, Keyed};
 use doudou_rt::logins::Sessions;
 use doudou_rt::{Error, KeyPlace, Route, Scheme, codec, http::Request};
 use doudou_test_support::numbers::Numbers;
+use doudou_test_support::{mysql_server, postgres_server};
 
 use super::{databases, new_account, status};
 use crate::tokens::hooks::statuses;
@@ -156,16 +157,42 @@ async fn a_write_of_an_account_takes_no_snapshot_for_its_transaction() {
 }
 
 #[tokio::test]
-async fn a_key_survives_a_new_password_and_then_a_new_index() {
-    let db = Db::test(bookshop::dao::TABLES).await;
-    let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "old").await);
-    let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
-    db.patch(id, account::PASSWORD_HASH.set("new")).await.unwrap();
-    // The key was made while the unique column had another name.
-    let rename = "UPDATE doudou_logins SET detail = \
-        json_set(json_remove(detail, '$.marks.name'), '$.marks.nick', 'ada')";
-    db.execute(rename, ()).await.unwrap();
-    assert_eq!(opens(&sessions, &ANY, &key).await, 200);
+async fn a_key_survives_a_new_password_and_a_new_index() {
+    // The key was made while the unique column had another name, or no index.
+    for old in ["json_set(detail, '$.marks.nick', 'ada')", "detail"] {
+        let db = Db::test(bookshop::dao::TABLES).await;
+        let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "old").await);
+        let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
+        let sql = format!("UPDATE doudou_logins SET detail = json_remove({old}, '$.marks.name')");
+        db.execute(&sql, ()).await.unwrap();
+        db.patch(id, account::PASSWORD_HASH.set("new")).await.unwrap();
+        assert_eq!(opens(&sessions, &ANY, &key).await, 200, "{old}");
+    }
+}
+
+#[tokio::test]
+async fn accounts_can_be_written_without_a_privilege_for_the_table_of_logins() {
+    const GRANT: &str = "GRANT SELECT, INSERT, UPDATE ON account TO {}";
+    let check = async |owner: &str, account: &str| {
+        let db = Db::connect(account).await.unwrap();
+        let _sessions = of_accounts(&db);
+        let id = new_account(&db, "ada", "").await;
+        let rename = db.transaction(async |db| db.patch(id, account::NAME.set("eve")).await);
+        rename.await.unwrap();
+        let stored: Account = Db::connect(owner).await.unwrap().get(id).await.unwrap();
+        assert_eq!(stored.name, "eve");
+    };
+    let create = async |url: String| Db::connect(&url).await?.sync(bookshop::dao::TABLES).await;
+    for server in mysql_server::servers() {
+        let database = server.database("few").await;
+        create(database.url.clone()).await.unwrap();
+        check(&database.url, &database.account(GRANT).await.url).await;
+    }
+    for server in postgres_server::servers() {
+        let database = server.database("few").await;
+        create(database.url.clone()).await.unwrap();
+        check(&database.url, &database.account(GRANT).await).await;
+    }
 }
 
 #[tokio::test]

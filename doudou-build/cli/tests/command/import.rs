@@ -40,7 +40,7 @@ fn a_document_becomes_a_compatible_service() {
         "src/svc.rs",
         &[
             "#[errors(Error)] pub trait Shelf {",
-            r#"/// Lists the books. #[get("/books")] async fn list_books("#,
+            r#"/// Lists the books. #[get("/books")] #[security(none)] async fn list_books("#,
             "#[query] #[default(20)] #[garde(range(max = 100))] limit: i32",
             r#"#[query(separator = ",")] ids: Vec<i64>"#,
             "#[body] body: BookInput) -> Result<BooksAddReply, ApiError>",

@@ -1,4 +1,4 @@
-//! How an insert or a patch gets the row that it returns, and whether it needs a transaction.
+//! Decides whether a write returns its row or reads it back, and whether it needs a transaction.
 
 use std::sync::atomic::Ordering;
 

@@ -7,6 +7,9 @@ pub mod declared;
 mod kind;
 pub mod lexer;
 pub mod mysql;
+pub mod own_tables;
 pub mod parallel;
+pub mod postgres;
+pub mod sqlite;
 
 pub use kind::{Kind, is_required};

@@ -14,12 +14,12 @@ pub mod connection;
 #[cfg(feature = "connect")]
 mod dialect;
 mod fills;
-#[cfg(feature = "connect")]
-pub mod jobs;
 pub mod matching;
 pub mod mysql;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod network;
+#[cfg(feature = "connect")]
+pub mod own_tables;
 pub mod plan;
 pub mod postgres;
 #[cfg(any(feature = "mysql", feature = "postgres"))]

@@ -8,7 +8,8 @@ use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
 use doudou_schema::fills;
-use doudou_schema::jobs::{self, Feature, Missing};
+use doudou_schema::own_tables::Feature;
+use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{Forecast, Pass, Release, Role, Verdict, Version};
 
@@ -198,7 +199,7 @@ pub(crate) async fn compare(
         }
         let folder = domain::folder(session.common.domain.as_deref())?;
         let mut for_jobs = match has_jobs(&folder) {
-            true => jobs::missing(Feature::Jobs, connection, &session.prefix).await?,
+            true => own_tables::missing(Feature::Jobs, connection, &session.prefix).await?,
             false => Vec::new(),
         };
         // The feature doesn't show whether the program has jobs, so their tables are no drift.
@@ -211,7 +212,7 @@ pub(crate) async fn compare(
         let others =
             [(has_logins(&folder), Feature::Logins), (has_topics(&folder), Feature::Topics)];
         for (_, feature) in others.into_iter().filter(|(is_on, _)| *is_on) {
-            for_jobs.extend(jobs::missing(feature, connection, &session.prefix).await?);
+            for_jobs.extend(own_tables::missing(feature, connection, &session.prefix).await?);
         }
         for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
         then(Compared {

@@ -41,7 +41,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
                     lock: arguments.lock,
                     wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
                 };
-                doudou_schema::jobs::create(connection, &for_jobs).await?;
+                doudou_schema::own_tables::create(connection, &for_jobs).await?;
                 for table in for_jobs.iter().filter(|_| !session.common.quiet) {
                     tell(&output::tame(&format!("created the table {}", table.name)));
                 }

@@ -61,7 +61,8 @@ macro_rules! include_tables {
 #[doc(hidden)]
 pub mod __private {
     pub use doudou_macros::allow_generated;
-    pub use doudou_schema::{declared, release};
+    pub use doudou_model::declared;
+    pub use doudou_schema::release;
 
     pub use crate::db::surveys;
     pub use crate::driver::errors::warn_once;

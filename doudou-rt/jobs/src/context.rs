@@ -53,7 +53,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// Writes JSON in ASCII, which a database of any encoding can store.
 pub(crate) fn ascii_json(value: &impl Serialize) -> String {
-    doudou_schema::jobs::ascii_json(&serde_json::to_string(value).unwrap_or_default())
+    doudou_model::own_tables::ascii_json(&serde_json::to_string(value).unwrap_or_default())
 }
 
 /// The column `context`.

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use doudou_model::postgres::HAS_CITUS;
 use sqlx::Connection as _;
 
 use super::catalog::{Catalog, queries};
@@ -63,8 +64,7 @@ impl Connection {
             is_citus: false,
         };
         // The role may not read the catalogue.
-        session.is_citus =
-            session.query(citus::IS_INSTALLED).await.is_ok_and(|rows| !rows.is_empty());
+        session.is_citus = session.query(HAS_CITUS).await.is_ok_and(|rows| !rows.is_empty());
         Ok(Self {
             lock_wait_timeout: Duration::from_secs(30),
             session,

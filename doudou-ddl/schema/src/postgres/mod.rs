@@ -25,9 +25,6 @@ mod dialect;
 #[cfg(feature = "postgres")]
 mod diff;
 #[cfg(feature = "postgres")]
-mod expression;
-mod lex;
-#[cfg(feature = "postgres")]
 mod lock;
 #[cfg(feature = "postgres")]
 mod lower;
@@ -35,21 +32,17 @@ mod lower;
 mod model;
 #[cfg(feature = "postgres")]
 mod monitor;
-pub mod names;
 #[cfg(feature = "postgres")]
 pub mod policies;
 #[cfg(feature = "postgres")]
 mod run;
 #[cfg(feature = "postgres")]
-pub mod search;
-#[cfg(feature = "postgres")]
 mod session;
-pub mod types;
 #[cfg(feature = "postgres")]
 mod vacuum;
 
 #[cfg(feature = "postgres")]
 pub use connection::Connection;
 #[cfg(feature = "postgres")]
-pub use expression::translate;
-pub use lex::SYNTAX;
+use doudou_model::postgres::{cursor, expression, lex, search};
+pub use doudou_model::postgres::{names, types};

@@ -3,16 +3,13 @@
 //! The policy is restrictive and concerns only that role. So older versions and unmanaged
 //! policies work as before. The role gets its rights in the same transaction as the policy.
 
+use doudou_model::postgres::KEEP_PATH;
+
 use super::names::{clip, identifier, qualified, string};
 use crate::declared::{Table, TableName};
 
 /// The setting that has the tenant of a statement.
 pub const SETTING: &str = "doudou.tenant";
-
-/// A statement without rows that keeps the search path as it is for the rest of the transaction.
-/// Its `"$user"` would otherwise change with the role.
-pub const KEEP_PATH: &str = "SELECT 1 WHERE set_config('search_path', array_to_string(array(\
-    SELECT quote_ident(name) FROM unnest(current_schemas(false)) AS name), ','), true) IS NULL";
 
 /// Returns the expression for the stored table of a struct. During a rename, its name is a view.
 fn stored(table: &Table) -> String {

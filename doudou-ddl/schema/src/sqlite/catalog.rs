@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use doudou_model::sqlite::search::MARK;
 use sqlx::SqliteConnection;
-
-/// Occurs in the name of each table and trigger of our full-text indexes.
-pub(super) const MARK: &str = ".doudou_search(";
 
 /// The tables and views, by lower-case name.
 pub(super) type Catalog = BTreeMap<String, Actual>;

@@ -2,7 +2,8 @@
 //!
 //! A trigger can't change the row that is being written, so these update it afterwards.
 
-use super::catalog::MARK;
+use doudou_model::sqlite::search::MARK;
+
 use super::tokens::{code, identifier, is, list, string};
 use crate::declared::{Column, TableName};
 use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};

@@ -11,7 +11,6 @@
 //! trigger, a full-text index or another table's foreign key is refused.
 
 mod alter;
-mod ambiguous;
 mod catalog;
 mod changes;
 mod connection;
@@ -29,9 +28,7 @@ mod open;
 mod renames;
 mod run;
 mod script;
-#[doc(hidden)]
-pub mod search;
-mod tokens;
+mod search;
 mod undeclared;
 mod verify;
 mod violations;
@@ -43,9 +40,8 @@ pub use connection::{Connection, Lender};
 #[doc(hidden)]
 pub use describe::declared::describe as describe_declared;
 pub use describe::describe;
+pub use doudou_model::sqlite::tokens::SYNTAX;
+use doudou_model::sqlite::{ambiguous, tokens};
 pub use error::Error;
 pub use open::{connect_options, open};
 pub use run::{apply, definitions, plan};
-pub use tokens::SYNTAX;
-#[doc(hidden)]
-pub use write::expression as translate;

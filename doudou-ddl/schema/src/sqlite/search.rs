@@ -6,7 +6,9 @@
 //! With the `ngram` parser, FTS5 indexes each three characters, and a further table lists those for
 //! shorter searches. Triggers can't call a tokenizer of ours, since other programs write too.
 
-use super::catalog::{Actual, Catalog, MARK};
+use doudou_model::sqlite::search::{MARK, TRIGRAMS, name};
+
+use super::catalog::{Actual, Catalog};
 use super::changes::change;
 use super::tokens::{clauses, identifier, tokens, unquote};
 use super::undeclared::Comparison;
@@ -25,17 +27,6 @@ const OBJECTS: [(&str, &str); 6] = [
     ("TRIGGER", "_delete"),
     ("TABLE", "_terms"),
 ];
-
-/// Follows the [`name`] of an index with the `ngram` parser.
-pub const TRIGRAMS: &str = "_ngram";
-
-/// Returns the name of the FTS5 table. The table with `_keys` after that name has its rowids in
-/// `id`, and the primary key in `k0`, `k1` and so on.
-///
-/// It depends on the columns, so that each version finds its index while a column is renamed.
-pub fn name<'a>(table: &str, columns: impl Iterator<Item = &'a str>) -> String {
-    format!("{table}{MARK}{})", Vec::from_iter(columns).join(","))
-}
 
 fn is_ngram(index: &Index) -> bool {
     words::is_ngram(index.parser.as_deref())

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use doudou_model::declared::Table;
 use doudou_schema::Connection;
 use doudou_schema::connection::Waits;
-use doudou_schema::declared::Table;
 use futures_util::future::BoxFuture;
 
 use crate::driver::Pool;

@@ -1,8 +1,8 @@
 //! The columns of MySQL's model, which SQLite's tables follow too.
 
-use doudou_schema::declared;
-use doudou_schema::mysql::lower;
-use doudou_schema::mysql::model::{self, ColumnType, DefaultValue};
+use doudou_model::declared;
+use doudou_model::mysql::lower;
+use doudou_model::mysql::model::{self, ColumnType, DefaultValue};
 
 use crate::table::{Definition, Initial, Tables, Type};
 

@@ -15,14 +15,15 @@ pub(crate) mod sqlite;
 use std::sync::Arc;
 use std::time::Duration;
 
-use doudou_schema::Kind;
+use doudou_model::Kind;
 use futures_util::future::BoxFuture;
 
-pub(crate) use self::admin::Admin;
 use crate::driver::Pool;
 use crate::error::{Error, Result};
 use crate::options::{Options, Target};
 use crate::sql::Builder;
+
+pub(crate) use self::admin::Admin;
 
 /// A kind of database.
 ///

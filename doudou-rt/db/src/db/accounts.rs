@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use doudou_schema::declared::IndexKind;
-use doudou_schema::declared::names::LOGINS;
+use doudou_model::declared::IndexKind;
+use doudou_model::declared::names::LOGINS;
 use sea_query::BinOper;
 
 use super::handle::Db;

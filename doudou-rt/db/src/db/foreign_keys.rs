@@ -1,6 +1,6 @@
 //! Runs writes, and finds the violated foreign key on a database that does not name it.
 
-use doudou_schema::declared::{Action, ForeignKey};
+use doudou_model::declared::{Action, ForeignKey};
 
 use super::session::Session;
 use crate::driver::Outcome;

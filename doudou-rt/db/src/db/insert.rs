@@ -5,7 +5,7 @@
 
 use std::mem::discriminant;
 
-use doudou_schema::declared::IndexKind;
+use doudou_model::declared::IndexKind;
 use futures_util::future::BoxFuture;
 
 use super::any_row::{AnyRow, RowType};

@@ -3,8 +3,8 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use doudou_schema::Kind;
-use doudou_schema::jobs::Feature;
+use doudou_model::Kind;
+use doudou_model::own_tables::Feature;
 
 use super::handle::Db;
 use super::own_tables;

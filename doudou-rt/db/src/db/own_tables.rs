@@ -1,7 +1,7 @@
 //! Creates the tables of jobs, logins and topics, or requires them where no table may be changed.
 
-use doudou_schema::Connection;
-use doudou_schema::jobs::{self, Feature};
+use doudou_model::own_tables::Feature;
+use doudou_schema::{Connection, own_tables};
 
 use super::sync::failed;
 use super::sync_messages::command;
@@ -34,7 +34,8 @@ pub(super) async fn require(
     options: &Options,
     applies: bool,
 ) -> Result<()> {
-    let missing = jobs::missing(feature, connection, &options.prefix).await.map_err(failed)?;
+    let missing =
+        own_tables::missing(feature, connection, &options.prefix).await.map_err(failed)?;
     let command = command(options);
     let provided = match missing.first() {
         Some(table) if !applies => Err(Error::Schema(format!(
@@ -43,7 +44,7 @@ pub(super) async fn require(
             feature.name(),
             table.name
         ))),
-        _ => jobs::create(connection, &missing)
+        _ => own_tables::create(connection, &missing)
             .await
             .map_err(|error| failed(format!("{error}; run {command} with an account that may"))),
     };

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use doudou_schema::declared::names;
+use doudou_model::declared::names;
 use futures_util::{Stream, TryStreamExt as _, stream};
 use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 

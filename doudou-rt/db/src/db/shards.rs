@@ -4,8 +4,8 @@
 //! typed write that repeats an id is undone. Raw SQL and a tenant's own UUID can still repeat one, so
 //! an operation that finds several rows for one key is undone too.
 
-use doudou_schema::declared::Type;
-use doudou_schema::declared::names::LOGINS;
+use doudou_model::declared::Type;
+use doudou_model::declared::names::LOGINS;
 use sea_query::BinOper;
 
 use super::handle::Db;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use doudou_schema::declared::names::STEPS;
+use doudou_model::declared::names::STEPS;
 use futures_util::future::BoxFuture;
 
 use super::handle::Db;

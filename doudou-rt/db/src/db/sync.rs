@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use doudou_schema::declared::Table;
+use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions};
 use doudou_schema::release::history::Entry;
 use doudou_schema::release::{

@@ -3,7 +3,7 @@
 use std::slice;
 use std::time::UNIX_EPOCH;
 
-use doudou_schema::declared;
+use doudou_model::declared;
 use sea_query::BinOper;
 
 use super::any_row::{AnyRow, RowType};

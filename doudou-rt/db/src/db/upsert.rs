@@ -1,6 +1,6 @@
 //! Upserts: inserting a row, or updating it if it exists.
 
-use doudou_schema::declared::{self, IndexKey, IndexKind};
+use doudou_model::declared::{self, IndexKey, IndexKind};
 use sea_query::BinOper;
 
 use super::any_row::{AnyRow, RowType};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use doudou_schema::declared::names::index_name;
-use doudou_schema::declared::{self, IndexKind};
+use doudou_model::declared::names::index_name;
+use doudou_model::declared::{self, IndexKind};
 use sqlx::error::DatabaseError;
 
 use super::link::{Damage, Failure};

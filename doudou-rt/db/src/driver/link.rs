@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use doudou_schema::declared::TableName;
+use doudou_model::declared::TableName;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 

@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use doudou_schema::declared::Nulls;
+use doudou_model::declared::Nulls;
 
 use super::Marker;
 use super::column::Column;

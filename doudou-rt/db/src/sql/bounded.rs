@@ -1,6 +1,6 @@
 //! Recognizes the queries whose cost doesn't grow with their table.
 
-use doudou_schema::declared::{Index, IndexKind};
+use doudou_model::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
 use super::tree::{Node, Projection, Right, Select, Sort, Term};

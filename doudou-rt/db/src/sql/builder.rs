@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use doudou_schema::declared::TableName;
+use doudou_model::declared::TableName;
 use sea_query::{
     IntoTableRef as _, QueryStatement, SelectStatement, SqlWriterValues, TableRef, Value,
 };

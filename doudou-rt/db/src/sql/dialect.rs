@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, TableName};
+use doudou_model::declared::{self, TableName};
 use sea_query::{
     BinOper, Expr, Func, InsertStatement, Order, QueryBuilder, QueryStatement, SelectStatement,
     SqlWriterValues, Value,

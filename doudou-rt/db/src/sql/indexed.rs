@@ -1,6 +1,6 @@
 //! Finds the row that a new one would meet in an index of expressions.
 
-use doudou_schema::declared::{Index, IndexKey};
+use doudou_model::declared::{Index, IndexKey};
 use sea_query::{Expr, ExprTrait as _, Query};
 
 use super::builder::Builder;

@@ -1,9 +1,9 @@
 //! A phrase of a search, and the exact test for it.
 //!
 //! An index only narrows the rows down where its words differ from those of
-//! [`doudou_schema::declared::words`]. This test then decides, in the same way on every database.
+//! [`doudou_model::declared::words`]. This test then decides, in the same way on every database.
 
-use doudou_schema::declared::words::{LETTERS, PIECE, SEPARATORS, class};
+use doudou_model::declared::words::{LETTERS, PIECE, SEPARATORS, class};
 
 pub(crate) fn is_letter(letter: char) -> bool {
     LETTERS.iter().any(|range| range.contains(&letter))

@@ -1,6 +1,6 @@
 //! Reads what a user typed into a search field.
 
-use doudou_schema::declared::{Index, Table, words};
+use doudou_model::declared::{Index, Table, words};
 use sea_query::{BinOper, Expr, ExprTrait as _};
 
 use super::condition::balanced;

@@ -1,6 +1,6 @@
 //! Builds `SELECT` statements.
 
-use doudou_schema::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
+use doudou_model::declared::{ForeignKey, IndexKey, IndexPart, Nulls};
 use sea_query::{BinOper, Expr, ExprTrait as _, LockType, Query, QueryStatement, SelectStatement};
 
 use super::builder::{Builder, Effect, Statement, Writer};

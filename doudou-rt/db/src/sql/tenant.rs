@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
-use doudou_schema::declared::Type;
+use doudou_model::declared::Type;
 use sea_query::{BinOper, Expr, ExprTrait as _};
 
 use super::builder::Builder;

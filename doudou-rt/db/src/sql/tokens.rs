@@ -1,6 +1,6 @@
 //! Finds the placeholders and the statements of raw SQL.
 
-pub(crate) use doudou_schema::lexer::{Kind, Marks, Syntax, Token, is_at, with_comments};
+pub(crate) use doudou_model::lexer::{Kind, Marks, Syntax, Token, is_at, with_comments};
 use sea_query::Expr;
 
 use crate::error::{Error, Result};

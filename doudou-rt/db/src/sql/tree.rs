@@ -1,6 +1,6 @@
 //! Queries without their Rust types. The public builders wrap these.
 
-use doudou_schema::declared::Nulls;
+use doudou_model::declared::Nulls;
 use sea_query::BinOper;
 
 use super::formula::Formula;

@@ -2,7 +2,7 @@
 
 use std::mem::replace;
 
-use doudou_schema::declared::{self, TableName};
+use doudou_model::declared::{self, TableName};
 use sea_query::{Expr, Query, QueryStatement, Value};
 use sqlx::SqlSafeStr as _;
 

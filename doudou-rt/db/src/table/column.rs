@@ -1,6 +1,6 @@
 //! A column as the ORM sees it: its type, and the type of its field.
 
-use doudou_schema::declared::{self, Auto};
+use doudou_model::declared::{self, Auto};
 
 use crate::value::{FieldKind, FieldType};
 

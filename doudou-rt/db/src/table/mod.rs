@@ -5,12 +5,12 @@ mod column;
 use std::fmt;
 use std::sync::{OnceLock, PoisonError, RwLock};
 
-use doudou_schema::declared::{self, ForeignKey, Index};
-use doudou_schema::jobs::Feature;
-
-pub(crate) use column::{Column, Definition, Initial, Type};
+use doudou_model::declared::{self, ForeignKey, Index};
+use doudou_model::own_tables::Feature;
 
 use crate::value::{Bound, FieldType, Read};
+
+pub(crate) use column::{Column, Definition, Initial, Type};
 
 /// A struct that is a table row. `doudou_ddl::compile` implements it; do not implement it by hand.
 #[diagnostic::on_unimplemented(

@@ -1,7 +1,7 @@
 //! The SQL that differs between databases. The other modules use these fields instead of testing
 //! for a database.
 
-use doudou_schema::Kind;
+use doudou_model::Kind;
 
 pub(super) struct Dialect {
     pub(super) quote: &'static str,

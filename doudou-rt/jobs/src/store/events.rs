@@ -20,7 +20,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use doudou_db::{Bound, Error, Result};
-use doudou_schema::declared::names::EVENTS;
+use doudou_model::declared::names::EVENTS;
 
 use super::Store;
 use super::batch::CHUNK;

@@ -80,21 +80,22 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use doudou_db::{Bound, BoxError, Cell, Db, Isolation, Result, Transaction, Value};
-use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, TURNS};
-use doudou_schema::jobs::Feature;
+use doudou_model::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, TURNS};
+use doudou_model::own_tables::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+
+use self::dialect::Dialect;
+use crate::signals::Signals;
 
 pub use self::actions::{Action, Filter};
 pub use self::causes::Cause;
 pub(crate) use self::claims::{ClaimCursor, ClaimRequest, Claimed, Lease};
-use self::dialect::Dialect;
 pub(crate) use self::insert::{Due, NewJob};
 pub(crate) use self::outlook::NextDue;
 pub(crate) use self::results::{Change, Record};
 pub use self::survey::{Count, Listed, State};
 pub(crate) use self::turns::AdmissionState;
-use crate::signals::Signals;
 
 /// The size of a worker's own connection pool: one connection each for claiming jobs, writing
 /// results and maintenance.

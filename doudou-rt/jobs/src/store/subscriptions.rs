@@ -5,7 +5,7 @@
 //! from the recorded `last_event`.
 
 use doudou_db::{Bound, Error, Result};
-use doudou_schema::declared::names::SUBSCRIPTIONS;
+use doudou_model::declared::names::SUBSCRIPTIONS;
 
 use super::{NewJob, Store};
 

@@ -1,7 +1,7 @@
 //! Counts and lists the stored jobs, for operators.
 
 use doudou_db::Result;
-use doudou_schema::declared::names::JOBS;
+use doudou_model::declared::names::JOBS;
 
 use super::format::{self, ENDED, IN_LINE, PAUSE, SCHEDULE};
 use super::{Note, Store, Text};

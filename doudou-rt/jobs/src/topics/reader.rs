@@ -7,7 +7,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use doudou_db::Error;
-use doudou_schema::jobs::ERASED_LINE;
+use doudou_model::own_tables::ERASED_LINE;
 
 use super::feed::{Feed, LARGEST_QUEUE, Lines, Next, Seat, weight};
 use super::subscription::Origin;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use doudou_db::{Error, Result};
-use doudou_schema::jobs::Feature;
+use doudou_model::own_tables::Feature;
 use tokio::task::JoinSet;
 
 use super::{Prepared, Worker};

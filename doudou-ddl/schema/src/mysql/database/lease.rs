@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use doudou_model::mysql::locks::create_locks;
 use sqlx::Connection as _;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -26,15 +27,6 @@ const PARTING: Duration = Duration::from_secs(2);
 const NOW: &str = "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000)";
 const NO_SUCH_TABLE: u16 = 1146;
 const DUPLICATE: u16 = 1062;
-
-/// Returns the statement that creates the table of the locks that hold across nodes.
-#[must_use]
-pub fn create_locks() -> String {
-    format!(
-        "CREATE TABLE IF NOT EXISTS {LOCKS} (name varbinary(255) PRIMARY KEY, \
-         holder varbinary(255) NOT NULL, beat bigint NOT NULL, behind bigint NOT NULL) ENGINE=InnoDB"
-    )
-}
 
 /// Renews the lease until it is dropped. It has a thread, so that the row is deleted even if the
 /// program ends right after the drop.

@@ -149,8 +149,6 @@ pub use apply::{apply, apply_without_lock};
 pub(crate) use cluster::admit_lock;
 pub use connection::Connection;
 pub use inspect::{Inspected, inspect};
-#[doc(hidden)]
-pub use lease::create_locks;
 pub use lock::lock_status;
 #[doc(hidden)]
 pub use login::connect_with_keepalives;

@@ -14,9 +14,3 @@ pub(super) mod sql;
 pub(super) mod views;
 
 pub(super) use cluster::Cluster;
-
-/// A query that has a row if the database has Citus.
-pub const IS_INSTALLED: &str = "SELECT FROM pg_catalog.pg_extension WHERE extname = 'citus'";
-
-/// A query that has a row if the server is a worker. It needs Citus.
-pub const IS_WORKER: &str = "SELECT FROM pg_catalog.pg_dist_local_group WHERE groupid <> 0";

@@ -1,8 +1,9 @@
 //! The settings and the forms of statements that Citus needs.
 
+use doudou_model::postgres::lex::SYNTAX;
+
 use crate::declared::names::{EVENTS, TURNS};
 use crate::lexer::{self, Kind};
-use crate::postgres::SYNTAX;
 use crate::postgres::model::Name;
 use crate::postgres::names::{identifier, string};
 

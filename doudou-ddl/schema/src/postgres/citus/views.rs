@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use doudou_model::postgres::lex::SYNTAX;
 use serde_json::Value;
 
 use crate::lexer::{self, Token, is_at};
-use crate::postgres::SYNTAX;
 use crate::postgres::model::Name;
 
 /// The members of a plan node that hold a condition.

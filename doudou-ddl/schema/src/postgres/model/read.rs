@@ -2,97 +2,10 @@
 
 use super::{Bound, Parameters, Part, PartKey, Shape, Sql};
 use crate::declared::Deferral;
-use crate::postgres::lex::{Spanned, Token, tokens};
+pub(crate) use crate::postgres::cursor::without_brackets;
+use crate::postgres::cursor::{Cursor, read};
+use crate::postgres::lex::{Spanned, Token};
 use crate::postgres::names::{clip, identifier};
-
-/// The unread tokens of a text.
-#[derive(Clone, Copy)]
-struct Cursor<'a> {
-    sql: &'a str,
-    rest: &'a [Spanned<'a>],
-}
-
-impl<'a> Cursor<'a> {
-    fn take(&mut self, count: usize) -> Self {
-        let (taken, rest) = self.rest.split_at(count.min(self.rest.len()));
-        self.rest = rest;
-        Self { sql: self.sql, rest: taken }
-    }
-
-    fn text(self) -> &'a str {
-        self.rest.first().zip(self.rest.last()).map_or("", |(a, z)| &self.sql[a.start..z.end])
-    }
-
-    fn is_at(self, token: &Token<'_>) -> bool {
-        self.rest.first().is_some_and(|it| it.token == *token)
-    }
-
-    /// Skips the keywords if they all come next.
-    fn eat(&mut self, keywords: &[&str]) -> bool {
-        let found = self.rest.len() >= keywords.len()
-            && keywords.iter().zip(self.rest).all(|(word, it)| it.token.is_word(word));
-        self.take(if found { keywords.len() } else { 0 });
-        found
-    }
-
-    /// Takes the tokens before the first one outside brackets that `ends` accepts.
-    fn until(&mut self, ends: impl Fn(&Token<'_>) -> bool) -> Self {
-        let mut depth = 0;
-        let end = self.rest.iter().position(|it| {
-            let is_end = depth == 0 && ends(&it.token);
-            match it.token {
-                Token::Symbol('(' | '[') => depth += 1,
-                Token::Symbol(')' | ']') => depth -= 1,
-                _ => {}
-            }
-            is_end
-        });
-        self.take(end.unwrap_or(self.rest.len()))
-    }
-
-    /// Takes a pair of brackets, and returns its content.
-    fn group(&mut self) -> Option<Self> {
-        self.is_at(&Token::Symbol('(')).then(|| {
-            self.take(1);
-            let inside = self.until(|token| *token == Token::Symbol(')'));
-            self.take(1);
-            inside
-        })
-    }
-
-    /// Takes a name with or without its namespace.
-    fn path(&mut self) -> Self {
-        let is_qualified = self.rest.get(1).is_some_and(|it| it.token == Token::Symbol('.'));
-        self.take(if is_qualified { 3 } else { 1 })
-    }
-
-    fn names(self) -> Vec<String> {
-        self.rest.iter().filter_map(|it| it.token.name()).collect()
-    }
-
-    /// Splits at the commas outside brackets.
-    fn items(mut self) -> impl Iterator<Item = Self> {
-        std::iter::from_fn(move || {
-            let item = self.until(|token| *token == Token::Symbol(','));
-            self.take(1);
-            (!item.rest.is_empty()).then_some(item)
-        })
-    }
-
-    fn without_brackets(self) -> Self {
-        let mut after = self;
-        after.group().filter(|_| after.rest.is_empty()).map_or(self, Self::without_brackets)
-    }
-}
-
-fn read<T>(sql: &str, read: impl FnOnce(Cursor<'_>) -> T) -> T {
-    read(Cursor { sql, rest: &tokens(sql) })
-}
-
-/// Removes the brackets that enclose all of an expression.
-pub(crate) fn without_brackets(sql: &str) -> String {
-    read(sql, |cursor| cursor.without_brackets().text().to_owned())
-}
 
 /// Reads `method (parts)` and the clauses after it. Returns `None` for anything else.
 pub(crate) fn shape(sql: &str) -> Option<Shape> {

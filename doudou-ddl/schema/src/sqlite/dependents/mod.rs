@@ -4,8 +4,10 @@ mod object;
 
 use std::collections::{BTreeSet, HashMap};
 
+use doudou_model::sqlite::search::MARK;
+
 use self::object::{Kind, Object, Sources};
-use super::catalog::{Catalog, MARK};
+use super::catalog::Catalog;
 use super::changes::{guard, rows_where};
 use super::definition::{self, Definition};
 use super::error::{Error, conflict};

@@ -1,7 +1,9 @@
 //! Reads the defaults and expressions that this crate wrote.
 
+use doudou_model::sqlite::expression::UUID;
+
 use super::super::tokens::{tokens, unquote};
-use super::super::write::{UUID, computed};
+use super::super::write::computed;
 use crate::mysql::model::{ColumnType, DefaultValue, Table};
 use crate::mysql::sql::{identifier, string};
 

@@ -4,8 +4,8 @@
 //! fails. That takes an exclusive lock without changing the row, so concurrent upserts wait instead
 //! of deadlocking.
 
-use doudou_schema::declared;
-use doudou_schema::mysql::model::Server;
+use doudou_model::declared;
+use doudou_model::mysql::model::Server;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, QueryStatement,
     SqlWriterValues, Value,

@@ -8,8 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use doudou_schema::declared::names::LOCKS;
-use doudou_schema::mysql::database::create_locks;
+use doudou_model::declared::names::LOCKS;
+use doudou_model::mysql::locks::create_locks;
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::errors;

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use doudou_schema::declared::words::PIECE;
-use doudou_schema::mysql::sql::identifier;
-use doudou_schema::mysql::sql::search::{TOO_LONG, folded, words_name};
+use doudou_model::declared::words::PIECE;
+use doudou_model::mysql::sql::identifier;
+use doudou_model::mysql::sql::search::{TOO_LONG, folded, words_name};
 use sea_query::{Expr, ExprTrait as _};
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use doudou_model::declared::Table;
+use doudou_model::postgres::names::identifier;
 use doudou_schema::Connection;
-use doudou_schema::declared::Table;
 use doudou_schema::postgres::connect::{self, Options};
-use doudou_schema::postgres::names::identifier;
 use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, Executor as _};
 

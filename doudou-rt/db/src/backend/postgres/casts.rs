@@ -7,7 +7,7 @@
 
 use std::collections::HashSet;
 
-use doudou_schema::postgres::names::identifier;
+use doudou_model::postgres::names::identifier;
 
 use super::handwritten::{NUMBERED, replace_marks};
 use super::types::{Column, Kind, Type};

@@ -1,8 +1,8 @@
 //! Recognizes Citus, and refuses the setups in which it would break a guarantee.
 
+use doudou_model::declared::Table;
+use doudou_model::postgres::{HAS_CITUS, IS_CITUS_WORKER};
 use doudou_schema::Connection;
-use doudou_schema::declared::Table;
-use doudou_schema::postgres::citus::{IS_INSTALLED, IS_WORKER};
 use doudou_schema::postgres::connect;
 use doudou_schema::topology::refuse_or_warn;
 use sqlx::{Executor as _, PgConnection};
@@ -18,8 +18,8 @@ pub(super) async fn detect(link: &mut PgConnection, options: &Options) -> Result
         Err(sqlx::Error::Database(_)) => Ok(false),
         Err(error) => Err(Error::Connection(connect::describe(&error))),
     };
-    let is_installed = holds(IS_INSTALLED).await?;
-    if is_installed && holds(IS_WORKER).await? {
+    let is_installed = holds(HAS_CITUS).await?;
+    if is_installed && holds(IS_CITUS_WORKER).await? {
         let problem = "this server is a worker of Citus, which would get its own tables of jobs, \
                        idempotency keys and versions";
         refuse(options, problem, "connect to the coordinator").map_err(Error::Config)?;

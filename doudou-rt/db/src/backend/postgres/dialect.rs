@@ -13,8 +13,8 @@
 
 use std::fmt::Write as _;
 
-use doudou_schema::declared::{self, Deferral, IndexKey, IndexPart, TableName};
-use doudou_schema::postgres::names::{clip, identifier, qualified};
+use doudou_model::declared::{self, Deferral, IndexKey, IndexPart, TableName};
+use doudou_model::postgres::names::{clip, identifier, qualified};
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, Order, QueryBuilder as _,
     QueryStatement, SelectStatement, SqlWriterValues, Value,
@@ -342,7 +342,7 @@ impl Dialect for PostgresDialect {
     }
 
     fn declared(&self, table: &declared::Table, sql: &str) -> String {
-        doudou_schema::postgres::translate(table, sql).unwrap_or_else(|_| sql.to_owned())
+        doudou_model::postgres::expression::translate(table, sql).unwrap_or_else(|_| sql.to_owned())
     }
 
     fn views(&self) -> &'static str {

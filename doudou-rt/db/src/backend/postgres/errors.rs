@@ -1,7 +1,7 @@
 //! Converts PostgreSQL's errors to the ORM's errors, by their SQLSTATE codes.
 
-use doudou_schema::declared::IndexKind;
-use doudou_schema::postgres::names::{Key, clip, key_named};
+use doudou_model::declared::IndexKind;
+use doudou_model::postgres::names::{Key, clip, key_named};
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use super::server_error::reworded;

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 use std::{io, mem};
 
-use doudou_schema::postgres::names::string;
+use doudou_model::postgres::names::string;
 
 use super::errors;
 use super::fields::malformed;

@@ -5,8 +5,8 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use doudou_schema::declared::TableName;
-use doudou_schema::postgres::names::{identifier, qualified, string};
+use doudou_model::declared::TableName;
+use doudou_model::postgres::names::{identifier, qualified, string};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::exchange::{Results, Work};

@@ -1,8 +1,8 @@
 //! Maps PostgreSQL's column types to the ORM's types, and encodes values for them. It also provides
 //! the casts through which a column is compared if its type differs from its field's.
 
-use doudou_schema::declared::{self, DefaultValue};
-use doudou_schema::postgres::types::{Spelling, column_type, rust_type};
+use doudou_model::declared::{self, DefaultValue};
+use doudou_model::postgres::types::{Spelling, column_type, rust_type};
 use sea_query::Value;
 
 use crate::sql::{Form, Purpose, clock_text, date_text};

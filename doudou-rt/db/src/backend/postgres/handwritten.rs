@@ -20,7 +20,7 @@ use crate::sql::{Effect, Purpose, coerce, fill};
 use crate::table::Type;
 use crate::value::Bound;
 
-pub(super) const PLAIN: Syntax = doudou_schema::postgres::SYNTAX;
+pub(super) const PLAIN: Syntax = doudou_model::postgres::lex::SYNTAX;
 pub(super) const NUMBERED: Syntax = Syntax { marks: Marks::Numbered, ..PLAIN };
 
 const CONTROL: &str = "BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE";

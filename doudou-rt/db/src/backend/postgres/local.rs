@@ -1,8 +1,8 @@
 //! Applies a statement's transaction-local settings before it runs, and restores the settings that
 //! earlier statements of the transaction have changed.
 
-use doudou_schema::postgres::names::string;
-use doudou_schema::postgres::policies::KEEP_PATH;
+use doudou_model::postgres::KEEP_PATH;
+use doudou_model::postgres::names::string;
 
 use super::exchange::Command;
 use crate::sql::Settings;

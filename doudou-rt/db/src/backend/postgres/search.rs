@@ -3,9 +3,9 @@
 //! The index only finds the rows that have all words. A `tsvector` keeps 256 positions of a word and
 //! none above 16,383, so phrases are tested on the texts, as are the rows too long for the index.
 
-use doudou_schema::declared::words;
-use doudou_schema::postgres::names::identifier;
-use doudou_schema::postgres::search::{
+use doudou_model::declared::words;
+use doudou_model::postgres::names::identifier;
+use doudou_model::postgres::search::{
     Keys, SEPARATORS, escape, keys, language, parsed, splits_words,
 };
 use sea_query::{Expr, ExprTrait as _};
@@ -164,7 +164,7 @@ fn long_rows(lookup: &Lookup<'_>, is_long: &str, sql: &mut Template) -> String {
 /// `document` is the `tsvector` of `part`.
 fn in_windows(columns: &str, document: &str, query: &str) -> String {
     let gap = words::class(words::SEPARATORS, escape);
-    let half = doudou_schema::postgres::names::string(&format!("(?:[^{gap}]+[{gap}]+){{1,128}}"));
+    let half = doudou_model::postgres::names::string(&format!("(?:[^{gap}]+[{gap}]+){{1,128}}"));
     format!(
         "EXISTS (SELECT FROM (SELECT concat(half[1], lead(half[1]) OVER (ORDER BY n)) AS part \
          FROM regexp_matches(concat_ws(' ', {columns}, '') COLLATE \"C\", {half}, 'g') \

@@ -3,8 +3,8 @@
 //! The coordinator passes on a worker's message without the fields for the table and the constraint.
 //! The message has their names with the number of the shard: `"tag_name_idx_102008"`.
 
-use doudou_schema::declared::{IndexKey, IndexKind, Table};
-use doudou_schema::postgres::names::{Key, LONGEST, key_named, of_keys};
+use doudou_model::declared::{IndexKey, IndexKind, Table};
+use doudou_model::postgres::names::{Key, LONGEST, key_named, of_keys};
 use sqlx::postgres::PgDatabaseError;
 
 use crate::driver::errors::duplicate;

@@ -1,7 +1,7 @@
 //! Builds catalogue queries for the functions, triggers and rules through which a statement may
 //! have written data.
 
-use doudou_schema::postgres::names::{qualified, string};
+use doudou_model::postgres::names::{qualified, string};
 
 use super::handwritten::PLAIN;
 use crate::driver::{Search, StoredCode, remote};

@@ -1,8 +1,8 @@
 //! Sets up the role of `DB_TENANT_ROLE` for row-level security, and provides the settings with
 //! which a statement runs as that role.
 
-use doudou_schema::declared::Table;
-use doudou_schema::postgres::names::identifier;
+use doudou_model::declared::Table;
+use doudou_model::postgres::names::identifier;
 use doudou_schema::postgres::policies;
 use doudou_schema::{Connection, plan};
 

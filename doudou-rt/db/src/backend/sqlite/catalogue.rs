@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::sync::OnceLock;
 
-use doudou_schema::mysql::model::ColumnType;
+use doudou_model::mysql::model::ColumnType;
 use sqlx::SqliteConnection;
 
 use super::handwritten::SYNTAX;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use chrono::{DateTime, Utc};
-use doudou_schema::declared;
+use doudou_model::declared;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, QueryStatement, SqlWriterValues, Value,
 };
@@ -337,8 +337,8 @@ impl Dialect for SqliteDialect {
     fn lock_conflict(&self, _: &mut InsertStatement, _: &declared::Table, _: &str) {}
 
     fn declared(&self, table: &declared::Table, sql: &str) -> String {
-        let table = doudou_schema::mysql::lower::lenient(table);
-        doudou_schema::sqlite::translate(&table, sql).unwrap_or_else(|_| sql.to_owned())
+        let table = doudou_model::mysql::lower::lenient(table);
+        doudou_model::sqlite::expression::translate(&table, sql).unwrap_or_else(|_| sql.to_owned())
     }
 
     fn word_purges(&self) -> Option<&'static str> {

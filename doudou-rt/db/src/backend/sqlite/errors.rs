@@ -1,6 +1,6 @@
 //! Recognizes SQLite's errors, and raises our own from SQL.
 
-use doudou_schema::declared::IndexKind;
+use doudou_model::declared::IndexKind;
 use sqlx::error::DatabaseError;
 
 use crate::driver::Failure;

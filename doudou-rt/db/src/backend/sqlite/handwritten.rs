@@ -12,7 +12,7 @@ use crate::error::Result;
 use crate::sql::tokens::{self, Syntax, Token, is_at};
 use crate::value::{Bound, Fetched};
 
-pub(super) const SYNTAX: Syntax = doudou_schema::sqlite::SYNTAX;
+pub(super) const SYNTAX: Syntax = doudou_model::sqlite::tokens::SYNTAX;
 
 const CONTROL: &str = "BEGIN COMMIT END ROLLBACK SAVEPOINT RELEASE";
 const WRITES: &str = "INSERT UPDATE DELETE REPLACE";

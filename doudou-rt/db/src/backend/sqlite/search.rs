@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::iter::once;
 
-use doudou_schema::sqlite::search::{TRIGRAMS, name};
+use doudou_model::sqlite::search::{TRIGRAMS, name};
 use sea_query::{Expr, ExprTrait as _};
 
 use super::catalogue::Catalogue;

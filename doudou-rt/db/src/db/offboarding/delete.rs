@@ -2,7 +2,7 @@
 //!
 //! Each batch commits by itself and no progress is stored, so a repeated call deletes the remaining rows.
 
-use doudou_schema::declared::{Action, ForeignKey, IndexKind, Type};
+use doudou_model::declared::{Action, ForeignKey, IndexKind, Type};
 use sea_query::BinOper;
 
 use super::{Batches, all_rows};

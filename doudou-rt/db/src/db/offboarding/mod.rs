@@ -4,7 +4,7 @@ mod delete;
 mod export;
 mod own_rows;
 
-use doudou_schema::declared::TableName;
+use doudou_model::declared::TableName;
 
 use super::handle::Db;
 use super::page::ranges_after;

@@ -3,8 +3,8 @@
 //! Each such row has `"tenant":"ID"` in its JSON. A column would be faster to search, but the rows
 //! of earlier versions would lack it.
 
-use doudou_schema::declared::names::{EVENTS, JOBS, KEYS, LOGINS};
-use doudou_schema::jobs::{ERASED_LINE, Feature, ascii_json};
+use doudou_model::declared::names::{EVENTS, JOBS, KEYS, LOGINS};
+use doudou_model::own_tables::{ERASED_LINE, Feature, ascii_json};
 
 use super::BATCH;
 use crate::db::handle::Db;

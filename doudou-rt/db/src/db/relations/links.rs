@@ -1,6 +1,6 @@
 //! Replaces the rows of a join table.
 
-use doudou_schema::declared::IndexKind;
+use doudou_model::declared::IndexKind;
 use futures_util::future::BoxFuture;
 use sea_query::BinOper;
 

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use doudou_schema::declared::{Index, IndexKind};
+use doudou_model::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
 use super::fetch::{Fetch, Gather, Yield};

@@ -23,7 +23,7 @@ pub(super) mod reports;
 
 use std::collections::BTreeMap;
 
-use doudou_schema::declared::IndexKind;
+use doudou_model::declared::IndexKind;
 
 use self::intent::{Intent, Tenants};
 use self::landmarks::{Landmarks, Role};

@@ -4,7 +4,7 @@ mod widen;
 
 use std::sync::{Mutex, PoisonError};
 
-use doudou_schema::declared::{ForeignKey, TableName};
+use doudou_model::declared::{ForeignKey, TableName};
 use sea_query::{Expr, ExprTrait as _};
 use sqlx::SqlSafeStr as _;
 

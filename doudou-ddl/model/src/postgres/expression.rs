@@ -1,7 +1,7 @@
 //! The SQL of attributes: its translation from MySQL's spellings, and the columns that it uses.
 
+use super::cursor::without_brackets;
 use super::lex::{Spanned, Token, tokens};
-use super::model::read;
 use super::names::{clip, identifier, string};
 use crate::declared::{Table, Type};
 
@@ -28,29 +28,30 @@ fn column_at(all: &[Spanned<'_>], at: usize) -> Option<String> {
 }
 
 /// Returns the names in `sql` that may be columns, cut as the server cuts them.
-pub(super) fn columns(sql: &str) -> Vec<String> {
+pub fn columns(sql: &str) -> Vec<String> {
     let all = tokens(sql);
     (0..all.len()).filter_map(|at| column_at(&all, at)).collect()
 }
 
-pub(super) fn mentions(sql: &str, column: &str) -> bool {
+/// Whether `sql` may use the column.
+pub fn mentions(sql: &str, column: &str) -> bool {
     columns(sql).iter().any(|name| name == clip(column))
 }
 
 /// Returns the names of the functions that `sql` calls.
-pub(super) fn functions(sql: &str) -> Vec<String> {
+pub fn functions(sql: &str) -> Vec<String> {
     let all = tokens(sql);
     let calls = all.windows(2).filter(|pair| pair[1].token == Token::Symbol('('));
     calls.filter_map(|pair| pair[0].token.name()).collect()
 }
 
 /// Replaces the names of columns.
-pub(super) fn rename(sql: &str, new_name: impl Fn(&str) -> Option<String>) -> String {
+pub fn rename(sql: &str, new_name: impl Fn(&str) -> Option<String>) -> String {
     rewrite(sql, |all, at| new_name(&column_at(all, at)?).map(|name| identifier(&name)))
 }
 
 /// Fails unless `sql` stays inside the statement and the brackets that it is put into.
-pub(super) fn enclosed(sql: &str) -> Result<(), String> {
+pub fn enclosed(sql: &str) -> Result<(), String> {
     // An open quote or comment would swallow the closing bracket.
     let (bracketed, mut depth) = (format!("({sql})"), 0);
     let all = tokens(&bracketed);
@@ -112,7 +113,7 @@ pub fn translate(table: &Table, sql: &str) -> Result<String, String> {
             _ => return None,
         })
     });
-    enclosed(&text).map(|()| read::without_brackets(&text))
+    enclosed(&text).map(|()| without_brackets(&text))
 }
 
 #[cfg(test)]

@@ -12,8 +12,7 @@ use crate::declared::{Check, Deferral, ForeignKey, Index, IndexKey, IndexKind, T
 pub const LONGEST: usize = 63;
 
 /// Starts the name of an object that a plan drops before it ends. A later run drops it otherwise.
-#[cfg(feature = "postgres")]
-pub(super) const LEFTOVER: &str = "doudou_old_";
+pub const LEFTOVER: &str = "doudou_old_";
 
 /// Quotes a name.
 #[must_use]
@@ -93,7 +92,7 @@ impl<'a> Key<'a> {
     }
 
     /// Returns the name that the key has if it is unnamed and `taken` other names came first.
-    pub(super) fn conventional(self, table: &str, taken: usize) -> String {
+    pub fn conventional(self, table: &str, taken: usize) -> String {
         let (columns, label) = match self {
             Self::Index(index) if index.kind == IndexKind::Primary => (String::new(), "pkey"),
             Self::Index(index) => {
@@ -138,7 +137,7 @@ pub fn of_keys(tables: &[Table]) -> Vec<Vec<String>> {
 
 /// Like [`of_keys`], where `home` is the connection's namespace, and `others` are the namespaces and
 /// names of objects that no struct manages.
-pub(super) fn of_keys_beside<'a>(
+pub fn of_keys_beside<'a>(
     tables: &'a [Table],
     home: Option<&'a str>,
     others: impl IntoIterator<Item = (&'a str, &'a str)>,

@@ -93,7 +93,7 @@ fn expressions(table: &Table, index: &Index) -> Option<Vec<String>> {
 }
 
 /// Returns the plain index that a full-text index is made of.
-pub(super) fn lower(table: &Table, index: &Index) -> Option<Index> {
+pub fn lower(table: &Table, index: &Index) -> Option<Index> {
     let parts = expressions(table, index)?.into_iter().map(IndexKey::Expression);
     Some(Index {
         kind: IndexKind::Plain,
@@ -106,7 +106,7 @@ pub(super) fn lower(table: &Table, index: &Index) -> Option<Index> {
 
 /// Inverts [`lower`] for an index in the server's spelling. One of an earlier release has no second
 /// column.
-pub(super) fn recognize(table: &Table, plain: &Index) -> Option<Index> {
+pub fn recognize(table: &Table, plain: &Index) -> Option<Index> {
     let IndexKey::Expression(sql) = &plain.parts.first()?.key else { return None };
     let mut columns = expression::columns(sql.rsplit("array_to_tsvector(").next()?);
     columns.retain(|name| table.column(name).is_some());

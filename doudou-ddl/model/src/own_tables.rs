@@ -1,10 +1,6 @@
 //! The tables of jobs, logins and topics. Databases hold them for years, so a column must never change.
 
-use crate::Connection;
-use crate::declared::TableName;
 use crate::declared::names::{EVENTS, JOBS, KEYS, LOGINS, SCHEDULES, SUBSCRIPTIONS, TURNS};
-use crate::dialect::Dialect;
-use crate::plan::Error;
 
 /// The `line` of an event whose tenant was deleted. Readers skip it.
 pub const ERASED_LINE: &str = "erased";
@@ -23,23 +19,29 @@ pub fn ascii_json(json: &str) -> String {
 }
 
 /// A table whose name takes the prefix.
-struct Table {
+#[derive(Debug)]
+pub struct Table {
     /// It must be in `names::PREFIXED`.
-    name: &'static str,
+    pub name: &'static str,
     /// `{name}` is the type of up to 190 characters, and `{text}` that of any text. `{key}` is like
     /// `{name}`, for values that are compared byte by byte and never read. `{place}` is a column
     /// of that name that numbers the rows, and `{id}` a primary key that does.
-    columns: &'static str,
-    indexes: &'static [Index],
+    pub columns: &'static str,
+    /// Its indexes, except the primary key.
+    pub indexes: &'static [Index],
 }
 
-struct Index {
+/// An index of such a table.
+#[derive(Debug)]
+pub struct Index {
     /// The end of its name.
-    suffix: &'static str,
-    columns: &'static str,
-    is_unique: bool,
+    pub suffix: &'static str,
+    /// The columns, separated by commas.
+    pub columns: &'static str,
+    /// Whether it is unique.
+    pub is_unique: bool,
     /// The rows that it needs, for the databases that have partial indexes.
-    condition: Option<&'static str>,
+    pub condition: Option<&'static str>,
 }
 
 impl Index {
@@ -78,7 +80,9 @@ impl Feature {
         }
     }
 
-    fn tables(self) -> &'static [Table] {
+    /// Returns its tables.
+    #[must_use]
+    pub fn tables(self) -> &'static [Table] {
         match self {
             Self::Jobs => OF_JOBS,
             Self::Logins => OF_LOGINS,
@@ -146,81 +150,3 @@ const OF_TOPICS: &[Table] = &[
         indexes: &[],
     },
 ];
-
-/// A table that doesn't exist, or that the account can't read.
-#[derive(Debug)]
-pub struct Missing {
-    /// The name, with the prefix.
-    pub name: String,
-    /// The statements that create it, separated by `;`.
-    pub sql: String,
-    /// The feature that needs it.
-    pub feature: Feature,
-    /// Whether every worker needs it. Otherwise only jobs with a key do.
-    pub is_essential: bool,
-}
-
-impl Table {
-    fn sql(&self, dialect: &dyn Dialect, name: &str) -> String {
-        let ((text, options), (short, key)) = (dialect.storage(), dialect.names());
-        let mut columns =
-            self.columns.replace("{name}", short).replace("{key}", key).replace("{text}", text);
-        columns = columns.replace("{place}", &dialect.counter("place"));
-        columns = columns.replace("{id}", &dialect.numbered_key("id"));
-        let table = dialect.identifier(name);
-        let mut after = String::new();
-        for Index { suffix, columns: parts, is_unique, condition } in self.indexes {
-            let index = dialect.identifier(&format!("{name}_{suffix}"));
-            let unique = if *is_unique { "UNIQUE " } else { "" };
-            if dialect.has_inline_indexes() {
-                columns += &format!(", {unique}INDEX {index} ({parts})");
-            } else {
-                after +=
-                    &format!(";\nCREATE {unique}INDEX IF NOT EXISTS {index} ON {table} ({parts})");
-                after.extend(condition.map(|condition| format!(" WHERE {condition}")));
-            }
-        }
-        after.extend(dialect.register(name).map(|sql| format!(";\n{sql}")));
-        format!("CREATE TABLE IF NOT EXISTS {table} ({columns}){options}{after}")
-    }
-}
-
-async fn exists(connection: &mut Connection, name: &str) -> Result<bool, Error> {
-    connection.exists(&TableName { namespace: None, name: name.to_owned() }).await
-}
-
-/// Returns the tables of a feature that are yet to be created.
-///
-/// # Errors
-/// A query fails.
-pub async fn missing(
-    feature: Feature,
-    connection: &mut Connection,
-    prefix: &str,
-) -> Result<Vec<Missing>, Error> {
-    let mut missing = Vec::new();
-    for table in feature.tables() {
-        let name = format!("{prefix}{}", table.name);
-        if !exists(connection, &name).await? {
-            let sql = table.sql(connection.dialect(), &name);
-            missing.push(Missing { name, sql, feature, is_essential: table.name != TURNS });
-        }
-    }
-    Ok(missing)
-}
-
-/// Creates tables. Other processes may do so at the same time.
-///
-/// # Errors
-/// The account may not create a table.
-pub async fn create(connection: &mut Connection, tables: &[Missing]) -> Result<(), Error> {
-    for Missing { name, sql, .. } in tables {
-        // `IF NOT EXISTS` doesn't prevent a collision with a transaction that is still open.
-        if let Err(error) = connection.query(&format!("creating the table `{name}`"), sql).await
-            && !exists(connection, name).await?
-        {
-            return Err(error);
-        }
-    }
-    Ok(())
-}

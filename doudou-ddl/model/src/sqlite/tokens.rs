@@ -11,11 +11,13 @@ pub const SYNTAX: Syntax = Syntax {
     marks: Marks::Named,
 };
 
-pub(super) fn identifier(name: &str) -> String {
+/// Quotes a name.
+pub fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-pub(super) fn string(text: &str) -> String {
+/// Quotes a text, which may contain NUL.
+pub fn string(text: &str) -> String {
     let quoted = format!("'{}'", text.replace('\'', "''"));
     if text.contains('\0') {
         format!("({})", quoted.replace('\0', "' || char(0) || '"))
@@ -24,7 +26,8 @@ pub(super) fn string(text: &str) -> String {
     }
 }
 
-pub(super) fn unquote(token: &str) -> String {
+/// Returns the content of a quoted name or text. Any other token stays as it is.
+pub fn unquote(token: &str) -> String {
     let inner = token.get(1..token.len() - 1).unwrap_or_default();
     match token.get(..1) {
         Some(quote @ ("'" | "\"" | "`")) => inner.replace(&quote.repeat(2), quote),
@@ -34,33 +37,34 @@ pub(super) fn unquote(token: &str) -> String {
 }
 
 /// Returns whether a token is one of these keywords or symbols.
-pub(super) fn is(token: Option<&&str>, words: &[&str]) -> bool {
+pub fn is(token: Option<&&str>, words: &[&str]) -> bool {
     token.is_some_and(|token| words.iter().any(|word| token.eq_ignore_ascii_case(word)))
 }
 
-pub(super) fn has(tokens: &[&str], words: &[&str]) -> bool {
+/// Returns whether one of the tokens is one of these keywords or symbols.
+pub fn has(tokens: &[&str], words: &[&str]) -> bool {
     tokens.iter().any(|token| is(Some(token), words))
 }
 
 /// Returns a name in the form in which SQLite compares names.
-pub(super) fn key(token: &str) -> String {
+pub fn key(token: &str) -> String {
     unquote(token).to_ascii_lowercase()
 }
 
 /// Returns the [`key`] of the token at `at`, if it can be a column in an expression.
-pub(super) fn column_at(tokens: &[&str], at: usize) -> Option<String> {
+pub fn column_at(tokens: &[&str], at: usize) -> Option<String> {
     (!tokens[at].starts_with('\'') && !is(tokens.get(at + 1), &["(", "."])).then(|| key(tokens[at]))
 }
 
 /// Returns whether the token at `at` is only tested for `NULL`, so that its value doesn't matter.
-pub(super) fn is_null_test(tokens: &[&str], at: usize) -> bool {
+pub fn is_null_test(tokens: &[&str], at: usize) -> bool {
     let rest = &tokens[at + 1..];
     let words = rest.iter().take_while(|token| is(Some(token), &["IS", "NOT"])).count();
     is(rest.get(words), if words == 0 { &["ISNULL", "NOTNULL"] } else { &["NULL"] })
 }
 
 /// Returns the string that a default stands for. SQLite reads a lone identifier there as a string.
-pub(super) fn default_string(sql: &str) -> Option<String> {
+pub fn default_string(sql: &str) -> Option<String> {
     const KEYWORDS: &[&str] =
         &["null", "true", "false", "current_date", "current_time", "current_timestamp"];
     let [word] = tokens(sql)[..] else { return None };
@@ -69,12 +73,12 @@ pub(super) fn default_string(sql: &str) -> Option<String> {
 }
 
 /// Returns the tokens of a statement without its comments.
-pub(super) fn code(sql: &str) -> Vec<&str> {
+pub fn code(sql: &str) -> Vec<&str> {
     tokens(sql).into_iter().filter(|token| !token.starts_with("/*")).collect()
 }
 
 /// Returns the tokens of a statement. A block comment is a token, since it may record a type.
-pub(super) fn tokens(sql: &str) -> Vec<&str> {
+pub fn tokens(sql: &str) -> Vec<&str> {
     let tokens = lexer::with_comments(sql, Syntax { marks: Marks::Plain, ..SYNTAX });
     tokens
         .flat_map(Token::pieces)
@@ -84,12 +88,12 @@ pub(super) fn tokens(sql: &str) -> Vec<&str> {
 }
 
 /// Returns the tokens of each column and constraint of a `CREATE TABLE`. Columns come first.
-pub(super) fn clauses(create: &str) -> Vec<Vec<&str>> {
+pub fn clauses(create: &str) -> Vec<Vec<&str>> {
     list(&tokens(create))
 }
 
 /// Returns the tokens of each item in the first pair of parentheses.
-pub(super) fn list<'a>(tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
+pub fn list<'a>(tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
     let (mut items, mut item, mut depth) = (Vec::new(), Vec::new(), 0);
     for &token in tokens {
         match (token, depth) {
@@ -107,7 +111,7 @@ pub(super) fn list<'a>(tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
 }
 
 /// Returns the [`key`] of the first token of each item in the first pair of parentheses.
-pub(super) fn names(tokens: &[&str]) -> Vec<String> {
+pub fn names(tokens: &[&str]) -> Vec<String> {
     list(tokens).iter().filter_map(|item| item.first().copied().map(key)).collect()
 }
 

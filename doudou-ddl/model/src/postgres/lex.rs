@@ -13,7 +13,7 @@ pub const SYNTAX: Syntax = Syntax {
 
 /// A token. Text that isn't valid SQL still gives tokens, and is left to the server to refuse.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Token<'a> {
+pub enum Token<'a> {
     /// A keyword, a number or a name without quotes.
     Word(&'a str),
     /// A name in double quotes or backticks, unescaped.
@@ -26,14 +26,17 @@ pub(super) enum Token<'a> {
 
 /// A token with its byte range.
 #[derive(Debug, Clone)]
-pub(super) struct Spanned<'a> {
-    pub(super) token: Token<'a>,
-    pub(super) start: usize,
-    pub(super) end: usize,
+pub struct Spanned<'a> {
+    /// The token.
+    pub token: Token<'a>,
+    /// The offset of its first byte.
+    pub start: usize,
+    /// The offset after its last byte.
+    pub end: usize,
 }
 
 /// Returns the tokens of `sql`, without its comments.
-pub(super) fn tokens(sql: &str) -> Vec<Spanned<'_>> {
+pub fn tokens(sql: &str) -> Vec<Spanned<'_>> {
     let pieces = lexer::with_comments(sql, SYNTAX).flat_map(lexer::Token::pieces);
     let spanned = pieces.filter_map(|piece| {
         let token = match piece.kind {
@@ -56,15 +59,14 @@ fn unquote(quoted: &str) -> String {
     rest.strip_suffix(quote).unwrap_or(rest).replace(&quote.repeat(2), quote)
 }
 
-#[cfg(feature = "postgres")]
 impl Token<'_> {
     /// Whether this is the keyword, in any case.
-    pub(super) fn is_word(&self, keyword: &str) -> bool {
+    pub fn is_word(&self, keyword: &str) -> bool {
         matches!(self, Self::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
 
     /// Returns the name that the server reads: a word in lower case, or a quoted name as it is.
-    pub(super) fn name(&self) -> Option<String> {
+    pub fn name(&self) -> Option<String> {
         match self {
             Self::Word(word) => Some(word.to_ascii_lowercase()),
             Self::Name(name) => Some(name.clone()),

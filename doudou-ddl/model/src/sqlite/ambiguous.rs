@@ -124,7 +124,7 @@ pub(super) fn is_or(table: &Table, all: &[Spanned<'_>], at: usize) -> bool {
 
 /// Returns a warning for each spelling that gets MySQL's meaning although it may have another,
 /// and for each collation that is left out.
-pub(super) fn warnings(table: &Table) -> Vec<String> {
+pub fn warnings(table: &Table) -> Vec<String> {
     let checks = table.checks.iter().map(|check| &check.expression);
     let generated =
         table.columns.iter().filter_map(|column| Some(&column.generated.as_ref()?.expression));

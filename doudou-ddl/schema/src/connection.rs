@@ -3,6 +3,8 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use doudou_connect::Target;
+
 use crate::Kind;
 use crate::declared::names::is_ours;
 use crate::declared::{Described, Table, TableName};
@@ -14,7 +16,6 @@ use crate::plan::{
     AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress,
     Report, Statement, Wrapper,
 };
-use crate::target::Target;
 
 /// A connection that reads and changes the tables of one database.
 #[derive(Debug)]

@@ -16,14 +16,10 @@ mod dialect;
 mod fills;
 pub mod matching;
 pub mod mysql;
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-mod network;
 #[cfg(feature = "connect")]
 pub mod own_tables;
 pub mod plan;
 pub mod postgres;
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-mod relay;
 #[cfg(feature = "connect")]
 pub mod release;
 #[cfg(feature = "connect")]
@@ -32,10 +28,6 @@ pub mod reverse;
 pub mod sqlite;
 #[cfg(feature = "connect")]
 mod storage;
-#[cfg(feature = "connect")]
-pub mod target;
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-pub mod topology;
 
 #[cfg(feature = "connect")]
 pub use connection::Connection;

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use doudou_connect::mysql::Tls;
 use doudou_ddl::Allow;
-use doudou_ddl::database::{Algorithm, Error, Lock, Tls};
+use doudou_ddl::database::{Algorithm, Error, Lock};
 use doudou_schema::plan::{Waits, Wrapper};
 
 macro_rules! exit_codes {
@@ -404,7 +405,11 @@ pub(crate) enum SchemaFormat {
 /// Returns a parser that accepts only the listed words.
 fn words<T>(words: &'static [&'static str]) -> impl TypedValueParser<Value = T>
 where
-    T: FromStr<Err = Error> + Clone + Send + marker::Sync + 'static,
+    T: FromStr<Err: std::error::Error + Send + marker::Sync>
+        + Clone
+        + Send
+        + marker::Sync
+        + 'static,
 {
     PossibleValuesParser::new(words).try_map(|word| word.parse())
 }

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use doudou_connect::Target;
 use doudou_ddl::Parsed;
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::{declare, has_wide_columns};
 use doudou_schema::Kind;
-use doudou_schema::target::Target;
 
 use super::outcome::Failure;
 use super::output;

@@ -60,6 +60,12 @@ impl From<io::Error> for Failure {
     }
 }
 
+impl From<doudou_connect::Error> for Failure {
+    fn from(error: doudou_connect::Error) -> Self {
+        Error::from(error).into()
+    }
+}
+
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         Self::Message(error.to_string())

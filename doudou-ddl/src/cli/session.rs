@@ -2,8 +2,8 @@
 
 use std::cell::OnceCell;
 
+use doudou_connect::Target;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::target::Target;
 
 use super::arguments::Common;
 use super::outcome::Failure;

@@ -5,9 +5,7 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
-use doudou_schema::plan::Error;
-use doudou_schema::release::Replicas;
-use doudou_schema::target::{Target, TlsFlags, Variable};
+use doudou_connect::{Error, Replicas, Target, TlsFlags, Variable};
 use doudou_text::dotenv::{self, Files};
 
 use super::arguments::Common;
@@ -191,7 +189,7 @@ pub(crate) fn target(common: &Common, variables: &Variables) -> Result<(Target, 
 #[cfg(test)]
 mod tests {
     use clap::Parser as _;
-    use doudou_ddl::database::{ConnectOptions, Tls};
+    use doudou_connect::mysql::{ConnectOptions, Tls};
 
     use super::super::arguments::Arguments;
     use super::*;

@@ -1,6 +1,6 @@
 //! Looks up variables in the process environment, then in the `.env` files that the server reads.
 
-use doudou_schema::target::Variable;
+use doudou_connect::Variable;
 use doudou_text::dotenv::{Files, is_of_database, process};
 
 use crate::error::{Error, Result};

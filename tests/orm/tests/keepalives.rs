@@ -1,8 +1,8 @@
 //! The keepalives that the client sends, as the kernel reports them.
 #![cfg(target_os = "linux")]
 
+use doudou_connect::postgres;
 use doudou_db::{Backend, Db};
-use doudou_schema::postgres::connect;
 use doudou_test_support::orm::options;
 use doudou_test_support::{mysql_server, needs, postgres_server};
 use sqlx::{Executor as _, Row as _};
@@ -70,8 +70,9 @@ async fn a_sync_sends_them_to_mysql() {
 async fn a_sync_sends_them_to_postgres_as_its_url_says() {
     needs!(Postgres);
     let url = remote(&postgres_server::encrypted().url);
-    let open =
-        async |query: &str| connect::open(&format!("{url}postgres?{query}").parse().unwrap()).await;
+    let open = async |query: &str| {
+        postgres::open(&format!("{url}postgres?{query}").parse().unwrap()).await
+    };
     let ca = concat!(
         "sslrootcert=",
         env!("CARGO_MANIFEST_DIR"),

@@ -1,7 +1,7 @@
 //! The databases that a service has drivers for.
 
+use doudou_connect::Target;
 use doudou_schema::Kind;
-use doudou_schema::target::Target;
 
 use super::settings::Settings;
 use crate::output;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use doudou_connect::mysql::ConnectOptions;
 use sqlx::Connection as _;
 
-use super::database::{self, ConnectOptions};
 use super::describe::fresh;
 use super::dialect::MySql;
 use super::model::{Mapping, Schema};
-use super::{lower, sql};
+use super::{database, lower, sql};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::matching::{Fate, Scope};
@@ -29,7 +29,7 @@ impl Connection {
     pub(crate) async fn open(options: &ConnectOptions, waits: Waits) -> Result<Self, Error> {
         let lock_wait_timeout = waits.table.unwrap_or(options.lock_wait_timeout);
         let options = ConnectOptions { lock_wait_timeout, ..options.clone() };
-        let connection = database::Connection::open(&options).await?;
+        let connection = database::Connection::connect(&options).await?;
         if waits.table.is_some_and(|wait| wait.is_zero()) && !connection.server().is_mariadb() {
             let message = "MySQL has no lock wait timeout of 0: use a value from 1 on";
             return Err(Error::Options(message.to_owned()));

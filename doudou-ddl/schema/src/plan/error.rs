@@ -75,6 +75,20 @@ pub enum Error {
     Outdated(Vec<String>),
 }
 
+#[cfg(feature = "connect")]
+impl From<doudou_connect::Error> for Error {
+    fn from(error: doudou_connect::Error) -> Self {
+        use doudou_connect::Error as Cause;
+        match error {
+            Cause::Options(message) => Self::Options(message),
+            Cause::Connect { to, message } => Self::Connect { to, message },
+            Cause::TooOld(message) => Self::TooOld(message),
+            Cause::Server { doing, code, message } => Self::Server { doing, code, message },
+            Cause::Topology(message) => Self::Unsupported(message),
+        }
+    }
+}
+
 impl Error {
     /// Fails if there are differences from a saved plan.
     pub(crate) fn unless_saved(differences: Vec<String>) -> Result<(), Self> {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use doudou_connect::postgres;
 use doudou_model::postgres::HAS_CITUS;
 use sqlx::Connection as _;
 
@@ -15,7 +16,7 @@ use super::diff::{self, Planned};
 use super::model::Oid;
 use super::run::{self, Run};
 use super::session::{Fault, Row, Session};
-use super::{blocking, connect, describe, lock, vacuum};
+use super::{blocking, describe, lock, vacuum};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::plan::blocking::COUNTING;
@@ -36,7 +37,7 @@ pub struct Connection {
     pub lock_wait_timeout: Duration,
     session: Session,
     /// The options for a second connection to the same server.
-    options: connect::Options,
+    options: postgres::Options,
     version: u32,
     is_read_only: bool,
     /// The cost of each statement of the latest plan, by its SQL.
@@ -54,9 +55,9 @@ impl Connection {
     /// Connects.
     ///
     /// # Errors
-    /// As [`connect::open`].
-    pub async fn open(options: &connect::Options) -> Result<Self, Error> {
-        let opened = connect::open(options).await?;
+    /// As [`postgres::open`].
+    pub async fn open(options: &postgres::Options) -> Result<Self, Error> {
+        let opened = postgres::open(options).await?;
         let mut session = Session {
             connection: opened.connection,
             version: opened.version / 10_000,
@@ -91,7 +92,7 @@ impl Connection {
 
     /// Returns the options, with only the host that was chosen.
     #[must_use]
-    pub fn options(&self) -> &connect::Options {
+    pub fn options(&self) -> &postgres::Options {
         &self.options
     }
 
@@ -153,7 +154,7 @@ impl Connection {
     }
 
     pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
-        let connection = connect::open(&self.options).await?.connection;
+        let connection = postgres::open(&self.options).await?.connection;
         let mut holder = Session { connection, ..self.session };
         lock::begin(&mut holder, wait).await?;
         Ok(Box::new(holder))
@@ -418,7 +419,7 @@ impl Connection {
 
     /// Opens the session for a plan of several transactions.
     async fn second_session(&self) -> Result<Session, Error> {
-        let opened = connect::open(&self.options).await.map_err(|error| match error {
+        let opened = postgres::open(&self.options).await.map_err(|error| match error.into() {
             Error::Connect { to, message } => Error::Connect {
                 to,
                 message: format!(

@@ -15,8 +15,6 @@ pub mod citus;
 #[cfg(feature = "postgres")]
 mod compare;
 #[cfg(feature = "postgres")]
-pub mod connect;
-#[cfg(feature = "postgres")]
 mod connection;
 #[cfg(feature = "postgres")]
 mod describe;

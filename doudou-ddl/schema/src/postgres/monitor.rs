@@ -3,8 +3,9 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use doudou_connect::postgres;
+
 use super::catalog::list;
-use super::connect;
 use super::model::Oid;
 use super::session::Session;
 use crate::plan::Stage;
@@ -14,7 +15,7 @@ use crate::plan::Stage;
 /// It needs its own connection: the build would wait for the end of the transaction that holds the
 /// advisory lock, if it saw a query of that transaction.
 pub(super) async fn watch(
-    server: &connect::Options,
+    server: &postgres::Options,
     interval: Option<Duration>,
     tables: &[Oid],
     mut report: impl FnMut(&Stage),
@@ -22,7 +23,7 @@ pub(super) async fn watch(
     let poll = async {
         let interval = interval?;
         tokio::time::sleep(interval).await;
-        let opened = connect::open(server).await.ok()?;
+        let opened = postgres::open(server).await.ok()?;
         let mut session = Session {
             connection: opened.connection,
             version: opened.version / 10_000,

@@ -8,11 +8,13 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use doudou_connect::postgres;
+
 use super::catalog::list;
 use super::diff::Step;
+use super::monitor;
 use super::names::string;
 use super::session::{Fault, Session};
-use super::{connect, monitor};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Done, Error, Failed, Progress, RefusedChange, Report, TableLock,
 };
@@ -23,7 +25,7 @@ const ATTEMPT: Duration = Duration::from_millis(500);
 
 pub(super) struct Run<'a> {
     pub(super) session: &'a mut Session,
-    pub(super) server: &'a connect::Options,
+    pub(super) server: &'a postgres::Options,
     /// Whether the plan is one transaction, which the session has begun. Another stays open after it.
     pub(super) is_begun: bool,
     pub(super) allowed: &'a [Allow],

@@ -5,11 +5,12 @@
 
 use std::str::FromStr;
 
+use doudou_connect::postgres;
 use futures_util::TryStreamExt as _;
 use sqlx::postgres::{PgDatabaseError, PgRow};
 use sqlx::{AssertSqlSafe, Either, Executor as _, PgConnection, Row as _};
 
-use super::{citus, connect};
+use super::citus;
 use crate::plan::Error;
 
 /// The settings under which SQL is read, printed and run.
@@ -28,7 +29,7 @@ pub(super) struct Session {
     pub(super) connection: PgConnection,
     /// The server's major version.
     pub(super) version: u32,
-    /// See [`connect::Opened::is_balanced`].
+    /// See [`postgres::Opened::is_balanced`].
     pub(super) is_balanced: bool,
     /// Whether the database has the extension Citus.
     pub(super) is_citus: bool,
@@ -105,7 +106,7 @@ impl From<sqlx::Error> for Fault {
         let found =
             error.as_database_error().and_then(|it| it.try_downcast_ref::<PgDatabaseError>());
         let Some(error) = found else {
-            return Self { code: String::new(), message: connect::describe(&error) };
+            return Self { code: String::new(), message: postgres::describe(&error) };
         };
         let mut message = error.message().to_owned();
         message.extend(error.detail().map(|detail| format!(" ({})", detail.replace('\n', "; "))));

@@ -2,8 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use super::Replicas;
+use doudou_connect::Replicas;
+
 use super::difference::rough;
+use super::replicas::Throttle;
 use crate::Connection;
 use crate::declared::{Column, Table};
 use crate::dialect::Dialect;
@@ -79,7 +81,7 @@ impl Backfill {
         let mut size = BATCH;
         let mut done = 0;
         let mut reported = Instant::now();
-        let (begun, mut total, mut throttle) = (reported, None, replicas.throttle());
+        let (begun, mut total, mut throttle) = (reported, None, Throttle::new(replicas));
         while !progress.interrupted() {
             throttle.wait(connection, &doing, progress).await?;
             let last = format!(

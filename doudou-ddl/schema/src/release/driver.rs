@@ -214,7 +214,7 @@ impl Release {
             self.keep_to_saved(&pass)?;
             let mut actions = pass.survey.bridge.tasks.iter().map(|task| &task.action);
             if actions.any(|action| matches!(action, Action::Copy | Action::Fill(_))) {
-                self.replicas.check().await?;
+                super::replicas::check(&self.replicas).await?;
             }
             for task in &pass.survey.bridge.tasks {
                 task.check(connection, &pass.survey).await?;

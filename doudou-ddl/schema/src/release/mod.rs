@@ -103,13 +103,14 @@ pub use difference::{Difference, Refusal, Verdict};
 pub use driver::{Locking, Turn};
 pub use forecast::Forecast;
 pub use pass::Pass;
-pub use replicas::Replicas;
 pub use saved::{SavedPlan, Snapshot};
 pub use store::heartbeat_interval;
 pub use survey::Survey;
 pub use version::{DEVELOPMENT, Version, fingerprint};
 
 use self::bridge::Obstacles;
+use doudou_connect::Replicas;
+
 use crate::declared::Table;
 use crate::plan::Options;
 

@@ -4,84 +4,31 @@
 //! replica shows the previous heartbeat. Unlike the lag that a server reports, this needs no
 //! special privilege, and also detects stopped replication.
 
-use std::fmt;
-use std::str::FromStr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use doudou_connect::{Replicas, Target};
 
 use super::backfill::REPORT;
 use super::store;
 use crate::Connection;
 use crate::declared::names::STEPS;
 use crate::plan::{Error, Progress, Waits};
-use crate::target::Target;
 
 const BEAT: Duration = Duration::from_secs(1);
 
 /// The name of the heartbeat row in the table [`STEPS`], as an SQL string literal.
 const ROW: &str = "'doudou_backfill'";
 
-/// The read replicas listed in a variable. `Display` omits their passwords.
-#[derive(Debug, Clone, Default)]
-pub struct Replicas(Vec<Target>);
-
-impl FromStr for Replicas {
-    type Err = Error;
-
-    /// Parses the value of `DB_BACKFILL_REPLICAS`.
-    fn from_str(text: &str) -> Result<Self, Error> {
-        Self::parse(text).map_err(invalid)
+/// Fails unless each replica can be reached.
+pub(super) async fn check(replicas: &Replicas) -> Result<(), Error> {
+    for target in replicas.targets() {
+        Box::pin(Connection::open(target, Waits::default()))
+            .await
+            .map_err(Replicas::backfill_error)?
+            .close()
+            .await?;
     }
-}
-
-impl Replicas {
-    /// Returns the parsed URLs.
-    pub fn targets(&self) -> &[Target] {
-        &self.0
-    }
-
-    /// Parses URLs that are separated by spaces or commas.
-    ///
-    /// # Errors
-    /// As [`Target::parse`].
-    pub fn parse(text: &str) -> Result<Self, Error> {
-        // Split only at a comma that precedes a URL scheme, because a password may contain commas
-        // too.
-        let text = ["mysql://", "mariadb://", "postgres://", "postgresql://"]
-            .iter()
-            .fold(text.to_owned(), |text, scheme| {
-                text.replace(&format!(",{scheme}"), &format!(" {scheme}"))
-            });
-        let parse = |url: &str| Ok(Target::parse(url.trim_end_matches(','))?.0);
-        text.split_whitespace().map(parse).collect::<Result<_, _>>().map(Self)
-    }
-}
-
-impl fmt::Display for Replicas {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(Target::to_string)).join(" "))
-    }
-}
-
-fn invalid(error: impl fmt::Display) -> Error {
-    Error::Options(format!("DB_BACKFILL_REPLICAS: {error}"))
-}
-
-impl Replicas {
-    /// Fails unless each replica can be reached.
-    pub(super) async fn check(&self) -> Result<(), Error> {
-        for target in &self.0 {
-            Box::pin(Connection::open(target, Waits::default()))
-                .await
-                .map_err(invalid)?
-                .close()
-                .await?;
-        }
-        Ok(())
-    }
-
-    pub(super) fn throttle(&self) -> Throttle<'_> {
-        Throttle { replicas: self.0.iter().map(|target| (target, None)).collect(), beat: None }
-    }
+    Ok(())
 }
 
 /// Tracks the replica lag during one backfill, with a connection to each read replica.
@@ -91,7 +38,12 @@ pub(super) struct Throttle<'a> {
     beat: Option<(Instant, u128)>,
 }
 
-impl Throttle<'_> {
+impl<'a> Throttle<'a> {
+    pub(super) fn new(replicas: &'a Replicas) -> Self {
+        let replicas = replicas.targets().iter().map(|target| (target, None)).collect();
+        Self { replicas, beat: None }
+    }
+
     /// Waits until the read replicas have caught up enough for the next batch, or the sync is
     /// interrupted.
     pub(super) async fn wait(

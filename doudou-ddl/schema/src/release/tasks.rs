@@ -1,10 +1,12 @@
 //! Checks and runs tasks: the work on a migration's triggers, views and backfills.
 
+use doudou_connect::Replicas;
+
 use super::link::{Action, Task};
 use super::operations::Operation;
 use super::rehearsal::Rehearsal;
 use super::rule::remove_column;
-use super::{Replicas, Survey, store};
+use super::{Survey, store};
 use crate::Connection;
 use crate::declared::{Table, TableName};
 use crate::dialect::{Health, Right};

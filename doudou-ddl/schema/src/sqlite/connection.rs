@@ -78,7 +78,7 @@ fn model(tables: &[Table]) -> Result<Schema, Error> {
 impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
-        let link = Link::Own(super::open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
+        let link = Link::Own(open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
         Ok(Self { link, renamed: BTreeMap::new(), basis: Box::default() })
     }
 
@@ -256,4 +256,19 @@ impl Connection {
             Link::Lent(_) => Ok(()),
         }
     }
+}
+
+/// Opens the database at a `sqlite:` URL. Statements wait up to `wait` for other connections.
+///
+/// A new or empty file gets a write-ahead log (WAL), and any other file keeps its journal mode.
+/// The URL parameter `journal_mode` sets the mode of any writable file: `wal`, `delete`,
+/// `truncate` or `persist`.
+///
+/// # Errors
+/// [`Error::Open`](super::Error::Open) if the URL is invalid, if the file is missing, unreadable or no database, or if
+/// other connections prevent a change of the journal mode.
+pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, super::Error> {
+    doudou_connect::sqlite::open(url, wait)
+        .await
+        .map_err(|error| super::Error::Open(error.to_string()))
 }

@@ -24,7 +24,6 @@ mod error;
 mod impact;
 mod indexes;
 mod lock;
-mod open;
 mod renames;
 mod run;
 mod script;
@@ -35,6 +34,7 @@ mod violations;
 mod work;
 mod write;
 
+pub use connection::open;
 #[doc(hidden)]
 pub use connection::{Connection, Lender};
 #[doc(hidden)]
@@ -43,5 +43,4 @@ pub use describe::describe;
 pub use doudou_model::sqlite::tokens::SYNTAX;
 use doudou_model::sqlite::{ambiguous, tokens};
 pub use error::Error;
-pub use open::{connect_options, open};
 pub use run::{apply, definitions, plan};

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use doudou_schema::topology::{READ_ONLY, Rank};
+use doudou_connect::topology::{READ_ONLY, Rank};
 
 use super::remote::Remote;
 

@@ -8,14 +8,14 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use doudou_schema::release::Replicas;
-pub(crate) use doudou_schema::target::Target;
-use doudou_schema::target::Variable;
+use doudou_connect::{Replicas, Variable};
 use doudou_text::dotenv::is_development;
 use doudou_text::parse_duration;
 
 use crate::error::{Error, Result};
 use settings::{Setting, Source, describe};
+
+pub(crate) use doudou_connect::Target;
 
 /// The limits of [`Options::rollback_window`].
 const WINDOWS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24 * 365);

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use doudou_connect::Target;
 use doudou_distributed_tests::dao::{account, entry};
 use doudou_distributed_tests::domain::Account;
 use doudou_distributed_tests::press::{NOTES, Note};
@@ -13,7 +14,6 @@ use doudou_schema::mysql::database::{self, ApplyOptions};
 use doudou_schema::mysql::model::Schema;
 use doudou_schema::mysql::sql::read_table;
 use doudou_schema::plan::{self, Allow};
-use doudou_schema::target::Target;
 use doudou_test_support::needs;
 use futures_util::future::{join_all, try_join_all};
 use tokio::sync::{Barrier, Mutex, MutexGuard};

@@ -1,11 +1,11 @@
 //! A PostgreSQL primary with a standby.
 
+use doudou_connect::Target;
 use doudou_distributed_tests::dao::account;
 use doudou_distributed_tests::domain::Account;
 use doudou_distributed_tests::press::{NOTES, Note};
 use doudou_rt::db::Db;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::target::Target;
 use doudou_test_support::needs;
 use futures_util::future::try_join_all;
 use tokio::net::{TcpListener, TcpStream};

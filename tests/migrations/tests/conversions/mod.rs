@@ -10,11 +10,11 @@ mod types;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use doudou_connect::Target;
 use doudou_db::{Backend, Bound, BoxError, Cell, Db, Value};
 use doudou_schema::Connection;
 use doudou_schema::declared::{Column, Generated, Table, Type};
 use doudou_schema::plan::{Allow, ApplyOptions, AtStake, Error, Options, Plan, refused};
-use doudou_schema::target::Target;
 use doudou_test_support::{mysql_server, needs, postgres_server};
 use sqlx::{Connection as _, Executor as _, MySqlConnection};
 

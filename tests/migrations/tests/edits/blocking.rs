@@ -1,8 +1,8 @@
 //! Tests which statements count as blocking, on every database.
 
+use doudou_connect::Target;
 use doudou_schema::Connection;
 use doudou_schema::plan::{ApplyOptions, Options, Work};
-use doudou_schema::target::Target;
 
 use super::consent::declare;
 use super::project::Project;

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use doudou_connect::Target;
 use doudou_db::Db;
 use doudou_schema::plan::{ApplyOptions, Options, Waits};
 use doudou_schema::release::{Locking, Release, Role, Turn, Version};
-use doudou_schema::target::Target;
 use doudou_schema::{Connection, Kind};
 use doudou_test_support::{mysql_server, needs, postgres_server};
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use doudou_connect::Target;
 use doudou_schema::Connection;
 use doudou_schema::plan::{Allow, Options};
-use doudou_schema::target::Target;
 use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{private, servers};
 

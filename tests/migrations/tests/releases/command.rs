@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use doudou_connect::Target;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{Allow, ApplyOptions, Options};
 use doudou_schema::release::{Locking, Release, Role, Turn, Version};
-use doudou_schema::target::Target;
 use doudou_schema::{Connection, Kind};
 
 /// Returns the tables of version 2 with these names.

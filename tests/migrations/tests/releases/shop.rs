@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use doudou_connect::Target;
 use doudou_db::Db;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{ApplyOptions, Options};
 use doudou_schema::release::{Locking, Release, Role, Turn, Version};
-use doudou_schema::target::Target;
 use doudou_schema::{Connection, Kind};
 
 /// The result of a sync: the changes that remain, or the reason for its refusal.

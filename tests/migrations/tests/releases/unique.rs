@@ -1,12 +1,12 @@
 //! A unique index that ignores deleted rows.
 
+use doudou_connect::Target;
 use doudou_db::{Db, Error};
 use doudou_migration_tests::after_dao::login::{self, unique::NAME_IDX};
 use doudou_migration_tests::{after, before, third};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::mysql::model::Mapping;
 use doudou_schema::plan::{ApplyOptions, Options};
-use doudou_schema::target::Target;
 use doudou_test_support::fails;
 use doudou_test_support::orm::all_urls;
 

@@ -1,7 +1,7 @@
 //! `PgBouncer` in transaction mode.
 
+use doudou_connect::postgres::{self, Outlook};
 use doudou_db::{Db, Error, Filter, Isolation, Result, Transaction, sqlx};
-use doudou_schema::postgres::connect::{self, Outlook};
 use doudou_test_support::postgres_server::servers;
 use doudou_test_support::{fails, needs};
 use doudou_test_tables::domain::User;
@@ -68,8 +68,8 @@ async fn a_full_pooler_is_waited_for() {
     let database = servers()[0].database("full").await;
     let (url, _pooler) = pooled(&database, "max_client_conn = 2");
     let options = url.parse().unwrap();
-    let _held = [connect::open(&options).await.unwrap(), connect::open(&options).await.unwrap()];
-    let (message, outlook) = connect::attempt(&options).await.unwrap_err();
+    let _held = [postgres::open(&options).await.unwrap(), postgres::open(&options).await.unwrap()];
+    let (message, outlook) = postgres::attempt(&options).await.unwrap_err();
     assert!(outlook == Outlook::Full && !message.contains("password"), "{message}");
 }
 

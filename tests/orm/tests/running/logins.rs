@@ -1,6 +1,6 @@
 //! Opening a connection, which the service and the tools share.
 
-use doudou_schema::postgres::connect::{Opened, Options, open};
+use doudou_connect::postgres::{Opened, Options, open};
 use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{encrypted, servers};
 use sqlx::{AssertSqlSafe, Executor as _, Row as _};

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use doudou_connect::Target;
 use doudou_ddl::model::Mapping;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Column, Described, Table, TableName};
-use doudou_schema::target::Target;
 use doudou_schema::{Kind, reverse};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;

@@ -1,11 +1,12 @@
 //! Refuses the plans that are unsafe on a replica or in a cluster.
 
+use doudou_connect::topology::refuse_or_warn;
+
 use super::statement::is_lossy;
 use super::{Connection, Error};
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::plan::{Object, Plan, Sign, Statement};
-use crate::topology::refuse_or_warn;
 
 /// Fails before the first statement of a plan, or warns if unsafe topologies are allowed.
 pub(super) fn admit(
@@ -76,8 +77,8 @@ pub(crate) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), 
     let problem =
         format!("{work} must keep writers out, but Galera's LOCK TABLES stops none on other nodes");
     let way_out = "list all nodes in the URL of the service and of the sync";
-    refuse_or_warn(connection.allows_unsafe_topology, &problem, way_out)
-        .map(|warning| connection.warn(warning))
+    connection.warn(refuse_or_warn(connection.allows_unsafe_topology, &problem, way_out)?);
+    Ok(())
 }
 
 /// Whether a plan creates a table, changes its engine, or may take a key away from it.

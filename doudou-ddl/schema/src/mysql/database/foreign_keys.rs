@@ -1,6 +1,7 @@
 //! The servers' rules for foreign keys.
 
-use super::session::Policy;
+use doudou_connect::mysql::session::Policy;
+
 use crate::mysql::limits::is_compatible;
 use crate::mysql::model::{Action, ForeignKey, Index, IndexKind, Server, Table, same_name};
 use crate::mysql::normalise::ignores_foreign_keys;

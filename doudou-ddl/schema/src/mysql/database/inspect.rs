@@ -3,7 +3,11 @@
 //! Tables are read with `SHOW CREATE TABLE`, all in one packet, at a tenth of the cost of
 //! `information_schema`. Separate queries add views, triggers, charsets and sizes.
 
-use super::{Connection, Error, error, link::Row, literals, scratch::SCRATCH, unicode};
+use doudou_connect::mysql::batch::Row;
+use doudou_connect::mysql::error;
+
+use super::scratch::SCRATCH;
+use super::{Connection, Error, literals, unicode};
 use crate::mysql::model::{Schema, Table};
 use crate::mysql::sql;
 use crate::plan::Kept;

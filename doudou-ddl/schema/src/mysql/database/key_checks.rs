@@ -3,8 +3,10 @@
 //! With `foreign_key_checks` on, the servers add a key only by a copy that blocks writes. With it
 //! off, the key holds for all later writes, but the existing rows need another proof.
 
+use doudou_connect::mysql::error;
+
+use super::Connection;
 use super::steps::added_keys;
-use super::{Connection, error};
 use crate::mysql::model::{ForeignKey, Table};
 use crate::mysql::sql::identifier;
 use crate::plan::{Object, Sign, Statement};

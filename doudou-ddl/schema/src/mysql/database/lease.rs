@@ -8,12 +8,13 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use doudou_connect::mysql::{ConnectOptions, error};
 use doudou_model::mysql::locks::create_locks;
 use sqlx::Connection as _;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::{ConnectOptions, Connection, Error, Holder, error};
+use super::{Connection, Error, Holder};
 use crate::declared::names::LOCKS;
 use crate::mysql::sql::string;
 
@@ -94,18 +95,22 @@ pub(super) async fn take(
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::LockUnavailable(error.to_string()))?;
-    let (options, (stop, stopped)) = (connection.options().clone(), oneshot::channel());
+    let (options, (stop, stopped)) = (connection.target.clone(), oneshot::channel());
     let thread = std::thread::spawn(move || runtime.block_on(renew(options, own, stopped)));
     Ok(Lease { holder: Arc::new(holder), renewal: Some((stop, thread)) })
 }
 
 async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiver<()>) {
     let row = format!("WHERE name = 'sync' AND holder = {holder}");
-    let mut link = None;
+    let mut connection = None;
     let renewing = async {
         loop {
-            send(&mut link, &options, format!("UPDATE {LOCKS} SET behind = 0, beat = {NOW} {row}"))
-                .await;
+            send(
+                &mut connection,
+                &options,
+                format!("UPDATE {LOCKS} SET behind = 0, beat = {NOW} {row}"),
+            )
+            .await;
             sleep(BEAT).await;
         }
     };
@@ -114,11 +119,11 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
         _ = stopped => {}
     }
     let release = async {
-        while !send(&mut link, &options, format!("DELETE FROM {LOCKS} {row}")).await {
+        while !send(&mut connection, &options, format!("DELETE FROM {LOCKS} {row}")).await {
             sleep(BEAT).await;
         }
-        if let Some(link) = link {
-            let _ = link.into_driver().0.close().await;
+        if let Some(connection) = connection {
+            let _ = connection.into_driver().0.close().await;
         }
     };
     let _ = timeout(PARTING, release).await;
@@ -126,12 +131,12 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
 
 /// Returns whether a statement has succeeded. Otherwise the next one gets a new connection.
 async fn send(slot: &mut Option<Connection>, options: &ConnectOptions, sql: String) -> bool {
-    let link = match slot.take() {
-        Some(link) => Ok(link),
-        None => Connection::open(options).await,
+    let connection = match slot.take() {
+        Some(connection) => Ok(connection),
+        None => Connection::connect(options).await,
     };
-    let Ok(mut link) = link else { return false };
-    *slot = link.query(sql).await.error.is_none().then_some(link);
+    let Ok(mut connection) = connection else { return false };
+    *slot = connection.query(sql).await.error.is_none().then_some(connection);
     slot.is_some()
 }
 

@@ -9,7 +9,9 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-use super::{Connection, Error, error, gh_ost};
+use doudou_connect::mysql::error;
+
+use super::{Connection, Error, gh_ost};
 use crate::declared::names::hash;
 use crate::mysql::sql::{identifier, string};
 use crate::plan::{Conflict, Plan};

@@ -3,8 +3,10 @@
 use std::hash::Hasher as _;
 use std::time::{Duration, Instant};
 
+use doudou_connect::mysql::error;
+
 use super::lease::{self, Lease};
-use super::{Connection, Error, error};
+use super::{Connection, Error};
 use crate::mysql::sql;
 use crate::plan::Holder;
 

@@ -110,7 +110,6 @@
 mod apply;
 mod cluster;
 mod connection;
-mod error;
 mod expressions;
 mod foreign_keys;
 mod gh_ost;
@@ -119,23 +118,18 @@ mod inspect;
 mod key_checks;
 mod lease;
 mod leftovers;
-mod link;
 mod literals;
 mod lock;
-mod login;
 mod monitor;
-mod node;
 mod online;
 mod options;
 mod plan;
 mod preflight;
 mod queries;
-mod relay;
 mod reverse;
 mod rights;
 mod scratch;
 pub(super) mod script;
-mod session;
 mod statement;
 mod steps;
 mod timestamps;
@@ -148,20 +142,14 @@ mod zone;
 pub use apply::{apply, apply_without_lock};
 pub(crate) use cluster::admit_lock;
 pub use connection::Connection;
+pub use doudou_connect::mysql::session::STRICT;
 pub use inspect::{Inspected, inspect};
 pub use lock::lock_status;
-#[doc(hidden)]
-pub use login::connect_with_keepalives;
-#[doc(hidden)]
-pub use node::{Galera, Node};
 pub use options::{ConnectOptions, Tls};
 pub(super) use plan::typed_plan;
 pub use plan::{Planned, plan};
 pub(super) use reverse::view_columns;
 pub use reverse::{describe_declared, inspect_for_structs, server_spelling};
-#[doc(hidden)]
-pub use session::GROUP_CONCAT_MAX_LEN;
-pub use session::STRICT;
 pub use trial::ask;
 
 pub use crate::plan::{

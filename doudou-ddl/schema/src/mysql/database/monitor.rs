@@ -3,8 +3,10 @@
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use super::link::Link;
-use super::{ConnectOptions, Connection, error};
+use doudou_connect::mysql::batch::Batcher;
+use doudou_connect::mysql::{ConnectOptions, error};
+
+use super::Connection;
 use crate::plan::Stage;
 
 /// Observes the statements of one session.
@@ -12,7 +14,7 @@ pub(super) struct Monitor {
     options: ConnectOptions,
     query: String,
     /// The polling connection. It is opened on the first poll, so short statements don't need it.
-    link: Option<Link>,
+    batcher: Option<Batcher>,
 }
 
 impl Monitor {
@@ -33,7 +35,7 @@ impl Monitor {
                  WHERE name = 'events_stages_current' AND enabled = 'YES')"
             ),
         };
-        Self { options: connection.options().clone(), query, link: None }
+        Self { options: connection.target.clone(), query, batcher: None }
     }
 
     /// Reports the current stage once per `interval` until the future is dropped. An error is
@@ -64,18 +66,18 @@ impl Monitor {
     }
 
     async fn poll(&mut self) -> Result<Option<(String, Option<f64>)>, String> {
-        // Taken out, so that a cancelled poll closes the link instead of leaving unread results.
-        let mut link = match self.link.take() {
-            Some(link) => link,
+        // Taken out, so that a cancelled poll closes the connection instead of leaving unread results.
+        let mut batcher = match self.batcher.take() {
+            Some(batcher) => batcher,
             None => {
-                Link::open(&self.options, &mut Vec::new()).await.map_err(|it| it.to_string())?
+                Batcher::open(&self.options, &mut Vec::new()).await.map_err(|it| it.to_string())?
             }
         };
-        let answer = link.query(self.query.clone()).await;
+        let answer = batcher.query(self.query.clone()).await;
         if let Some(error) = &answer.error {
             return Err(error::describe(error));
         }
-        self.link = Some(link);
+        self.batcher = Some(batcher);
         Ok(answer.sets.iter().flatten().next().map(|row| {
             let fraction = row.text(1).parse::<f64>().ok().filter(|fraction| *fraction > 0.0);
             (row.text(0), fraction.map(|fraction| fraction.min(1.0)))

@@ -5,9 +5,11 @@
 
 use std::collections::HashMap;
 
+use doudou_connect::mysql::error;
+
 use super::scratch::{self, SCRATCH};
 use super::steps::Altered;
-use super::{Connection, Error, error, wrapper, zone};
+use super::{Connection, Error, wrapper, zone};
 use crate::lexer::{self, Syntax};
 use crate::mysql::diff::Method;
 use crate::mysql::model::{ColumnType, DefaultValue, Server, same_name};

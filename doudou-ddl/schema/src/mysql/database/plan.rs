@@ -3,9 +3,12 @@
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
+use doudou_connect::mysql::batch::Row;
+use doudou_connect::mysql::error;
+
 use super::steps::Steps;
 use super::timestamps::keep_implicit;
-use super::{Connection, Error, error, inspect, link::Row, preflight, trial, zone};
+use super::{Connection, Error, inspect, preflight, trial, zone};
 use crate::mysql::diff::{Changing, complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};

@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use doudou_connect::mysql::session::Policy;
+
 use super::foreign_keys::{
     checked_column_problem, column_problem, generated_column_problem, lost_index_problem,
     storage_problem, uniqueness_problem, uses,
 };
 use super::inspect::Inspected;
 use super::literals;
-use super::session::Policy;
 use crate::mysql::model::{Column, DefaultValue, IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::{canonical, partitioning_problems};
 use crate::mysql::sql::create_table;

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use doudou_connect::mysql::batch::Row;
+use doudou_connect::mysql::error;
+
 use super::lease::Lease;
-use super::link::Row;
-use super::{Connection, Error, error, lock};
+use super::{Connection, Error, lock};
 use crate::dialect::Rows;
 use crate::lexer::{self, Syntax};
 use crate::mysql::sql::string;
@@ -20,7 +22,7 @@ impl Connection {
         &mut self,
         wait: Duration,
     ) -> Result<(Option<Lease>, Self), Error> {
-        let mut holder = Self::open(self.options()).await?;
+        let mut holder = Self::connect(&self.target).await?;
         // It is idle for as long as the sync takes, which may be days.
         holder.query("SET wait_timeout = 2147483".to_owned()).await;
         let lease = Box::pin(lock::lock(&mut holder, wait)).await?;

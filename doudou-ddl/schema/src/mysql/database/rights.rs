@@ -3,7 +3,9 @@
 //! The grant tables don't show all that roles and patterns allow, so the server is asked: it gets
 //! each statement with a mistake that it finds only after it has checked the rights.
 
-use super::{Connection, Error, Refusal, error, zone};
+use doudou_connect::mysql::error;
+
+use super::{Connection, Error, Refusal, zone};
 use crate::lexer::{self, Syntax};
 use crate::plan::{Algorithm, ApplyOptions, Effect, Lock, Object, Plan, Sign, Statement};
 

@@ -3,8 +3,9 @@
 
 use std::collections::HashMap;
 
-use super::trial;
-use super::{Connection, Error, Refusal, error, lock};
+use doudou_connect::mysql::error;
+
+use super::{Connection, Error, Refusal, lock, trial};
 use crate::mysql::model::{IndexKind, Schema, Server, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use doudou_connect::mysql::session::SET_EXPLICIT;
+
 use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::statement::{is_lossy, lock_for_loss, loose_mode, recounts};
-use super::timestamps::SET_EXPLICIT;
 use super::zone::SET_UTC;
 use super::{Connection, Error, STRICT, cluster, leftovers, scratch};
 use crate::mysql::model::Schema;

@@ -1,8 +1,10 @@
 //! Executes one statement of a plan.
 
+use doudou_connect::mysql::error;
+
 use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::steps::{added_keys, lock_tables};
-use super::{Connection, STRICT, error, wrapper, zone};
+use super::{Connection, STRICT, wrapper, zone};
 use crate::mysql::diff::Method;
 use crate::mysql::model::{Server, Table};
 use crate::mysql::sql::identifier;

@@ -12,8 +12,6 @@ use crate::mysql::describe::after_renames;
 use crate::mysql::model::{ColumnType, Schema, Server};
 use crate::mysql::normalise::canonical;
 
-pub(super) const SET_EXPLICIT: &str = "SET explicit_defaults_for_timestamp = ON";
-
 /// Returns the declared tables with the implicit defaults that their existing columns have.
 pub(super) fn keep_implicit<'a>(
     connection: &Connection,

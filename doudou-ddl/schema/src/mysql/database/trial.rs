@@ -1,6 +1,9 @@
 //! Tries definitions as temporary tables, to validate them and to learn the server's spelling.
 
-use super::{Connection, Error, error, expressions, inspect::read_table, unicode};
+use doudou_connect::mysql::error;
+
+use super::inspect::read_table;
+use super::{Connection, Error, expressions, unicode};
 use crate::mysql::model::{Index, IndexKey, IndexKind, Schema, Server, Table, same_name};
 use crate::mysql::normalise::canonical;
 use crate::mysql::sql;

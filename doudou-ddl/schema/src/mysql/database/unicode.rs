@@ -3,7 +3,8 @@
 //! The servers store them correctly in defaults and in enum and set members, but print definitions
 //! in utf8mb3.
 
-use super::link::{Each, Row};
+use doudou_connect::mysql::batch::{Each, Row};
+
 use super::{Connection, Error, literals};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Server, Table};
 use crate::mysql::normalise::as_utf8mb3;

@@ -5,8 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-use super::link::Answer;
-use super::{Connection, error, session};
+use doudou_connect::mysql::batch::Answer;
+use doudou_connect::mysql::{error, session};
+
+use super::Connection;
 use crate::mysql::sql::{identifier, string};
 
 /// The shortest wait that MySQL can be set to.

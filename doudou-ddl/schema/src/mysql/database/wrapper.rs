@@ -3,10 +3,12 @@
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
+use doudou_connect::mysql::Tls;
+
 use super::hazards::Copying;
 use super::leftovers::{self, Marker};
 use super::steps::Altered;
-use super::{Connection, Error, Tls, gh_ost, inspect};
+use super::{Connection, Error, gh_ost, inspect};
 use crate::mysql::diff::Method;
 use crate::mysql::model::Table;
 use crate::mysql::sql::identifier;
@@ -20,7 +22,7 @@ const IS_UTC: &str = "SELECT 1 FROM DUAL WHERE @@global.time_zone IN ('+00:00', 
 
 /// Fails if the tool could reach another server than the connection's.
 pub(super) fn check(connection: &mut Connection, wrapper: &Wrapper) -> Result<(), Error> {
-    let options = connection.options();
+    let options = &connection.target;
     let (wrong, right) = match options.socket {
         Some(_) => ("{HOST}", "{SOCKET}"),
         None => ("{SOCKET}", "{HOST} and {PORT}"),
@@ -126,7 +128,7 @@ pub(super) async fn run(connection: &mut Connection, statement: &Statement) -> R
 }
 
 fn command(connection: &Connection, statement: &Statement) -> Option<Command> {
-    let options = connection.options();
+    let options = &connection.target;
     let (head, _) = split_alter(&statement.sql)?;
     let words = connection.trials.wrapper.as_ref()?.arguments([
         connection.database(),

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use doudou_connect::mysql::ConnectOptions;
 use doudou_schema::Connection;
-use doudou_schema::mysql::database::ConnectOptions;
 use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, Executor as _};
 

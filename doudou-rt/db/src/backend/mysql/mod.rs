@@ -17,8 +17,8 @@ mod state;
 
 use std::sync::Arc;
 
-use doudou_schema::mysql::database::{self, ConnectOptions};
-use doudou_schema::topology::refuse_or_warn;
+use doudou_connect::mysql::{self, ConnectOptions, Opened};
+use doudou_connect::topology::refuse_or_warn;
 use sqlx::Connection as _;
 use tokio::sync::OnceCell;
 
@@ -35,22 +35,22 @@ pub(super) fn offline_builder() -> Builder {
     Builder::new(MySqlDialect::new(None, 64 << 20), "")
 }
 
-async fn connect(target: &ConnectOptions) -> Result<database::Connection> {
-    database::Connection::open(target).await.map_err(|error| Error::Connection(error.to_string()))
+async fn connect(target: &ConnectOptions) -> Result<Opened> {
+    mysql::open(target).await.map_err(|error| Error::Connection(error.to_string()))
 }
 
 /// Opens a pool. A first connection finds the TLS mode and the properties of the server.
 pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<Arc<Pool>> {
-    let mut first = connect(target).await?;
-    for warning in first.take_warnings() {
+    let first = connect(target).await?;
+    for warning in &first.warnings {
         doudou_text::log!(WARN, "{warning}");
     }
-    let version = first.server().clone();
-    let chosen = first.options().address();
+    let version = first.session.server.clone();
+    let chosen = first.options.address();
     let (mut first, driver) = first.into_driver();
     let variables = session::set_up(&mut first).await;
     let variables = variables.map_err(|error| errors::classify(error, None).error)?;
-    let refused = |error: doudou_schema::plan::Error| Error::Config(error.to_string());
+    let refused = |error: doudou_connect::Error| Error::Config(error.to_string());
     let mut warning = variables.node.admit(options.allow_unsafe_topology).map_err(refused)?;
     if variables.node.galera.is_some() && !variables.node.is_read_only && !options.is_replica {
         let may_create = options.is_sync_unset || options.sync == SyncMode::Apply;

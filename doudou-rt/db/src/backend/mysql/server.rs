@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use doudou_schema::topology;
+use doudou_connect::topology;
 use sqlx::Executor as _;
 use tokio::time::timeout;
 

@@ -1,6 +1,6 @@
 //! The settings of a session, and the server variables that the ORM reads.
 
-use doudou_schema::mysql::database::{GROUP_CONCAT_MAX_LEN, Node};
+use doudou_connect::mysql::{GROUP_CONCAT_MAX_LEN, Node};
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use crate::driver::errors::warn_once;

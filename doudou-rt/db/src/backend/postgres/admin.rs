@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use doudou_connect::postgres::{self, Options};
 use doudou_model::declared::Table;
 use doudou_model::postgres::names::identifier;
 use doudou_schema::Connection;
-use doudou_schema::postgres::connect::{self, Options};
 use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, Executor as _};
 
@@ -81,9 +81,9 @@ fn beside(target: &Options, database: &str) -> Options {
 /// Runs a statement such as `CREATE DATABASE` on the server of `target`. It tries the database
 /// `postgres` first, because the target's own database may not exist.
 async fn run(target: &Options, sql: String) -> Result<()> {
-    let mut opened = match connect::open(&beside(target, "postgres")).await {
+    let mut opened = match postgres::open(&beside(target, "postgres")).await {
         Ok(opened) => opened,
-        Err(_) => connect::open(target).await.map_err(|it| Error::Connection(it.to_string()))?,
+        Err(_) => postgres::open(target).await.map_err(|it| Error::Connection(it.to_string()))?,
     };
     let result = opened.connection.execute(AssertSqlSafe(sql)).await;
     result.map(drop).map_err(|error| match error.as_database_error() {

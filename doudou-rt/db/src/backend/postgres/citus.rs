@@ -1,10 +1,10 @@
 //! Recognizes Citus, and refuses the setups in which it would break a guarantee.
 
+use doudou_connect::postgres;
+use doudou_connect::topology::refuse_or_warn;
 use doudou_model::declared::Table;
 use doudou_model::postgres::{HAS_CITUS, IS_CITUS_WORKER};
 use doudou_schema::Connection;
-use doudou_schema::postgres::connect;
-use doudou_schema::topology::refuse_or_warn;
 use sqlx::{Executor as _, PgConnection};
 
 use crate::error::{Error, Result};
@@ -16,7 +16,7 @@ pub(super) async fn detect(link: &mut PgConnection, options: &Options) -> Result
         Ok(rows) => Ok(!rows.is_empty()),
         // The role may not read the catalogue.
         Err(sqlx::Error::Database(_)) => Ok(false),
-        Err(error) => Err(Error::Connection(connect::describe(&error))),
+        Err(error) => Err(Error::Connection(postgres::describe(&error))),
     };
     let is_installed = holds(HAS_CITUS).await?;
     if is_installed && holds(IS_CITUS_WORKER).await? {

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, mem};
 
-use doudou_schema::postgres::connect::{self, SharedSocket};
+use doudou_connect::postgres::{self, SharedSocket};
 use futures_util::future::BoxFuture;
 use sqlx::{Connection as _, PgConnection};
 use tokio::sync::Notify;
@@ -67,7 +67,7 @@ pub(super) struct PostgresLink {
     canceller: Option<Arc<dyn Cancel>>,
     /// Behind a pooler, the means to stop a statement even if no session is free.
     #[cfg(feature = "pipeline")]
-    pub(super) cancel_request: Option<Box<connect::CancelRequest>>,
+    pub(super) cancel_request: Option<Box<postgres::CancelRequest>>,
     /// The value of [`Server::epoch`] when the cached statements were described. If the two differ,
     /// the cache is discarded.
     pub(super) epoch: u64,
@@ -561,7 +561,7 @@ impl Link for PostgresLink {
         };
         let server = &**server;
         Some(Box::pin(async move {
-            role.confirm(&server.remote, connect::rank(inner, &server.present_target())).await
+            role.confirm(&server.remote, postgres::rank(inner, &server.present_target())).await
         }))
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use doudou_schema::postgres::connect::{self, Options};
+use doudou_connect::postgres::{self, Options};
 use sqlx::Connection as _;
 use sqlx::postgres::{PgListener, PgPoolOptions};
 use tokio::time::timeout;
@@ -20,11 +20,11 @@ pub(super) async fn listen(
     channel: &str,
     receive: &(dyn Fn(&str) + Sync),
 ) -> Result<()> {
-    let lost = |error: sqlx::Error| Error::Connection(connect::describe(&error));
+    let lost = |error: sqlx::Error| Error::Connection(postgres::describe(&error));
     loop {
-        // `connect::open` would also probe for Pgpool-II, which a server logs as an error.
+        // `postgres::open` would also probe for Pgpool-II, which a server logs as an error.
         let opened =
-            connect::attempt(target).await.map_err(|(cause, _)| Error::Connection(cause))?;
+            postgres::attempt(target).await.map_err(|(cause, _)| Error::Connection(cause))?;
         let _ = opened.connection.close().await;
         // Don't listen behind a pooler, which would hand the listening session to other clients.
         if opened.is_pooled {

@@ -94,8 +94,8 @@ mod wire;
 
 use std::sync::Arc;
 
-use doudou_schema::postgres::connect;
-use doudou_schema::topology::refuse_or_warn;
+use doudou_connect::postgres;
+use doudou_connect::topology::refuse_or_warn;
 
 use self::dialect::PostgresDialect;
 use self::server::Server;
@@ -111,7 +111,7 @@ pub(super) fn offline_builder() -> Builder {
 
 /// Creates the connection pool. It first opens one trial connection, to check that the server is
 /// reachable and to learn whether it accepts writes.
-pub(super) async fn open(target: &connect::Options, options: &Options) -> Result<Arc<Pool>> {
+pub(super) async fn open(target: &postgres::Options, options: &Options) -> Result<Arc<Pool>> {
     if options.pipeline && !cfg!(feature = "pipeline") {
         let cure = "DB_PIPELINE needs a feature; run `cargo add doudou-rt --features db-pipeline`";
         return Err(Error::Config(cure.into()));
@@ -120,7 +120,7 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
     target.wants_shared_socket = options.pipeline;
     #[cfg(feature = "pipeline")]
     if options.pipeline
-        && let Err(reason) = connect::verify_driver().await
+        && let Err(reason) = postgres::verify_driver().await
     {
         doudou_text::log!(
             WARN,
@@ -132,7 +132,7 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
     }
     target.may_tunnel = options.keepalives;
     let mut first =
-        connect::open(&target).await.map_err(|error| Error::Connection(error.to_string()))?;
+        postgres::open(&target).await.map_err(|error| Error::Connection(error.to_string()))?;
     if first.is_balanced && (options.is_replica || !target.wants_replica()) {
         let problem = "Pgpool-II sends reads to standbys, which may miss the latest logouts, events \
                        and rows";
@@ -142,7 +142,7 @@ pub(super) async fn open(target: &connect::Options, options: &Options) -> Result
         first.warnings.push(warning.map_err(|error| Error::Config(error.to_string()))?);
     }
     let doubts = settings::check(&mut first.connection, &target).await;
-    let doubts = doubts.map_err(|error| Error::Connection(connect::describe(&error)))?;
+    let doubts = doubts.map_err(|error| Error::Connection(postgres::describe(&error)))?;
     for warning in first.warnings.iter().chain(&doubts) {
         doudou_text::log!(WARN, "{warning}");
     }

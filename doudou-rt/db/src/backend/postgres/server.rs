@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use doudou_schema::postgres::connect::{self, Opened, Outlook};
+use doudou_connect::postgres::{self, Opened, Outlook};
 use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
@@ -29,7 +29,7 @@ pub(super) const IDENTIFY: &str = "SELECT pg_backend_pid(), now()";
 
 pub(super) struct Server {
     pub(super) remote: Remote,
-    pub(super) target: connect::Options,
+    pub(super) target: postgres::Options,
     /// The longest time that an operation waits for a connection.
     pub(super) wait: Duration,
     /// A counter that is incremented to make all connections discard their prepared statements
@@ -111,7 +111,7 @@ pub(super) async fn activity(link: &mut PgConnection) -> sqlx::Result<Vec<Activi
 impl Server {
     pub(super) fn new(
         remote: Remote,
-        target: connect::Options,
+        target: postgres::Options,
         is_pooled: bool,
         wait: Duration,
     ) -> Self {
@@ -127,7 +127,7 @@ impl Server {
 
     /// Returns the options for a new connection. Once the pool has seen a server that accepts
     /// writes, they prefer the primary to a standby.
-    pub(super) fn present_target(&self) -> connect::Options {
+    pub(super) fn present_target(&self) -> postgres::Options {
         let mut target = self.target.clone();
         // With the argument `true`, `note_role` changes nothing. It only returns whether the server
         // has ever accepted writes.
@@ -145,11 +145,12 @@ impl Server {
             if is_expected {
                 target.statement_cache_capacity = 0;
             }
-            let opened = connect::attempt(&target).await.map_err(|(message, outlook)| Refusal {
-                message,
-                is_full: outlook == Outlook::Full,
-                may_pass: outlook != Outlook::Lasting,
-            })?;
+            let opened =
+                postgres::attempt(&target).await.map_err(|(message, outlook)| Refusal {
+                    message,
+                    is_full: outlook == Outlook::Full,
+                    may_pass: outlook != Outlook::Lasting,
+                })?;
             self.expects_pooler.store(opened.is_pooled, Ordering::Relaxed);
             if is_expected || !opened.is_pooled {
                 return Ok(opened);
@@ -178,11 +179,11 @@ impl remote::Server for Server {
     async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<PostgresLink, Refusal> {
         let opened = self.open().await?;
         #[cfg(feature = "pipeline")]
-        let request = opened.is_pooled.then(|| connect::CancelRequest::of(&opened)).flatten();
+        let request = opened.is_pooled.then(|| postgres::CancelRequest::of(&opened)).flatten();
         let Opened { mut connection, shared_socket, is_pooled, is_read_only, rank, .. } = opened;
         self.remote.note_role(is_read_only);
         let failed = |error: sqlx::Error| Refusal {
-            message: connect::describe(&error),
+            message: postgres::describe(&error),
             is_full: false,
             may_pass: true,
         };

@@ -1,8 +1,8 @@
 //! Configures each new session of a pool, and warns about database settings that would change query
 //! results.
 
+use doudou_connect::postgres::Options;
 use doudou_model::postgres::names::string;
-use doudou_schema::postgres::connect::Options;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
 /// Selects the schemas that are missing from the search path, but define `=` for a type with an

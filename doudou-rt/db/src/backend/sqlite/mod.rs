@@ -43,14 +43,14 @@ pub(super) fn offline_builder() -> Builder {
 /// Opens a pool. A first connection is made outside it, since sqlx's pool retries and hides the
 /// cause.
 pub(super) async fn open(url: &str, options: &Options) -> Result<Arc<Pool>> {
-    let driver = doudou_schema::sqlite::connect_options(url)
+    let driver = doudou_connect::sqlite::connect_options(url)
         .map_err(|error| Error::Config(error.to_string()))?;
     if driver.get_filename().as_os_str().is_empty() && !url.contains("mode=memory") {
         return Err(Error::Config(
             "the SQLite URL names no file; use sqlite://app.db?mode=rwc".into(),
         ));
     }
-    doudou_schema::sqlite::open(url, options.wait)
+    doudou_connect::sqlite::open(url, options.wait)
         .await
         .map_err(|error| Error::Connection(error.to_string()))?;
     if url.contains(":///./") || url.contains(":///../") {

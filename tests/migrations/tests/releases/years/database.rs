@@ -1,8 +1,8 @@
 //! Plain SQL on the database of a year. It blocks, so that a sync's callbacks can use it.
 
+use doudou_connect::Target;
 use doudou_db::Db;
 use doudou_schema::Kind;
-use doudou_schema::target::Target;
 
 use super::structs::as_text;
 

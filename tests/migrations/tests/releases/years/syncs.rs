@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
+use doudou_connect::Target;
 use doudou_db::__private::FieldType;
 use doudou_db::{Shape, Tables};
 use doudou_schema::Connection;
@@ -12,7 +13,6 @@ use doudou_schema::declared::{Column, Table, Type};
 use doudou_schema::plan::rendered::Statement;
 use doudou_schema::plan::{self, Allow, ApplyOptions, Options, Progress, Report};
 use doudou_schema::release::{Locking, Release, Role, Turn, Version};
-use doudou_schema::target::Target;
 use doudou_test_support::mysql_server::on_a_thread;
 
 use super::database::wait;

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use doudou_build::syntax::segments_of;
+use doudou_connect::{Target, Variable};
 use doudou_ddl::emit::update_for_rows;
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::bindings::{self, PREFIX, TableBinding};
@@ -11,7 +12,6 @@ use doudou_link::tooling::attributes::{arguments, ends_with, find, string};
 use doudou_link::tooling::paths;
 use doudou_schema::declared::names::same_name;
 use doudou_schema::declared::{Described, Type};
-use doudou_schema::target::{Target, Variable};
 use doudou_text::dotenv::{Files, process};
 use quote::ToTokens;
 use syn::spanned::Spanned;

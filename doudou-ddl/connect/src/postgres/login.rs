@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use doudou_model::postgres::names::identifier;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
@@ -10,7 +11,6 @@ use super::options::{Host, Options};
 use super::tls::Mode;
 use super::{SharedSocket, error, passfile, relay};
 use crate::network;
-use crate::postgres::names::identifier;
 
 type Login = (PgConnection, Driver, Option<SharedSocket>);
 

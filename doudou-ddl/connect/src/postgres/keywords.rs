@@ -7,8 +7,8 @@ use std::str::FromStr;
 use doudou_text::dotenv::Environment;
 
 use super::syntax;
+use crate::Error;
 use crate::network::invalid;
-use crate::plan::Error;
 
 /// Pairs of a keyword and the environment variable that supplies its value if the connection string
 /// omits the keyword.

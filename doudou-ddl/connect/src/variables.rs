@@ -8,8 +8,9 @@ use std::path::PathBuf;
 
 use doudou_text::dotenv::{Environment, Files};
 
-use super::{EXAMPLES, Target};
-use crate::plan::Error;
+use super::Target;
+use crate::Error;
+use crate::target::EXAMPLES;
 
 /// The variables that are needed without a URL.
 const REQUIRED: [&str; 3] = ["DB_HOST", "DB_USER", "DB_SCHEMA"];
@@ -118,7 +119,8 @@ impl Target {
         };
         let differs = |name: &str, own: &str| exported(name).is_some_and(|value| value != own);
         // Complete variables without a port mean the default one.
-        let implied = (is_complete && self.kind() == crate::Kind::MySql).then(|| PORT.to_string());
+        let implied =
+            (is_complete && self.kind() == doudou_model::Kind::MySql).then(|| PORT.to_string());
         let other_port = exported("DB_PORT").or(implied);
         [
             ("DB_HOST", differs("DB_HOST", host)),
@@ -193,7 +195,7 @@ fn server(lookup: Lookup<'_>) -> Result<Target, Error> {
             Error::Options(format!("{origin} is `{}`, which is not a port number", port.value))
         })
     })?;
-    Ok(Target::MySql(Box::new(super::ConnectOptions {
+    Ok(Target::MySql(Box::new(crate::mysql::ConnectOptions {
         host: value("DB_HOST")?.unwrap_or_default(),
         port,
         user: value("DB_USER")?.unwrap_or_default(),
@@ -206,7 +208,7 @@ fn server(lookup: Lookup<'_>) -> Result<Target, Error> {
 
 #[cfg(not(feature = "mysql"))]
 fn server(_: Lookup<'_>) -> Result<Target, Error> {
-    let unavailable = Target::unavailable(crate::Kind::MySql);
+    let unavailable = Target::unavailable(doudou_model::Kind::MySql);
     Err(Error::Options(format!(
         "set DATABASE_URL: DB_HOST names a MySQL server, and {unavailable}"
     )))

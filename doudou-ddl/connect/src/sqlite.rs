@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Executor as _, SqliteConnection};
 
-use super::error::Error;
+use crate::Error;
 
 /// Primary result codes of SQLite.
 const BUSY: u8 = 5;
@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 /// Returns the driver's options for a URL, and the journal mode that the URL asks for.
 fn parse(url: &str) -> Result<(SqliteConnectOptions, Option<&'static str>), Error> {
     let invalid = |error: String| {
-        Error::Open(format!("invalid SQLite URL: {error}; example: sqlite://app.db?mode=rwc"))
+        Error::Options(format!("invalid SQLite URL: {error}; example: sqlite://app.db?mode=rwc"))
     };
     let (file, query) = url.split_once('?').unwrap_or((url, ""));
     let (mut mode, mut others) = (None, Vec::new());
@@ -43,7 +43,6 @@ fn parse(url: &str) -> Result<(SqliteConnectOptions, Option<&'static str>), Erro
 }
 
 /// Returns the options for further connections to a database that [`open`] has opened.
-#[doc(hidden)]
 pub fn connect_options(url: &str) -> Result<SqliteConnectOptions, Error> {
     // The file records only whether it uses WAL. These two modes belong to a connection.
     Ok(match parse(url)? {
@@ -70,7 +69,7 @@ fn misreading(file: &Path) -> Option<String> {
 /// `truncate` or `persist`.
 ///
 /// # Errors
-/// [`Error::Open`] if the URL is invalid, if the file is missing, unreadable or no database, or if
+/// [`Error::Options`] if the URL is invalid, if the file is missing, unreadable or no database, or if
 /// other connections prevent a change of the journal mode.
 pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> {
     let (options, mode) = parse(url)?;
@@ -78,7 +77,7 @@ pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> 
     let misreading = misreading(file).map(|text| format!("; {text}")).unwrap_or_default();
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let failed = |problem: String| {
-        Error::Open(format!("cannot open the database file {}: {problem}", file.display()))
+        Error::Options(format!("cannot open the database file {}: {problem}", file.display()))
     };
     let explain = |error: sqlx::Error| {
         let advice = match code(&error) {

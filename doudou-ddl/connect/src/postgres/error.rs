@@ -1,10 +1,10 @@
 //! Classifies connection errors, and describes each with its cause and a suggested fix.
 
+use doudou_model::postgres::names::identifier;
 use sqlx::error::DatabaseError;
 
 use super::{Options, relay};
 use crate::network;
-use crate::postgres::names::identifier;
 
 /// The error text for a server that doesn't support TLS. sqlx and the TLS relay use the same text.
 pub(super) const NO_TLS: &str = "server does not support TLS";

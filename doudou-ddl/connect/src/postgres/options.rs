@@ -13,8 +13,8 @@ use doudou_text::dotenv::{self, Environment};
 use super::keywords::Keywords;
 use super::syntax;
 use super::tls::Tls;
+use crate::Error;
 use crate::network::{ESCAPING, invalid};
-use crate::plan::Error;
 use crate::relay::Keepalives;
 
 const PORT: u16 = 5432;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 
-use crate::plan::Error;
+use crate::Error;
 
 pub(crate) const ESCAPING: &str = "in a password, `/ ? # @` are written `%2F %3F %23 %40`";
 

@@ -1,15 +1,15 @@
 //! Chooses one of the configured hosts, logs in, and detects the server's version, its replication
 //! role, and any connection pooler.
 
+use doudou_model::postgres::names::{identifier, string};
 use sqlx::postgres::PgConnection;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
 use super::error::Outlook;
 use super::options::{Host, Options, Wanted};
 use super::{balancer, error, login, syntax};
+use crate::Error;
 use crate::network;
-use crate::plan::Error;
-use crate::postgres::names::{identifier, string};
 use crate::relay::Keepalives;
 use crate::topology::{self, Rank};
 

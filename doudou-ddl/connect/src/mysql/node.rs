@@ -2,7 +2,7 @@
 
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
-use super::Error;
+use crate::Error;
 use crate::topology::{READ_ONLY, Rank, refuse_or_warn};
 
 const GALERA_STATUS: &str = "\
@@ -62,7 +62,7 @@ impl Node {
     /// # Errors
     /// The query fails.
     pub async fn read(
-        link: &mut MySqlConnection,
+        connection: &mut MySqlConnection,
         variables: &[(String, String)],
     ) -> sqlx::Result<Self> {
         let value = |name: &str| variables.iter().find(|it| it.0 == name).map(|it| &*it.1);
@@ -71,7 +71,7 @@ impl Node {
         let mut node = Self { is_read_only, ..Self::default() };
         if is_on("wsrep_on") && value("wsrep_provider") != Some("none") {
             let galera = node.galera.insert(Galera::default());
-            for row in link.fetch_all(GALERA_STATUS).await? {
+            for row in connection.fetch_all(GALERA_STATUS).await? {
                 let value: &str = row.try_get_unchecked(1)?;
                 match row.try_get_unchecked(0)? {
                     "wsrep_ready" => galera.is_ready = value == "ON",
@@ -83,7 +83,7 @@ impl Node {
             }
         }
         if value("group_replication_group_name").is_some_and(|name| !name.is_empty()) {
-            let is_online = match link.fetch_all(IS_ONLINE).await {
+            let is_online = match connection.fetch_all(IS_ONLINE).await {
                 // The account may not read the table.
                 Err(sqlx::Error::Database(_)) => true,
                 rows => !rows?.is_empty(),

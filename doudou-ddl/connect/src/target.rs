@@ -1,30 +1,17 @@
 //! The database that a program uses, from a URL or from its variables.
 
-// The folder has another name, because git ignores `target/` in many projects that vendor crates.
-#[cfg(feature = "mysql")]
-#[path = "target_parts/flags.rs"]
-mod flags;
-#[cfg(all(test, feature = "mysql", feature = "postgres", feature = "sqlite"))]
-#[path = "target_parts/tests.rs"]
-mod tests;
-#[path = "target_parts/variables.rs"]
-mod variables;
-
 use std::fmt;
 
+use doudou_model::Kind;
 use doudou_text::dotenv::{self, Environment};
 
-use crate::Kind;
+use crate::Error;
 #[cfg(feature = "mysql")]
-use crate::mysql::database::ConnectOptions;
-use crate::plan::Error;
+use crate::mysql::ConnectOptions;
 #[cfg(feature = "postgres")]
-use crate::postgres::connect;
-#[cfg(feature = "mysql")]
-pub use flags::TlsFlags;
-pub use variables::{Chosen, Lookup, Variable};
+use crate::postgres;
 
-const EXAMPLES: &str = "postgres://user:password@host/database, \
+pub(crate) const EXAMPLES: &str = "postgres://user:password@host/database, \
                         mysql://user:password@host/database or sqlite://app.db?mode=rwc";
 
 /// A database and the account to use. `Display` and `Debug` omit the password.
@@ -35,7 +22,7 @@ pub enum Target {
     MySql(Box<ConnectOptions>),
     /// A PostgreSQL server.
     #[cfg(feature = "postgres")]
-    Postgres(Box<connect::Options>),
+    Postgres(Box<postgres::Options>),
     /// A `sqlite:` URL.
     #[cfg(feature = "sqlite")]
     Sqlite(String),
@@ -63,7 +50,7 @@ impl Target {
             }
             #[cfg(feature = "postgres")]
             Kind::Postgres => {
-                let (options, warnings) = connect::Options::parse(url, variables)?;
+                let (options, warnings) = postgres::Options::parse(url, variables)?;
                 Ok((Self::Postgres(Box::new(options)), warnings))
             }
             #[cfg(feature = "sqlite")]

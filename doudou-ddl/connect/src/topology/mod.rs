@@ -5,7 +5,7 @@ mod silence;
 
 pub use hosts::{Host, READ_ONLY, Rank, choose, list_causes};
 
-use crate::plan::Error;
+use crate::Error;
 
 /// Returns the warning about an unsafe topology, if `DB_ALLOW_UNSAFE_TOPOLOGY` allows it.
 ///
@@ -14,7 +14,7 @@ use crate::plan::Error;
 pub fn refuse_or_warn(is_allowed: bool, problem: &str, way_out: &str) -> Result<String, Error> {
     match is_allowed {
         true => Ok(format!("DB_ALLOW_UNSAFE_TOPOLOGY is set, but {problem}; {way_out}")),
-        false => Err(Error::Unsupported(format!(
+        false => Err(Error::Topology(format!(
             "{problem}; {way_out}. DB_ALLOW_UNSAFE_TOPOLOGY=true accepts the risk"
         ))),
     }

@@ -1,5 +1,6 @@
 use std::path::Path;
 
+use doudou_model::Kind;
 use doudou_text::dotenv::Files;
 
 use super::*;

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::Target;
-use crate::mysql::database::Tls;
-use crate::plan::Error;
+use crate::Error;
+use crate::mysql::Tls;
 
 /// The TLS flags of a command line. `None` keeps the URL's value.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use doudou_text::dotenv::Environment;
 
 use super::keywords::Keywords;
+use crate::Error;
 use crate::network::invalid;
-use crate::plan::Error;
 
 /// The values of libpq's `sslmode`, ordered from the weakest to the strongest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,32 +1,33 @@
 //! Sends batches of statements over a connection.
 
+use doudou_model::lexer::{self, Syntax, is_at};
 use futures_util::TryStreamExt as _;
 use sqlx::{
     AssertSqlSafe, Either, Row as _,
     mysql::{MySqlConnectOptions, MySqlConnection, MySqlRow},
 };
 
-use super::{ConnectOptions, Error, error, login};
-use crate::lexer::{self, Syntax, is_at};
+use super::{ConnectOptions, error, login};
+use crate::Error;
 
 /// A logged-in connection without any session setup.
-pub(super) struct Link {
-    pub(super) inner: MySqlConnection,
+#[derive(Debug)]
+pub struct Batcher {
+    /// The driver's connection.
+    pub inner: MySqlConnection,
     /// The options with which the login succeeded.
-    pub(super) driver: MySqlConnectOptions,
+    pub driver: MySqlConnectOptions,
     /// The server's `max_allowed_packet`, in bytes.
-    pub(super) packet: usize,
-    pub(super) round_trips: u64,
+    pub packet: usize,
+    /// The number of round trips since the login.
+    pub round_trips: u64,
     /// Whether a proxy refuses a packet with several statements, or runs only the first.
-    pub(super) sends_singly: bool,
+    pub sends_singly: bool,
 }
 
-impl Link {
+impl Batcher {
     /// Connects and logs in. TLS options that had no effect are added to `warnings`.
-    pub(super) async fn open(
-        options: &ConnectOptions,
-        warnings: &mut Vec<String>,
-    ) -> Result<Self, Error> {
+    pub async fn open(options: &ConnectOptions, warnings: &mut Vec<String>) -> Result<Self, Error> {
         let (inner, driver) = login::open(options, warnings).await?;
         Ok(Self { inner, driver, packet: 1 << 20, round_trips: 0, sends_singly: false })
     }
@@ -34,7 +35,7 @@ impl Link {
     /// Sends statements, as one packet if possible, and reads their results up to the first error.
     ///
     /// Not cancel-safe: a dropped future leaves unread results, which the next query skips.
-    pub(super) async fn query(&mut self, statements: String) -> Answer {
+    pub async fn query(&mut self, statements: String) -> Answer {
         if !self.sends_singly {
             return self.send(statements).await;
         }
@@ -69,7 +70,7 @@ impl Link {
 
     /// Sends statements in as few packets as possible and continues after a failed one. Returns one
     /// result per statement. Fails only if the connection is lost.
-    pub(super) async fn query_each(&mut self, statements: &[String]) -> Result<Each, sqlx::Error> {
+    pub async fn query_each(&mut self, statements: &[String]) -> Result<Each, sqlx::Error> {
         let mut answers: Each = Vec::with_capacity(statements.len());
         // A failure discards the rest of its packet, so packets are kept short after one.
         let mut window = usize::MAX;
@@ -89,19 +90,20 @@ impl Link {
 }
 
 /// The rows or the error of each statement.
-pub(super) type Each = Vec<Result<Vec<Row>, sqlx::Error>>;
+pub type Each = Vec<Result<Vec<Row>, sqlx::Error>>;
 
 /// The results of statements sent in one packet.
-pub(super) struct Answer {
+#[derive(Debug)]
+pub struct Answer {
     /// The rows of each successful statement, in order.
-    pub(super) sets: Vec<Vec<Row>>,
+    pub sets: Vec<Vec<Row>>,
     /// The error that stopped the batch.
-    pub(super) error: Option<sqlx::Error>,
+    pub error: Option<sqlx::Error>,
 }
 
 impl Answer {
     /// Returns the rows of all statements, or the error with `doing` as its context.
-    pub(super) fn complete(self, doing: &str) -> Result<Vec<Vec<Row>>, Error> {
+    pub fn complete(self, doing: &str) -> Result<Vec<Vec<Row>>, Error> {
         match self.error {
             Some(error) => Err(Error::server(doing, &error)),
             None => Ok(self.sets),
@@ -110,7 +112,8 @@ impl Answer {
 }
 
 /// A row in the text protocol.
-pub(super) struct Row(Vec<Option<Vec<u8>>>);
+#[derive(Debug)]
+pub struct Row(Vec<Option<Vec<u8>>>);
 
 impl Row {
     fn read(row: &MySqlRow) -> Self {
@@ -118,34 +121,34 @@ impl Row {
     }
 
     /// Returns the bytes of column `n`, or `None` for `NULL`.
-    pub(super) fn bytes(&self, n: usize) -> Option<&[u8]> {
+    pub fn bytes(&self, n: usize) -> Option<&[u8]> {
         self.0.get(n)?.as_deref()
     }
 
     /// Replaces the bytes of column `n`.
-    pub(super) fn replace(&mut self, n: usize, bytes: Vec<u8>) {
+    pub fn replace(&mut self, n: usize, bytes: Vec<u8>) {
         if let Some(column) = self.0.get_mut(n) {
             *column = Some(bytes);
         }
     }
 
     /// Returns column `n` as text, or an empty string for `NULL`.
-    pub(super) fn text(&self, n: usize) -> String {
+    pub fn text(&self, n: usize) -> String {
         String::from_utf8_lossy(self.bytes(n).unwrap_or_default()).into_owned()
     }
 
     /// Returns column `n` as an unsigned integer, or `None` if it is not one.
-    pub(super) fn number(&self, n: usize) -> Option<u64> {
+    pub fn number(&self, n: usize) -> Option<u64> {
         std::str::from_utf8(self.bytes(n)?).ok()?.parse().ok()
     }
 
     /// Returns all columns as texts.
-    pub(super) fn texts(&self) -> Vec<Option<String>> {
+    pub fn texts(&self) -> Vec<Option<String>> {
         (0..self.0.len()).map(|n| self.bytes(n).map(|_| self.text(n))).collect()
     }
 
     /// Returns the last column as text.
-    pub(super) fn last(&self) -> String {
+    pub fn last(&self) -> String {
         self.text(self.0.len().saturating_sub(1))
     }
 }

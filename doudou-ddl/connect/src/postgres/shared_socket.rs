@@ -305,7 +305,7 @@ impl fmt::Debug for SharedSocket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::postgres::connect::relay::framed;
+    use crate::postgres::relay::framed;
 
     /// Sends `bytes` in chunks of at most `piece` bytes. Returns the messages that were received,
     /// and the first error.

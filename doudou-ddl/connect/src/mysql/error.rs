@@ -3,26 +3,27 @@
 use sqlx::mysql::MySqlDatabaseError;
 
 use super::relay;
+use crate::Error;
 use crate::network;
-use crate::plan::Error;
 
 /// The driver's message, and the relay's, for a server without TLS.
 pub(super) const NO_TLS: &str = "server does not support TLS";
 
 impl Error {
-    pub(super) fn server(doing: impl Into<String>, error: &sqlx::Error) -> Self {
+    /// Describes a query that failed on MySQL or MariaDB while `doing` something.
+    pub fn server(doing: impl Into<String>, error: &sqlx::Error) -> Self {
         Self::Server { doing: doing.into(), code: code(error), message: describe(error) }
     }
 }
 
 /// Returns the server's error code.
-pub(super) fn code(error: &sqlx::Error) -> Option<u16> {
+pub fn code(error: &sqlx::Error) -> Option<u16> {
     let error = error.as_database_error()?;
     Some(error.try_downcast_ref::<MySqlDatabaseError>()?.number())
 }
 
 /// Whether the connection was lost, which leaves the outcome of the last statement unknown.
-pub(super) fn is_lost(error: &sqlx::Error) -> bool {
+pub fn is_lost(error: &sqlx::Error) -> bool {
     match code(error) {
         Some(code) => matches!(code, 1053 | 1077..=1079 | 1927 | 2006 | 2013 | 3169 | 4031),
         None => matches!(error, sqlx::Error::Io(_) | sqlx::Error::Protocol(_)),
@@ -30,24 +31,24 @@ pub(super) fn is_lost(error: &sqlx::Error) -> bool {
 }
 
 /// Whether another session's lock is the cause: a timeout, a deadlock, or a failed `NOWAIT`.
-pub(super) fn is_busy(error: &sqlx::Error) -> bool {
+pub fn is_busy(error: &sqlx::Error) -> bool {
     matches!(code(error), Some(1205 | 1213 | 3572))
 }
 
 /// Whether the server has refused a statement, as opposed to a lost connection or a busy table.
-pub(super) fn is_refusal(error: &sqlx::Error) -> bool {
+pub fn is_refusal(error: &sqlx::Error) -> bool {
     const KILLED: u16 = 1317;
     !is_lost(error) && !is_busy(error) && code(error).is_some_and(|code| code != KILLED)
 }
 
 /// Whether a change doesn't support the requested `ALGORITHM` or `LOCK`.
-pub(super) fn is_about_algorithm(error: &sqlx::Error) -> bool {
+pub fn is_about_algorithm(error: &sqlx::Error) -> bool {
     matches!(code(error), Some(1800 | 1845 | 1846 | 4092))
         || error.to_string().contains("ALGORITHM=")
 }
 
 /// Describes the failure of a statement of the plan.
-pub(super) fn of_statement(error: &sqlx::Error) -> String {
+pub fn of_statement(error: &sqlx::Error) -> String {
     let describe = describe(error);
     if is_lost(error) {
         return format!("{describe}: the statement may have completed; the next plan shows it");
@@ -56,7 +57,7 @@ pub(super) fn of_statement(error: &sqlx::Error) -> String {
 }
 
 /// Describes an error and suggests a fix.
-pub(super) fn describe(error: &sqlx::Error) -> String {
+pub fn describe(error: &sqlx::Error) -> String {
     if let Some(message) = relay::failure(error) {
         return message.to_owned();
     }

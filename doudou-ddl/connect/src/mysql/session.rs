@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::link::{Link, Row};
-use super::timestamps::SET_EXPLICIT;
-use super::{Error, Node, error};
-use crate::mysql::model::{Charsets, Flavor, Server};
+use doudou_model::mysql::model::{Charsets, Flavor, Server};
+
+use super::batch::{Batcher, Row};
+use super::{Node, error};
+use crate::Error;
 
 /// The `sql_mode` of every session: truncation is an error, zero dates are accepted, and 0 in an
 /// `AUTO_INCREMENT` column is kept.
@@ -47,38 +48,44 @@ const PROPERTIES: [&str; 10] = [
 ];
 
 const GENERATE_KEYS: &str = "sql_generate_invisible_primary_key";
+/// Makes the server create `timestamp` columns as they are declared.
+pub const SET_EXPLICIT: &str = "SET explicit_defaults_for_timestamp = ON";
 const READING: &str = "reading the server's settings";
 /// The largest `lock_wait_timeout`, in seconds.
 const MAX_LOCK_WAIT: u64 = 31_536_000;
 
 /// Server settings that forbid otherwise valid definitions.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Policy {
+pub struct Policy {
     /// The variable that requires every table to have a primary key, if one is on.
-    pub(super) primary_key: Option<&'static str>,
+    pub primary_key: Option<&'static str>,
     /// Whether foreign keys must reference a whole unique key.
-    pub(super) unique_references: bool,
+    pub unique_references: bool,
     /// Whether the binary log forbids adding a column with a non-deterministic default.
-    pub(super) deterministic_defaults: bool,
+    pub deterministic_defaults: bool,
 }
 
 /// The properties of an open session.
 #[derive(Debug)]
-pub(super) struct Session {
-    pub(super) server: Server,
-    pub(super) database: String,
+pub struct Session {
+    /// The server's version and defaults.
+    pub server: Server,
+    /// The name of the database, as the server spells it.
+    pub database: String,
     /// The result of `CONNECTION_ID()`.
-    pub(super) id: u64,
-    pub(super) policy: Policy,
-    pub(super) node: Node,
+    pub id: u64,
+    /// The settings that forbid definitions.
+    pub policy: Policy,
+    /// The server's role in its topology.
+    pub node: Node,
     /// Whether this session has turned on `explicit_defaults_for_timestamp`.
-    pub(super) overrides_timestamps: bool,
+    pub overrides_timestamps: bool,
 }
 
 /// Sets up a new session in two round trips. Settings that the server rejects are added to
 /// `warnings`.
 pub(super) async fn configure(
-    link: &mut Link,
+    batcher: &mut Batcher,
     lock_wait: Duration,
     warnings: &mut Vec<String>,
 ) -> Result<Session, Error> {
@@ -103,14 +110,15 @@ pub(super) async fn configure(
         names.join("', '"),
         Node::VARIABLES
     );
-    let ask = async |link: &mut Link| match link.query(format!("{limits}; {batch}")).await {
-        answer if answer.sets.is_empty() => link.query(batch.clone()).await,
+    let ask = async |batcher: &mut Batcher| match batcher.query(format!("{limits}; {batch}")).await
+    {
+        answer if answer.sets.is_empty() => batcher.query(batch.clone()).await,
         answer => answer,
     };
-    let mut answer = ask(link).await;
+    let mut answer = ask(batcher).await;
     if answer.sets.len() <= 1 && !answer.error.as_ref().is_some_and(error::is_lost) {
-        link.sends_singly = true;
-        answer = ask(link).await;
+        batcher.sends_singly = true;
+        answer = ask(batcher).await;
     }
     let answer = answer.complete(READING)?;
     let [.., facts, charsets, collations, variables] = &*answer else { return Err(incomplete()) };
@@ -118,7 +126,7 @@ pub(super) async fn configure(
     let pairs =
         Vec::from_iter(variables.iter().map(|row| (row.text(0).to_lowercase(), row.last())));
     let node =
-        Node::read(&mut link.inner, &pairs).await.map_err(|it| Error::server(READING, &it))?;
+        Node::read(&mut batcher.inner, &pairs).await.map_err(|it| Error::server(READING, &it))?;
     let value = |name: &str| pairs.iter().find(|it| it.0 == name).map(|it| it.1.clone());
     let is_on = |name: &str| value(name).is_some_and(|value| value == "ON");
 
@@ -129,7 +137,7 @@ pub(super) async fn configure(
         server.charsets.collations.insert("utf8_general_ci".to_owned(), "utf8mb4".to_owned());
     }
     if let Some(bytes) = facts.number(8) {
-        link.packet = bytes as usize;
+        batcher.packet = bytes as usize;
     }
     let requires_key = ["sql_require_primary_key", "innodb_force_primary_key"]
         .into_iter()
@@ -149,14 +157,14 @@ pub(super) async fn configure(
         SETTINGS.iter().filter(|(name, desired)| value(name).is_some_and(|it| it != *desired));
     settings.extend(differing.map(|(name, value)| format!("{name} = {value}")));
     settings.extend(node.current_reads(true));
-    set(link, &settings, warnings).await?;
+    set(batcher, &settings, warnings).await?;
     if is_on(GENERATE_KEYS) && requires_key.is_none() {
         // This needs a privilege. Without it the server adds keys, which the comparison ignores.
-        set(link, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
+        set(batcher, &[format!("{GENERATE_KEYS} = OFF")], &mut Vec::new()).await?;
     }
     // Older versions of MariaDB can't set it for a session. The comparison then expects their defaults.
     let overrides_timestamps =
-        !server.explicit_timestamps && link.query(SET_EXPLICIT.to_owned()).await.error.is_none();
+        !server.explicit_timestamps && batcher.query(SET_EXPLICIT.to_owned()).await.error.is_none();
     server.explicit_timestamps |= overrides_timestamps;
     Ok(Session {
         server,
@@ -169,21 +177,21 @@ pub(super) async fn configure(
 }
 
 /// Returns the nearest `lock_wait_timeout` that the server accepts.
-pub(super) fn lock_wait_seconds(wait: Duration, server: &Server) -> u64 {
+pub fn lock_wait_seconds(wait: Duration, server: &Server) -> u64 {
     wait.as_secs().clamp(u64::from(!server.is_mariadb()), MAX_LOCK_WAIT)
 }
 
 /// Applies as many settings as possible. Proxies such as Vitess list variables that they can't set.
 async fn set(
-    link: &mut Link,
+    batcher: &mut Batcher,
     settings: &[String],
     warnings: &mut Vec<String>,
 ) -> Result<(), Error> {
-    if link.query(format!("SET {}", settings.join(", "))).await.error.is_none() {
+    if batcher.query(format!("SET {}", settings.join(", "))).await.error.is_none() {
         return Ok(());
     }
     for setting in settings {
-        let Some(error) = link.query(format!("SET {setting}")).await.error else { continue };
+        let Some(error) = batcher.query(format!("SET {setting}")).await.error else { continue };
         if error::is_lost(&error) {
             return Err(Error::server("setting session variables", &error));
         }

@@ -1,10 +1,11 @@
 //! Connects and logs in, with or without TLS.
 
+use doudou_model::mysql::sql;
 use sqlx::ConnectOptions as _;
 use sqlx::mysql::{MySqlConnectOptions, MySqlConnection, MySqlSslMode};
 
-use super::{ConnectOptions, Error, Tls, error, relay};
-use crate::mysql::sql;
+use super::{ConnectOptions, Tls, error, relay};
+use crate::Error;
 use crate::network;
 use crate::relay::Keepalives;
 
@@ -107,7 +108,6 @@ async fn log_in(
 }
 
 /// Connects as the driver does, and sends TCP keepalives to a server on another machine.
-#[doc(hidden)]
 pub async fn connect_with_keepalives(
     driver: &MySqlConnectOptions,
 ) -> sqlx::Result<MySqlConnection> {

@@ -1,8 +1,8 @@
 //! Splits a connection string, in libpq's URL form or `keyword=value` form, into keywords and
 //! values.
 
+use crate::Error;
 use crate::network::{ESCAPING, decode, invalid};
-use crate::plan::Error;
 
 /// Pairs of a keyword and its value, in their order in the connection string.
 type Pairs = Vec<(String, String)>;

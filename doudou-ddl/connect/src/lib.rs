@@ -1,0 +1,33 @@
+//! Reads which database a program uses, chooses one of its hosts, and logs in.
+//!
+//! This crate is an implementation detail of doudou-ddl and doudou-db. Use their interfaces: this
+//! one can change in any release.
+#![cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+
+mod error;
+#[cfg(feature = "mysql")]
+mod flags;
+#[cfg(feature = "mysql")]
+pub mod mysql;
+#[cfg(feature = "network")]
+mod network;
+#[cfg(feature = "postgres")]
+pub mod postgres;
+#[cfg(feature = "network")]
+mod relay;
+mod replicas;
+#[cfg(feature = "sqlite")]
+pub mod sqlite;
+mod target;
+#[cfg(all(test, feature = "mysql", feature = "postgres", feature = "sqlite"))]
+mod tests;
+#[cfg(feature = "network")]
+pub mod topology;
+mod variables;
+
+pub use error::Error;
+#[cfg(feature = "mysql")]
+pub use flags::TlsFlags;
+pub use replicas::Replicas;
+pub use target::Target;
+pub use variables::{Chosen, Lookup, Variable};

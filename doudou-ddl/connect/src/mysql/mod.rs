@@ -1,0 +1,16 @@
+//! Parses the URLs of MySQL and MariaDB, and opens connections.
+
+pub mod batch;
+pub mod error;
+mod hosts;
+mod login;
+mod node;
+mod options;
+mod relay;
+pub mod session;
+
+pub use hosts::{Opened, open};
+pub use login::connect_with_keepalives;
+pub use node::{Galera, Node};
+pub use options::{ConnectOptions, Tls};
+pub use session::GROUP_CONCAT_MAX_LEN;

@@ -1,0 +1,388 @@
+//! Connection options and their URL form.
+
+use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
+
+use crate::Error;
+use crate::network::{ESCAPING, decode, invalid};
+
+/// Connection options. Parse them from a URL, or start from [`Default`].
+#[derive(Clone, PartialEq, Eq)]
+pub struct ConnectOptions {
+    /// The host name or address; IPv6 without brackets. Default: `localhost`.
+    ///
+    /// It can also be a list such as `db1,db2:3307,[::1]`, from which the writer is chosen.
+    pub host: String,
+    /// The TCP port. Default: 3306.
+    pub port: u16,
+    /// A Unix socket, which takes precedence over host and port.
+    pub socket: Option<PathBuf>,
+    /// The user name. Default: `root`.
+    pub user: String,
+    /// The password. It never appears in errors or `Debug` output.
+    pub password: Option<String>,
+    /// The database name.
+    pub schema: String,
+    /// The requested connection charset: `utf8mb4`, `utf8mb3` or `utf8`. The connection always uses
+    /// `utf8mb4`, which includes the other two.
+    pub charset: Option<String>,
+    /// Whether the connection is encrypted.
+    pub tls: Tls,
+    /// A PEM file of CAs to trust instead of the system's. If set, every TLS connection
+    /// verifies the server certificate, also in the modes `Preferred` and `Required`.
+    pub tls_ca: Option<PathBuf>,
+    /// A PEM file with the client certificate. Requires `tls_key`.
+    pub tls_cert: Option<PathBuf>,
+    /// A file with the key of the client's certificate.
+    pub tls_key: Option<PathBuf>,
+    /// Timeout for establishing the connection. Default: 10 s.
+    pub connect_timeout: Duration,
+    /// The time for which a statement keeps trying to lock its table, in waits of 1 s. MySQL waits
+    /// at least once; MariaDB also accepts 0. Default: 10 s.
+    pub lock_wait_timeout: Duration,
+}
+
+/// Whether a connection is encrypted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Tls {
+    /// Never uses TLS.
+    Disabled,
+    /// Uses TLS if the server supports it.
+    #[default]
+    Preferred,
+    /// Fails unless the server supports TLS.
+    Required,
+    /// Like `Required`, and verifies the server certificate against the trusted CAs.
+    VerifyCa,
+    /// Like `VerifyCa`, and verifies that the certificate matches the host name.
+    VerifyIdentity,
+}
+
+impl FromStr for Tls {
+    type Err = Error;
+
+    /// Parses `disabled`, `preferred`, `required`, `verify_ca` or `verify_identity`. Ignores case
+    /// and accepts `-` for `_`.
+    fn from_str(text: &str) -> Result<Self, Error> {
+        match &*text.to_ascii_lowercase().replace('-', "_") {
+            "disabled" => Ok(Self::Disabled),
+            "preferred" => Ok(Self::Preferred),
+            "required" => Ok(Self::Required),
+            "verify_ca" => Ok(Self::VerifyCa),
+            "verify_identity" => Ok(Self::VerifyIdentity),
+            _ => Err(Error::Options(format!(
+                "`{text}` is not a TLS mode: use one of disabled, preferred, required, verify_ca, \
+                 verify_identity"
+            ))),
+        }
+    }
+}
+
+impl Default for ConnectOptions {
+    fn default() -> Self {
+        Self {
+            host: "localhost".to_owned(),
+            port: 3306,
+            socket: None,
+            user: "root".to_owned(),
+            password: None,
+            schema: String::new(),
+            charset: None,
+            tls: Tls::default(),
+            tls_ca: None,
+            tls_cert: None,
+            tls_key: None,
+            connect_timeout: Duration::from_secs(10),
+            lock_wait_timeout: Duration::from_secs(10),
+        }
+    }
+}
+
+impl fmt::Debug for ConnectOptions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConnectOptions")
+            .field("to", &self.to_string())
+            .field("password", &self.password.as_ref().map(|_| "…"))
+            .field("charset", &self.charset)
+            .field("tls", &self.tls)
+            .field("tls_ca", &self.tls_ca)
+            .field("tls_cert", &self.tls_cert)
+            .field("tls_key", &self.tls_key)
+            .field("connect_timeout", &self.connect_timeout)
+            .field("lock_wait_timeout", &self.lock_wait_timeout)
+            .finish()
+    }
+}
+
+/// Formats the options as `user@host:port/schema`, without the password.
+impl fmt::Display for ConnectOptions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}@{}/{}", self.user, self.address(), self.schema)
+    }
+}
+
+impl FromStr for ConnectOptions {
+    type Err = Error;
+
+    /// Parses `mysql://user:password@host:port/schema?tls=required`, or the same with `mariadb://`.
+    /// Omitted parts keep their defaults. Several `host:port` are separated by commas.
+    ///
+    /// The parameters are `socket`, `charset`, `tls`, `tls-ca`, `tls-cert`, `tls-key` (or sqlx's
+    /// `ssl-mode`, `sslca`, …), `connect-timeout` and `lock-wait-timeout` (seconds). As in sqlx,
+    /// other parameters are ignored.
+    fn from_str(url: &str) -> Result<Self, Error> {
+        Self::parse_url(url).map(|(options, _)| options)
+    }
+}
+
+impl ConnectOptions {
+    /// Parses a URL as [`FromStr`] does. Also returns the names of the parameters that have no
+    /// effect, such as a misspelled one or sqlx's `statement-cache-capacity`.
+    ///
+    /// # Errors
+    /// Fails if the URL is malformed, or ambiguous because of an unescaped password.
+    pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
+        let (_, rest) = url
+            .trim()
+            .split_once("://")
+            .filter(|(scheme, _)| {
+                ["mysql", "mariadb"].iter().any(|it| it.eq_ignore_ascii_case(scheme))
+            })
+            .ok_or_else(|| invalid("it must start with mysql:// or mariadb://"))?;
+        let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
+        let (rest, schema) = rest.split_once('/').unwrap_or((rest, ""));
+        // A later `@` suggests that the text before it is the rest of a password.
+        let is_ambiguous = |parameter: &str| {
+            parameter.contains('@') && (schema.is_empty() || !parameter.contains("=/"))
+        };
+        if schema.contains('@') || parameters.split('&').any(is_ambiguous) {
+            return Err(invalid(&format!("it has an `@` after the host; {ESCAPING}")));
+        }
+        let mut options =
+            Self { schema: decode(schema, "database")?.into_owned(), ..Self::default() };
+
+        let (account, address) = rest.rsplit_once('@').unwrap_or(("", rest));
+        let (user, password) = account.split_once(':').unwrap_or((account, ""));
+        if !user.is_empty() {
+            options.user = decode(user, "user")?.into_owned();
+        }
+        if !password.is_empty() {
+            options.password = Some(decode(password, "password")?.into_owned());
+        }
+        // In these forms the password would be shown as part of the user, host or database.
+        if options.password.is_none() && options.user.contains(':') {
+            return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
+        }
+        let has_parameters = |part: &str| part.contains([';', '&']) && part.contains('=');
+        if has_parameters(address) || has_parameters(schema) {
+            return Err(invalid("parameters start with `?` and are separated by `&`"));
+        }
+        if address.contains('(') {
+            return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
+        }
+        options.set_address(address)?;
+        let mut follows_password = false;
+        let mut unknown = Vec::new();
+        for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
+            let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
+            if !options.set_parameter(name, &decode(value, name)?)? && !follows_password {
+                unknown.push(name.to_owned());
+            }
+            // Later names may be the rest of a password with an `&`.
+            follows_password |= name.eq_ignore_ascii_case("password");
+        }
+        Ok((options, unknown))
+    }
+
+    /// Returns the options for each host of the list, or these for a single server.
+    ///
+    /// # Errors
+    /// Fails if an entry of the list is malformed.
+    pub fn hosts(&self) -> Result<Vec<Self>, Error> {
+        if self.socket.is_some() || !self.host.contains(',') {
+            return Ok(vec![self.clone()]);
+        }
+        let single = |address: &str| {
+            let mut options = Self { host: String::new(), ..self.clone() };
+            options.set_address(address.trim())?;
+            match options.host.is_empty() {
+                true => Err(invalid("its list of hosts has an entry without a name")),
+                false => Ok(options),
+            }
+        };
+        self.host.split(',').map(single).collect()
+    }
+
+    /// Returns `host:port`, to tell the entries of a list apart.
+    #[must_use]
+    pub fn address(&self) -> String {
+        match &self.socket {
+            Some(socket) => socket.display().to_string(),
+            None if self.host.contains(',') => self.host.clone(),
+            None if self.host.contains(':') => format!("[{}]:{}", self.host, self.port),
+            None => format!("{}:{}", self.host, self.port),
+        }
+    }
+
+    fn set_address(&mut self, address: &str) -> Result<(), Error> {
+        if address.contains(',') {
+            address.clone_into(&mut self.host);
+            return self.hosts().map(drop);
+        }
+        let (host, port) = match address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            Some((host, port)) => (host, port.strip_prefix(':')),
+            None => match address.split_once(':') {
+                Some((host, port)) => (host, Some(port)),
+                None => (address, None),
+            },
+        };
+        if !host.is_empty() {
+            self.host = decode(host, "host")?.into_owned();
+        }
+        if let Some(port) = port.filter(|port| !port.is_empty()) {
+            // The text is not quoted in the error: it may be part of a password.
+            self.port = port
+                .parse()
+                .map_err(|_| invalid(&format!("the port is not a number; {ESCAPING}")))?;
+        }
+        Ok(())
+    }
+
+    /// Applies a URL parameter. Returns whether it has an effect.
+    fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
+        let path = || Some(PathBuf::from(value));
+        let seconds = || {
+            value
+                .parse()
+                .map(Duration::from_secs)
+                .map_err(|_| invalid(&format!("`{name}={value}` is not a number of seconds")))
+        };
+        match &*name.to_ascii_lowercase().replace('_', "-") {
+            "socket" => self.socket = path(),
+            "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
+                self.charset = Some(value.to_owned());
+            }
+            // Every session is in UTC.
+            "timezone" | "time-zone" if matches!(value, "UTC" | "+00:00") => {}
+            // The values of Go's MySQL driver.
+            "tls" if value == "true" => self.tls = Tls::VerifyIdentity,
+            "tls" if value == "skip-verify" => self.tls = Tls::Required,
+            "tls" if value == "false" => self.tls = Tls::Disabled,
+            "tls" | "tls-mode" | "ssl-mode" | "sslmode" => self.tls = value.parse()?,
+            "tls-ca" | "ssl-ca" | "sslca" => self.tls_ca = path(),
+            "tls-cert" | "ssl-cert" | "sslcert" => self.tls_cert = path(),
+            "tls-key" | "ssl-key" | "sslkey" => self.tls_key = path(),
+            "connect-timeout" => self.connect_timeout = seconds()?,
+            "lock-wait-timeout" => self.lock_wait_timeout = seconds()?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(url: &str) -> Result<ConnectOptions, String> {
+        url.parse().map_err(|error: Error| error.to_string())
+    }
+
+    #[test]
+    fn all_url_options_are_parsed() {
+        let options = read(
+            "mariadb://j%40o:p:%2F@[::1]:3307/my%20shop?ssl-mode=VERIFY_CA&tls_ca=%2Fca.pem\
+             &lock-wait-timeout=3&socket=/run/my.sock",
+        )
+        .unwrap();
+        assert_eq!(options.user, "j@o");
+        assert_eq!(options.password.as_deref(), Some("p:/"));
+        assert_eq!((&*options.host, options.port), ("::1", 3307));
+        assert_eq!(options.schema, "my shop");
+        assert_eq!(options.tls, Tls::VerifyCa);
+        assert_eq!(options.tls_ca, Some(PathBuf::from("/ca.pem")));
+        assert_eq!(options.lock_wait_timeout, Duration::from_secs(3));
+        assert_eq!(options.socket, Some(PathBuf::from("/run/my.sock")));
+    }
+
+    #[test]
+    fn a_url_lists_several_hosts() {
+        let options = read("mysql://jo:a,b@one,two:3307,[::1]:3308/shop").unwrap();
+        assert_eq!(options.to_string(), "jo@one,two:3307,[::1]:3308/shop");
+        let hosts = Vec::from_iter(options.hosts().unwrap().iter().map(ConnectOptions::address));
+        assert_eq!(hosts, ["one:3306", "two:3307", "[::1]:3308"]);
+        assert!(read("mysql://one,/shop").unwrap_err().contains("without a name"));
+        assert!(read("mysql://one,two:x/shop").unwrap_err().contains("not a number"));
+    }
+
+    #[test]
+    fn omitted_url_parts_use_defaults() {
+        let options = read("mysql:///shop").unwrap();
+        assert_eq!(options, ConnectOptions { schema: "shop".to_owned(), ..Default::default() });
+        assert_eq!(options.to_string(), "root@localhost:3306/shop");
+    }
+
+    #[test]
+    fn no_password_is_shown() {
+        let options = read("mysql://jo:hunter2@h/s").unwrap();
+        assert!(!format!("{options:?} {options}").contains("hunter2"));
+        for url in [
+            "postgres://jo:hunter2@h/s",
+            "mysql://jo:hunter2%ff@h/s",
+            "mysql://jo:hunter2/x@h/s",
+            "mysql://jo:@hunter2@h:x/s",
+            "mysql://jo%3Ahunter2@h/s",
+            "mysql://h/s;password=hunter2",
+            "mysql://h;pwd=hunter2",
+            "mysql://jo:hunter2@tcp(h)/s",
+        ] {
+            let error = read(url).unwrap_err();
+            assert!(!error.contains("hunter2"), "{url}: {error}");
+        }
+    }
+
+    #[test]
+    fn an_unescaped_password_is_never_taken_for_another_part() {
+        for start in ["", "12", "hunter", "a@hunter", "a@hunter:12"] {
+            for middle in ["/", "?", "/a?", "?a=", "/a?b=", "?tls=", "#/", "?a&", "?socket=/"] {
+                let url = format!("mysql://jo:{start}{middle}hunter@h/s");
+                let error = read(&url).unwrap_err();
+                assert!(error.ends_with(ESCAPING) && !error.contains("hunter"), "{url}: {error}");
+            }
+        }
+        let options = read("mysql://jo:a#b@c@h/s?socket=/run/mysql@1.sock").unwrap();
+        assert_eq!(options.password.as_deref(), Some("a#b@c"));
+    }
+
+    #[test]
+    fn the_urls_of_other_drivers_are_accepted() {
+        let url = "MySQL://h/s?sslca=a&sslcert=b&sslkey=c&charset=latin1&collation=x&timezone=UTC\
+                   &time-zone=UTC&statement-cache-capacity=5&connection_limit=5";
+        let (options, unknown) = ConnectOptions::parse_url(url).unwrap();
+        assert_eq!(
+            [options.tls_ca, options.tls_cert, options.tls_key],
+            ["a", "b", "c"].map(|it| Some(it.into()))
+        );
+        assert_eq!(options.charset, None);
+        assert_eq!(
+            unknown,
+            ["charset", "collation", "statement-cache-capacity", "connection_limit"]
+        );
+        for (value, tls) in [
+            ("true", Tls::VerifyIdentity),
+            ("skip-verify", Tls::Required),
+            ("false", Tls::Disabled),
+        ] {
+            assert_eq!(read(&format!("mysql://h/s?tls={value}")).unwrap().tls, tls);
+        }
+    }
+
+    #[test]
+    fn unknown_words_are_refused() {
+        assert_eq!(
+            read("mysql://h/s?tls=maybe").unwrap_err(),
+            "`maybe` is not a TLS mode: use one of disabled, preferred, required, verify_ca, \
+             verify_identity"
+        );
+        assert!(read("mysql://h/s?connect-timeout=x").unwrap_err().contains("number of seconds"));
+    }
+}

@@ -164,7 +164,7 @@ impl Connection {
         #[cfg(feature = "mysql")]
         #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
         if let Self::MySql(own) = self {
-            return crate::mysql::database::admit_lock(&mut own.0, work);
+            return crate::mysql::diff::live::cluster::admit_lock(&mut own.0, work);
         }
         Ok(())
     }

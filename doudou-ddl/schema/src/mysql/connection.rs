@@ -5,8 +5,11 @@ use std::time::Duration;
 use doudou_connect::mysql::ConnectOptions;
 use sqlx::Connection as _;
 
+use super::apply::script;
 use super::describe::fresh;
 use super::dialect::MySql;
+use super::diff::live;
+use super::inspect::reverse::view_columns;
 use super::model::{Mapping, Schema};
 use super::{database, lower, sql};
 use crate::declared::{Described, Table};
@@ -59,7 +62,7 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let (mut plan, mut inexpressible) =
-            database::typed_plan(&mut self.0, &model(tables)?, options).await?;
+            live::typed_plan(&mut self.0, &model(tables)?, options).await?;
         let scope = Scope::new(options, [], []);
         inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
         plan.kept.extend(self.managed(inexpressible, &options.prefix));
@@ -122,7 +125,7 @@ impl Connection {
     ) -> Result<Described, Error> {
         let mut described = Described::default();
         for name in self.inspect(prefix).await?.0.views {
-            match database::view_columns(&mut self.0, &name).await {
+            match view_columns(&mut self.0, &name).await {
                 Ok(columns) => {
                     let view = super::model::Table { name, columns, ..Default::default() };
                     described.tables.push(fresh::table(&view, self.0.server(), mapping));
@@ -151,11 +154,11 @@ impl Connection {
     }
 
     pub(crate) async fn vet(&mut self, plan: &Plan, tables: &[Table]) -> Result<(), Error> {
-        database::script::vet(&mut self.0, plan, &model(tables)?).await
+        script::vet(&mut self.0, plan, &model(tables)?).await
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
-        database::script::write(&self.0, plan, show)
+        script::write(&self.0, plan, show)
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

@@ -1,5 +1,7 @@
 //! MySQL and MariaDB: the comparison of tables, and a session. The model is in doudou-model.
 
+#[cfg(feature = "mysql")]
+mod apply;
 #[cfg(feature = "connect")]
 pub(crate) mod capacity;
 #[cfg(feature = "mysql")]
@@ -11,6 +13,10 @@ pub mod describe;
 mod dialect;
 #[cfg(feature = "mysql-diff")]
 pub mod diff;
+#[cfg(feature = "mysql")]
+mod inspect;
+#[cfg(feature = "mysql")]
+mod session;
 
 #[cfg(feature = "mysql")]
 pub use connection::Connection;

@@ -8,15 +8,15 @@ use doudou_connect::postgres;
 use doudou_model::postgres::HAS_CITUS;
 use sqlx::Connection as _;
 
-use super::catalog::{Catalog, queries};
+use super::apply::{self, Run, lock, vacuum};
 use super::citus::{self, Cluster};
-use super::compare::{self, Compared};
+use super::describe;
 use super::dialect::Postgres;
-use super::diff::{self, Planned};
+use super::diff::compare::{self, Compared};
+use super::diff::{self, Planned, blocking};
+use super::inspect::{Catalog, queries};
 use super::model::Oid;
-use super::run::{self, Run};
 use super::session::{Fault, Row, Session};
-use super::{blocking, describe, lock, vacuum};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::plan::blocking::COUNTING;
@@ -112,7 +112,7 @@ impl Connection {
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         self.session.begin("READ COMMITTED").await.map_err(|fault| fault.during(doing))?;
         let triggers = if self.session.is_citus { citus::sql::ALLOW_TRIGGERS } else { "" };
-        let sql = format!("{triggers}{}; {sql}; COMMIT", run::lock_timeout(ATTEMPT));
+        let sql = format!("{triggers}{}; {sql}; COMMIT", apply::lock_timeout(ATTEMPT));
         match self.session.query(&sql).await {
             Ok(rows) => Ok(Some(rows.iter().map(Row::texts).collect())),
             Err(fault) => {
@@ -133,7 +133,7 @@ impl Connection {
         if locks.is_empty() {
             return Ok(None);
         }
-        self.attempt(doing, &format!("{locks} {}; {sql}", run::lock_timeout(ATTEMPT))).await
+        self.attempt(doing, &format!("{locks} {}; {sql}", apply::lock_timeout(ATTEMPT))).await
     }
 
     pub(crate) async fn blocking_work(
@@ -145,7 +145,7 @@ impl Connection {
         let Some(&table) = self.blocking.get(&statement.sql) else { return Ok(Work::None) };
         self.begin_reading().await?;
         let is_large = async {
-            self.session.query(&run::lock_timeout(self.lock_wait_timeout)).await?;
+            self.session.query(&apply::lock_timeout(self.lock_wait_timeout)).await?;
             blocking::is_larger(&mut self.session, table, rows).await
         };
         let is_large = is_large.await.map_err(|fault| fault.during(COUNTING));
@@ -201,7 +201,7 @@ impl Connection {
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
             let changes = group.iter().flat_map(|statement| &statement.changes);
-            let mut statements = String::from_iter(changes.filter_map(run::recount));
+            let mut statements = String::from_iter(changes.filter_map(apply::recount));
             statements.extend(group.iter().map(|statement| write(statement, &statement.sql)));
             script += &match transaction(&group[0]) {
                 Some(_) => format!("\n{begin}{statements}\nCOMMIT;\n"),
@@ -339,7 +339,7 @@ impl Connection {
 
     /// Limits the wait for locks, and returns the namespace of tables that state none.
     async fn home(&mut self) -> Result<String, Error> {
-        let query = run::lock_timeout(self.lock_wait_timeout) + "; SELECT current_schema()";
+        let query = apply::lock_timeout(self.lock_wait_timeout) + "; SELECT current_schema()";
         let home = self.session.value(&query).await.map_err(reading)?;
         if home.is_empty() {
             return Err(Error::Options(
@@ -398,7 +398,7 @@ impl Connection {
             ));
         }
         progress.admitted(&plan);
-        let is_single = run::groups(&steps).count() <= 1
+        let is_single = apply::groups(&steps).count() <= 1
             && steps.iter().all(|it| it.cost.transaction.is_some());
         // This session's transaction must stay open to hold the advisory lock.
         let mut second = if is_single { None } else { Some(self.second_session().await?) };

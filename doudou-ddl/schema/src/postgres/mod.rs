@@ -5,15 +5,11 @@
 //! same. `diff` chooses the statements and counts the rows at stake, and `run` executes them.
 
 #[cfg(feature = "postgres")]
-mod blocking;
+mod apply;
 #[cfg(feature = "connect")]
 pub(crate) mod capacity;
 #[cfg(feature = "postgres")]
-mod catalog;
-#[cfg(feature = "postgres")]
 pub mod citus;
-#[cfg(feature = "postgres")]
-mod compare;
 #[cfg(feature = "postgres")]
 mod connection;
 #[cfg(feature = "postgres")]
@@ -23,21 +19,13 @@ mod dialect;
 #[cfg(feature = "postgres")]
 mod diff;
 #[cfg(feature = "postgres")]
-mod lock;
-#[cfg(feature = "postgres")]
-mod lower;
+mod inspect;
 #[cfg(feature = "postgres")]
 mod model;
 #[cfg(feature = "postgres")]
-mod monitor;
-#[cfg(feature = "postgres")]
 pub mod policies;
 #[cfg(feature = "postgres")]
-mod run;
-#[cfg(feature = "postgres")]
 mod session;
-#[cfg(feature = "postgres")]
-mod vacuum;
 
 #[cfg(feature = "postgres")]
 pub use connection::Connection;

@@ -7,10 +7,11 @@ use std::time::Duration;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnection};
 
+use super::apply::script::{self, Basis};
+use super::apply::{self, lock};
 use super::dialect::Sqlite;
-use super::script::{self, Basis};
+use super::diff::work;
 use super::tokens::identifier;
-use super::{lock, run, work};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::mysql::lower;
@@ -141,7 +142,7 @@ impl Connection {
     }
 
     pub(crate) async fn foreign_tables(&mut self, tables: &[Table]) -> Result<Vec<String>, Error> {
-        Ok(run::foreign_tables(self.driver()?, &model(tables)?).await?)
+        Ok(apply::foreign_tables(self.driver()?, &model(tables)?).await?)
     }
 
     pub(crate) async fn plan(
@@ -150,7 +151,7 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let desired = model(tables)?;
-        let (plan, basis) = run::typed_plan(self.driver()?, &desired, options).await?;
+        let (plan, basis) = apply::typed_plan(self.driver()?, &desired, options).await?;
         *self.basis = basis;
         let former = |table: model::Table| Some((table.name, table.renamed_from?));
         let mut former = BTreeMap::from_iter(desired.tables.into_iter().filter_map(former));
@@ -208,7 +209,7 @@ impl Connection {
             return Err(Error::Unsupported(message.to_owned()));
         }
         let admit = |plan: &Plan| admit(plan, options, apply);
-        Ok(run::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
+        Ok(apply::execute(self.driver()?, &model(tables)?, options, admit, progress).await??.1)
     }
 
     pub(crate) async fn describe(
@@ -229,7 +230,7 @@ impl Connection {
     }
 
     pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
-        let statements = run::definitions(self.driver()?, prefix).await?;
+        let statements = apply::definitions(self.driver()?, prefix).await?;
         Ok((statements.into_iter().map(|sql| sql + ";\n").collect(), Vec::new()))
     }
 
@@ -238,7 +239,7 @@ impl Connection {
     }
 
     pub(crate) async fn vet(&mut self, plan: &Plan) -> Result<(), Error> {
-        Ok(run::rehearse(self.driver()?, plan).await?)
+        Ok(apply::rehearse(self.driver()?, plan).await?)
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {

@@ -10,37 +10,20 @@
 //! [`Options::prune`](crate::plan::Options::prune) drops them all. A change that would break a view, a
 //! trigger, a full-text index or another table's foreign key is refused.
 
-mod alter;
-mod catalog;
-mod changes;
+mod apply;
 mod connection;
-mod convert;
-mod definition;
-mod dependents;
 mod describe;
 mod dialect;
 mod diff;
 mod error;
-mod impact;
-mod indexes;
-mod lock;
-mod renames;
-mod run;
-mod script;
-mod search;
-mod undeclared;
-mod verify;
-mod violations;
-mod work;
-mod write;
+mod inspect;
 
+pub use apply::{apply, definitions, plan};
 pub use connection::open;
 #[doc(hidden)]
 pub use connection::{Connection, Lender};
 #[doc(hidden)]
 pub use describe::declared::describe as describe_declared;
 pub use describe::describe;
-pub use doudou_model::sqlite::tokens::SYNTAX;
 use doudou_model::sqlite::{ambiguous, tokens};
 pub use error::Error;
-pub use run::{apply, definitions, plan};

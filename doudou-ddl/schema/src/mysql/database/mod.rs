@@ -107,51 +107,18 @@
 //!   refuse it.
 //! - Random defaults such as `uuid()` are assumed to be unique, and `nextval()` is not evaluated.
 
-mod apply;
-mod cluster;
-mod connection;
-mod expressions;
-mod foreign_keys;
-mod gh_ost;
-mod hazards;
-mod inspect;
-mod key_checks;
-mod lease;
-mod leftovers;
-mod literals;
-mod lock;
-mod monitor;
-mod online;
 mod options;
-mod plan;
-mod preflight;
-mod queries;
-mod reverse;
-mod rights;
-mod scratch;
-pub(super) mod script;
-mod statement;
-mod steps;
-mod timestamps;
-mod trial;
-mod unicode;
-mod waits;
-mod wrapper;
-mod zone;
 
-pub use apply::{apply, apply_without_lock};
-pub(crate) use cluster::admit_lock;
-pub use connection::Connection;
 pub use doudou_connect::mysql::session::STRICT;
-pub use inspect::{Inspected, inspect};
-pub use lock::lock_status;
 pub use options::{ConnectOptions, Tls};
-pub(super) use plan::typed_plan;
-pub use plan::{Planned, plan};
-pub(super) use reverse::view_columns;
-pub use reverse::{describe_declared, inspect_for_structs, server_spelling};
-pub use trial::ask;
 
+pub use super::apply::lock::lock_status;
+pub use super::apply::{apply, apply_without_lock};
+pub use super::diff::live::trial::ask;
+pub use super::diff::live::{Planned, plan};
+pub use super::inspect::reverse::{describe_declared, inspect_for_structs, server_spelling};
+pub use super::inspect::{Inspected, inspect};
+pub use super::session::Connection;
 pub use crate::plan::{
     Algorithm, ApplyOptions, Done, Error, Failed, Holder, Lock, Progress, Refusal, RefusedChange,
     Report, Stage,

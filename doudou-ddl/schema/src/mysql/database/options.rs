@@ -5,7 +5,7 @@ use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
 use doudou_connect::mysql as inner;
 
-use super::Error;
+use crate::plan::Error;
 
 /// Connection options. Parse them from a URL, or start from [`Default`].
 ///
@@ -13,7 +13,7 @@ use super::Error;
 /// # use doudou_schema::mysql::database::{ConnectOptions, Tls};
 /// let options: ConnectOptions = "mysql://jo:p%40ss@db.example:3307/shop?tls=required".parse()?;
 /// assert_eq!((&*options.host, options.port, options.tls), ("db.example", 3307, Tls::Required));
-/// # Ok::<(), doudou_schema::mysql::database::Error>(())
+/// # Ok::<(), crate::plan::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq)]
 pub struct ConnectOptions {

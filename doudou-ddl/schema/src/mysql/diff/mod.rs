@@ -11,6 +11,8 @@ mod counts;
 mod drops;
 mod keys;
 mod labels;
+#[cfg(feature = "mysql")]
+pub(crate) mod live;
 mod method;
 mod options;
 mod order;

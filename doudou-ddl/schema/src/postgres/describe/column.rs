@@ -2,7 +2,7 @@
 
 use super::Describe;
 use crate::declared::{self, Auto, DefaultValue, Type as Rust};
-use crate::postgres::lower::range_condition;
+use crate::postgres::model::lower::range_condition;
 use crate::postgres::model::{Check, Column, Counter, Sequence, Sql, Table, is_same_default, read};
 use crate::postgres::names::{clip, identifier, range_check};
 use crate::postgres::types::{Spelling, column_type, rust_type};

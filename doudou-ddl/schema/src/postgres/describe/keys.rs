@@ -2,7 +2,7 @@
 
 use super::Describe;
 use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls, names};
-use crate::postgres::compare::inherited_name;
+use crate::postgres::diff::compare::inherited_name;
 use crate::postgres::model::{Check, ForeignKey, Index, Part, PartKey, Placement, Role, write};
 use crate::postgres::names::{Key, LEFTOVER, clip, range_check};
 use crate::postgres::types::column_type;

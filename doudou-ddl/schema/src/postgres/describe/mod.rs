@@ -8,8 +8,8 @@ pub(super) mod rows;
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::catalog::{Catalog, Scope, list, queries};
-use super::compare::{self, Compared};
+use super::diff::compare::{self, Compared};
+use super::inspect::{Catalog, Scope, list, queries};
 use super::model::{Name, Table, write};
 use super::session::{Fault, Session};
 use crate::declared::{self, Described};

@@ -1,6 +1,6 @@
 //! Follows pending renames into the names of keys.
 
-use crate::postgres::compare::Pair;
+use crate::postgres::diff::compare::Pair;
 use crate::postgres::model::{Check, ForeignKey, Index};
 use crate::postgres::names::range_check;
 

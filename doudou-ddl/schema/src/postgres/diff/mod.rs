@@ -1,6 +1,8 @@
 //! Plans the statements that turn the existing tables into the wanted ones.
 
+pub(super) mod blocking;
 mod columns;
+pub(super) mod compare;
 mod constraints;
 mod conversion;
 mod counters;
@@ -15,14 +17,15 @@ mod tables;
 
 use std::collections::{HashMap, HashSet};
 
-use facts::Facts;
-use step::Slot;
-pub(super) use step::Step;
+use compare::Compared;
 
-use super::compare::Compared;
 use super::model::{Column, Name, Oid, Table};
 use super::session::Session;
 use crate::plan::{Conflict, Error, Kept, Options, Plan, Refusal, Risk, Work};
+use facts::Facts;
+use step::Slot;
+
+pub(super) use step::Step;
 
 /// A plan, with what is needed to run it.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! Tables as PostgreSQL holds them. Both the catalogue and the structs are brought into this form.
 
 mod index;
+pub(super) mod lower;
 pub(crate) mod read;
 mod sequence;
 pub(crate) mod write;

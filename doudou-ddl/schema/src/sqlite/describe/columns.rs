@@ -2,13 +2,13 @@
 
 use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 
-use super::super::catalog::Actual;
 use super::super::error::{Error, conflict};
 use super::super::tokens::{clauses, identifier};
-use super::super::write::storage;
 use super::expression;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Generated, IntegerKind, Size};
 use crate::mysql::sql::default_value;
+use crate::sqlite::diff::write::storage;
+use crate::sqlite::inspect::Actual;
 
 /// A column, and its properties that matter for keys.
 pub(super) struct Described {

@@ -5,8 +5,6 @@ use std::collections::{BTreeSet, HashMap};
 use sqlx::SqliteConnection;
 
 use super::super::error::Error;
-use super::super::write::{literal, storage};
-use super::super::{catalog, search};
 use super::{Found, columns, own};
 use crate::declared::{self, Described};
 use crate::matching::Case;
@@ -15,6 +13,9 @@ use crate::mysql::describe::{fresh, renames};
 use crate::mysql::lower;
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, Mapping, Server, Table};
 use crate::plan::Kept;
+use crate::sqlite::diff::search;
+use crate::sqlite::diff::write::{literal, storage};
+use crate::sqlite::inspect;
 
 /// The collation that compares as SQLite does by default.
 const BINARY: &str = "utf8mb4_bin";
@@ -76,7 +77,7 @@ pub(crate) async fn views(
     mapping: Mapping,
 ) -> Result<Described, Error> {
     let mut described = Described::default();
-    let all = catalog::read(connection).await?.into_values();
+    let all = inspect::read(connection).await?.into_values();
     for view in all.filter(|actual| actual.kind == "view" && actual.name.starts_with(prefix)) {
         match columns::read(connection, &view).await {
             Ok(found) => {

@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 
 use sqlx::{AssertSqlSafe, SqliteConnection};
 
-use super::catalog::{self, Actual};
-use super::definition::Definition;
 use super::error::Error;
+use super::inspect::definition::Definition;
+use super::inspect::{self, Actual};
 use super::tokens::identifier;
 use crate::mysql::model::{ColumnType, DefaultValue, Schema, Table};
 use crate::plan::Kept;
@@ -51,7 +51,7 @@ async fn read(
     is_wanted: &(dyn Fn(&str) -> bool + Sync),
 ) -> Result<Found, Error> {
     let mut found = Found::default();
-    for actual in catalog::read(connection).await?.into_values() {
+    for actual in inspect::read(connection).await?.into_values() {
         let mut omit = |reason| found.omitted.push(Kept { table: actual.name.clone(), reason });
         match &*actual.kind {
             "view" => found.schema.views.push(actual.name),
@@ -90,7 +90,7 @@ async fn table(
     }
     let inferred: Vec<_> = columns.into_iter().map(|it| it.column).collect();
     let mut table = own::table(actual, definition, &inferred);
-    table.indexes.extend(super::search::described(actual));
+    table.indexes.extend(super::diff::search::described(actual));
     add_set_members(connection, &mut table).await?;
     Ok(table)
 }

@@ -1,16 +1,16 @@
 //! Reads the tables that this crate created. It inverts `write`, so that writing the result gives
 //! the same statements.
 
-use super::super::catalog::Actual;
-use super::super::definition::{Definition, Kind, Rule, StoredColumn};
 use super::super::tokens::{code, has, is, list, tokens, unquote};
-use super::super::write;
 use super::keys::INDEX_LENGTH;
 use super::values::{self, between};
 use crate::mysql::model::{
     Action, Check, Column, ColumnType, ForeignKey, Generated, Index, IndexKey, IndexKind,
     IndexPart, Table,
 };
+use crate::sqlite::diff::write;
+use crate::sqlite::inspect::Actual;
+use crate::sqlite::inspect::definition::{Definition, Kind, Rule, StoredColumn};
 
 /// The collation that stands for `NOCASE`.
 const NO_CASE: &str = "utf8mb4_general_ci";

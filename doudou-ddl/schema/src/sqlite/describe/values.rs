@@ -3,9 +3,9 @@
 use doudou_model::sqlite::expression::UUID;
 
 use super::super::tokens::{tokens, unquote};
-use super::super::write::computed;
 use crate::mysql::model::{ColumnType, DefaultValue, Table};
 use crate::mysql::sql::{identifier, string};
+use crate::sqlite::diff::write::computed;
 
 /// Returns the text between the first `(` and the last `)`.
 pub(super) fn between(sql: &str) -> &str {

@@ -8,8 +8,8 @@ use super::dependents::Needed;
 use super::rows::count_where;
 use super::step::{Slot, Step};
 use crate::plan::{Allow, Cause, Change, Edit, Object, Risk, Work};
-use crate::postgres::catalog::list;
 use crate::postgres::expression::{self, functions};
+use crate::postgres::inspect::list;
 use crate::postgres::model::{Column, Sql, Table, write};
 use crate::postgres::names::{identifier, string};
 

@@ -1,0 +1,132 @@
+//! Adds foreign keys without copying their table.
+//!
+//! With `foreign_key_checks` on, the servers add a key only by a copy that blocks writes. With it
+//! off, the key holds for all later writes, but the existing rows need another proof.
+
+use doudou_connect::mysql::error;
+
+use super::steps::added_keys;
+use crate::mysql::model::{ForeignKey, Table};
+use crate::mysql::session::Connection;
+use crate::mysql::sql::identifier;
+use crate::plan::{Object, Sign, Statement};
+
+pub(crate) const CHECKS_OFF: &str = "SET foreign_key_checks = 0";
+pub(crate) const CHECKS_ON: &str = "SET foreign_key_checks = 1";
+
+/// The proof that the existing rows satisfy the foreign keys of a statement.
+#[derive(Debug, Clone)]
+pub(crate) enum KeyChecks {
+    /// The server checks them.
+    On,
+    /// No row can violate a key.
+    Needless,
+    /// These keys are [validated](validate) once they hold for new writes.
+    Afterwards(Vec<ForeignKey>),
+}
+
+impl KeyChecks {
+    /// Chooses the proof. `is_locked` says that no row has changed since the old keys were dropped.
+    pub(crate) fn choose(statement: &Statement, [old, new]: [&Table; 2], is_locked: bool) -> Self {
+        let changes = |sign, object: Object<&str>| {
+            let mut changes = statement.changes.iter();
+            changes.any(|change| change.sign() == sign && change.object() == object)
+        };
+        let mut keys = Vec::from_iter(added_keys(statement, new).cloned());
+        if keys.is_empty() {
+            // While they check keys, the servers refuse to copy such a column.
+            let becomes_required = |name: &String| {
+                changes(Sign::Change, Object::Column(name))
+                    && old.column(name).is_some_and(|column| column.nullable)
+                    && new.column(name).is_some_and(|column| !column.nullable)
+            };
+            let mut columns = new.foreign_keys.iter().flat_map(|key| &key.columns);
+            return if columns.any(becomes_required) { Self::Needless } else { Self::On };
+        }
+        // Without its checks, the server also accepts a missing parent. A count has read the parent.
+        let is_counted = statement.changes.iter().all(|change| match change.object() {
+            Object::ForeignKey(_) => change.sign() == Sign::Remove || change.at_stake.is_some(),
+            _ => true,
+        });
+        let is_null = |name: &String| {
+            changes(Sign::Add, Object::Column(name))
+                && new.column(name).is_some_and(|column| {
+                    column.nullable && column.default.is_none() && column.generated.is_none()
+                })
+        };
+        let has_held = |key: &ForeignKey| {
+            let mut former = old.foreign_keys.iter();
+            is_locked && former.any(|old| old.has_same_columns(key))
+        };
+        keys.retain(|key| {
+            !(has_held(key) || key.database.is_none() && key.columns.iter().any(is_null))
+        });
+        match keys.is_empty() {
+            true => Self::Needless,
+            false if is_locked || !is_counted => Self::On,
+            false => Self::Afterwards(keys),
+        }
+    }
+}
+
+/// Returns the quoted name of the table that a key references.
+pub(crate) fn parent(key: &ForeignKey) -> String {
+    let parts = key.database.iter().chain([&key.table]).map(|part| identifier(part));
+    Vec::from_iter(parts).join(".")
+}
+
+/// Drops the new keys again unless all rows satisfy them.
+///
+/// # Errors
+/// Returns the cause, and says whether the keys are gone.
+pub(crate) async fn validate(
+    connection: &mut Connection,
+    table: &str,
+    keys: &[ForeignKey],
+) -> Result<(), String> {
+    let table = identifier(table);
+    for key in keys {
+        let cause = match has_orphans(connection, &table, key).await {
+            Ok(false) => continue,
+            Ok(true) => "rows reference missing parent rows; fix them and run again".to_owned(),
+            Err(error) => error::describe(&error),
+        };
+        let drops = keys.iter().map(|key| format!("DROP FOREIGN KEY {}", identifier(&key.name)));
+        let undo = format!("ALTER TABLE {table} {}", Vec::from_iter(drops).join(", "));
+        let state = match connection.query_yielding(&undo).await.error {
+            None => "the statement's other changes were made".to_owned(),
+            Some(_) => format!("the key exists, but is not validated, so first run: {undo}"),
+        };
+        return Err(format!("{}: {cause}; {state}", Object::ForeignKey(&*key.name)));
+    }
+    Ok(())
+}
+
+async fn has_orphans(
+    connection: &mut Connection,
+    table: &str,
+    key: &ForeignKey,
+) -> sqlx::Result<bool> {
+    let parent = parent(key);
+    // MariaDB adds a key without waiting for the open transactions that have deleted parent rows.
+    let mut lock = "";
+    if connection.server().is_mariadb() {
+        let wait = format!("LOCK TABLES {parent} READ; UNLOCK TABLES");
+        match connection.query_yielding(&wait).await.error {
+            Some(error) if error::is_refusal(&error) => lock = " LOCK IN SHARE MODE",
+            Some(error) => return Err(error),
+            None => {}
+        }
+    }
+    let own = Vec::from_iter(key.columns.iter().map(|name| format!("c.{}", identifier(name))));
+    let pairs = key.references.iter().zip(&own);
+    let equal = Vec::from_iter(pairs.map(|(name, own)| format!("p.{} = {own}", identifier(name))));
+    let query = format!(
+        "SELECT 1 FROM {table} AS c WHERE {} IS NOT NULL \
+         AND NOT EXISTS (SELECT 1 FROM {parent} AS p WHERE {}{lock}) LIMIT 1",
+        own.join(" IS NOT NULL AND "),
+        equal.join(" AND ")
+    );
+    let answer = connection.query(query).await;
+    answer.error.map_or(Ok(answer.sets.iter().any(|rows| !rows.is_empty())), Err)
+}

@@ -1,0 +1,242 @@
+//! Executes a plan.
+
+pub(super) mod cluster_lock;
+mod key_checks;
+pub(super) mod lock;
+mod monitor;
+pub(super) mod script;
+pub(super) mod statement;
+pub(super) mod steps;
+pub(super) mod wrapper;
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Instant;
+
+use cluster_lock::Lease;
+use monitor::Monitor;
+use wrapper::leftovers;
+
+use super::diff::live::{cluster, rights, scratch, typed_plan};
+use super::session::Connection;
+use crate::mysql::model::Schema;
+use crate::plan::{
+    ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
+    Statement, admit,
+};
+
+const UNGUARDED: &str = "other sessions could write while a foreign key was dropped";
+
+/// Makes the database match `desired`: takes the advisory lock, computes a fresh plan and runs its
+/// statements until one fails.
+///
+/// A failed run can be repeated, because each run plans from the current state. The future is not
+/// cancel-safe: the server continues a started statement after the future is dropped.
+///
+/// # Errors
+/// Fails as [`plan()`] does, or if the lock can't be taken, a change is refused, or the plan is
+/// riskier than the confirmed one. No statement has run in these cases. A failing statement is
+/// returned in [`Report::failed`] instead.
+///
+/// [`plan()`]: super::diff::live()
+pub async fn apply(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+    apply: &ApplyOptions,
+    progress: &mut dyn Progress,
+) -> Result<Report, Error> {
+    let lease = Box::pin(lock::lock(connection, apply.wait)).await?;
+    connection.lease = lease.as_ref().map(Lease::watch).unwrap_or_default();
+    let report = apply_without_lock(connection, desired, options, apply, progress).await;
+    drop(lease);
+    lock::unlock(connection).await;
+    report
+}
+
+/// Like [`apply()`], for servers without `GET_LOCK`. The caller must ensure that
+/// no other run changes the database at the same time.
+///
+/// # Errors
+/// As [`apply()`], except for the lock.
+pub async fn apply_without_lock(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+    apply: &ApplyOptions,
+    progress: &mut dyn Progress,
+) -> Result<Report, Error> {
+    let (plan, _) = typed_plan(connection, desired, options).await?;
+    admit(&plan, options, apply)?;
+    cluster::admit(connection, &plan, desired)?;
+    leftovers::clear(connection, &plan).await?;
+    rights::check(connection, &plan, apply).await?;
+    scratch::validate(connection, &plan, desired).await?;
+    let adds_keys = plan.changes().any(|change| {
+        change.sign() != Sign::Remove
+            && matches!(
+                change.object(),
+                Object::ForeignKey(_) | Object::Index(_) | Object::PrimaryKey
+            )
+    });
+    let mut report = run(connection, &plan, desired, apply, progress).await;
+    if adds_keys
+        && report.failed.is_none()
+        && !report.interrupted
+        && let Some(repairs) = index_repairs(connection, desired, options).await
+    {
+        let mut rest = run(connection, &repairs, desired, apply, progress).await;
+        report.done.append(&mut rest.done);
+        report = Report { done: report.done, ..rest };
+    }
+    Ok(report)
+}
+
+/// Runs the statements until one fails. An interruption waits until no foreign key is missing.
+async fn run(
+    connection: &mut Connection,
+    plan: &Plan,
+    desired: &Schema,
+    apply: &ApplyOptions,
+    progress: &mut dyn Progress,
+) -> Report {
+    progress.admitted(plan);
+    connection.trials.findings.clear();
+    let mut report = Report::default();
+    let mut monitor = Monitor::new(connection);
+    let mut unconverted: HashMap<_, _> = desired
+        .tables
+        .iter()
+        .map(|table| (connection.server().table_key(&table.name), table))
+        .collect();
+    let mut statements = plan.statements.iter().enumerate().peekable();
+    let mut is_locked = false;
+    while let Some((number, statement)) = statements.next() {
+        let shown = statement.render();
+        if progress.interrupted()
+            && !is_locked
+            && missing_keys(&plan.statements[..number]).is_empty()
+        {
+            report.interrupted = true;
+            report.not_tried.push(shown);
+            break;
+        }
+        progress.started(number, &shown);
+        let start = Instant::now();
+        let table = statement::is_lossy(statement).then(|| unconverted.remove(&statement.table));
+        // A wrapper prints its own progress.
+        let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
+        let interval = progress.poll_interval().filter(|_| !is_wrapped);
+        let watch = monitor.watch(interval, |stage| progress.advanced(number, &shown, stage));
+        let work = async {
+            if !is_locked {
+                Box::pin(cluster_lock::confirm(connection)).await?;
+            }
+            if !is_locked && connection.steps.is_locked(statement) {
+                let sql = connection.steps.lock.clone();
+                is_locked = statement::lock(connection, &sql, UNGUARDED).await?;
+            }
+            statement::run(connection, statement, table.flatten(), apply, is_locked).await
+        };
+        let result = tokio::select! {
+            result = work => result,
+            never = watch => match never {},
+        };
+        // Ctrl-C reaches the tool too.
+        if let Err(message) = &result
+            && is_wrapped
+            && progress.interrupted()
+        {
+            connection.warn(message.clone());
+            report.interrupted = true;
+            report.not_tried.push(shown);
+            break;
+        }
+        if let Err(message) = result {
+            report.failed = Some(Failed { statement: shown, message });
+            break;
+        }
+        if is_locked && !statements.peek().is_some_and(|(_, next)| connection.steps.is_locked(next))
+        {
+            connection.query("UNLOCK TABLES".to_owned()).await;
+            is_locked = false;
+        }
+        let took = start.elapsed();
+        progress.done(number, &shown, took);
+        report.done.push(Done { statement: shown, took });
+    }
+    report.not_tried.extend(statements.map(|(_, statement)| statement.render()));
+    let (done, rest) = plan.statements.split_at(report.done.len());
+    progress.committed(done);
+    if let Some(failed) = &mut report.failed {
+        restore_keys(connection, done, &rest[1..], failed, is_locked).await;
+        connection.query("UNLOCK TABLES".to_owned()).await;
+    }
+    report
+}
+
+/// Returns the table and the name of each foreign key that has been dropped to be added again.
+fn missing_keys(done: &[Statement]) -> BTreeSet<(String, String)> {
+    let mut missing = BTreeSet::new();
+    for statement in done {
+        // Such a key has two changes: its drop, and its addition.
+        for change in statement.changes.iter().filter(|change| change.sign() == Sign::Change) {
+            let Object::ForeignKey(name) = change.object() else { continue };
+            let key = (statement.table.clone(), name.to_lowercase());
+            if !missing.remove(&key) {
+                missing.insert(key);
+            }
+        }
+    }
+    missing
+}
+
+/// After a failure, adds the foreign keys again whose columns still match, and names the others.
+async fn restore_keys(
+    connection: &mut Connection,
+    done: &[Statement],
+    pending: &[Statement],
+    failed: &mut Failed,
+    is_locked: bool,
+) {
+    let missing = missing_keys(done);
+    let restores = |statement: &Statement| {
+        missing.iter().any(|(table, _)| *table == statement.table)
+            && statement
+                .changes
+                .iter()
+                .all(|change| matches!(change.object(), Object::ForeignKey(_)))
+    };
+    let mut restored = BTreeSet::new();
+    for statement in pending.iter().filter(|statement| restores(statement)) {
+        if statement::run(connection, statement, None, &ApplyOptions::default(), is_locked)
+            .await
+            .is_ok()
+        {
+            let keys =
+                statement.changes.iter().filter_map(|change| change.object().kind_and_name().1);
+            restored.extend(keys.map(|key| (statement.table.clone(), key.to_lowercase())));
+        }
+    }
+    for (table, name) in missing {
+        let key = Object::ForeignKey(&*name);
+        let state = match restored.contains(&(table.clone(), name.clone())) {
+            true => "was added again",
+            false => "is missing until a sync succeeds",
+        };
+        failed.message += &format!("; the {key} of `{table}` {state}");
+    }
+}
+
+/// Returns the statements that restore the indexes which the server has renamed or dropped. It
+/// does so without a word to one that it once made for a foreign key, when another key can serve.
+async fn index_repairs(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+) -> Option<Plan> {
+    let mut rest = typed_plan(connection, desired, options).await.ok()?.0;
+    let is_repair =
+        |change: &Change| matches!(change.object(), Object::Index(_)) && change.at_stake.is_none();
+    rest.statements.retain(|statement| statement.changes.iter().all(is_repair));
+    (!rest.is_empty()).then_some(rest)
+}

@@ -1,0 +1,128 @@
+//! Polls the server for the progress of a running statement, over a second connection.
+
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use doudou_connect::mysql::batch::Batcher;
+use doudou_connect::mysql::{ConnectOptions, error};
+
+use crate::mysql::session::Connection;
+use crate::plan::Stage;
+
+/// Observes the statements of one session.
+pub(super) struct Monitor {
+    options: ConnectOptions,
+    query: String,
+    /// The polling connection. It is opened on the first poll, so short statements don't need it.
+    batcher: Option<Batcher>,
+}
+
+impl Monitor {
+    pub(crate) fn new(connection: &Connection) -> Self {
+        let id = connection.session.id;
+        let query = match connection.server().is_mariadb() {
+            true => format!(
+                "SELECT IF(max_stage > 1, CONCAT(state, ', stage ', stage, ' of ', max_stage), \
+                 state), progress / 100 FROM information_schema.processlist WHERE id = {id}"
+            ),
+            false => format!(
+                "SELECT SUBSTRING_INDEX(event_name, '/', -1), work_completed / work_estimated \
+                 FROM performance_schema.events_stages_current \
+                 JOIN performance_schema.threads USING (thread_id) WHERE processlist_id = {id} \
+                 UNION ALL SELECT 'to see progress, enable events_stages_current in \
+                 performance_schema.setup_consumers', NULL FROM DUAL WHERE NOT EXISTS (SELECT 1 \
+                 FROM performance_schema.setup_consumers \
+                 WHERE name = 'events_stages_current' AND enabled = 'YES')"
+            ),
+        };
+        Self { options: connection.target.clone(), query, batcher: None }
+    }
+
+    /// Reports the current stage once per `interval` until the future is dropped. An error is
+    /// reported once and stops the polling; it never affects the statement.
+    pub(crate) async fn watch(
+        &mut self,
+        interval: Option<Duration>,
+        mut report: impl FnMut(&Stage),
+    ) -> Infallible {
+        let start = Instant::now();
+        let mut rate = Rate::default();
+        while let Some(interval) = interval {
+            tokio::time::sleep(interval).await;
+            match self.poll().await {
+                Ok(Some((name, fraction))) => {
+                    let remaining = rate.remaining(start.elapsed(), fraction);
+                    report(&Stage { name, fraction, remaining });
+                }
+                Ok(None) => {}
+                Err(cause) => {
+                    let name = format!("progress is unavailable: {cause}");
+                    report(&Stage { name, fraction: None, remaining: None });
+                    break;
+                }
+            }
+        }
+        std::future::pending().await
+    }
+
+    async fn poll(&mut self) -> Result<Option<(String, Option<f64>)>, String> {
+        // Taken out, so that a cancelled poll closes the connection instead of leaving unread results.
+        let mut batcher = match self.batcher.take() {
+            Some(batcher) => batcher,
+            None => {
+                Batcher::open(&self.options, &mut Vec::new()).await.map_err(|it| it.to_string())?
+            }
+        };
+        let answer = batcher.query(self.query.clone()).await;
+        if let Some(error) = &answer.error {
+            return Err(error::describe(error));
+        }
+        self.batcher = Some(batcher);
+        Ok(answer.sets.iter().flatten().next().map(|row| {
+            let fraction = row.text(1).parse::<f64>().ok().filter(|fraction| *fraction > 0.0);
+            (row.text(0), fraction.map(|fraction| fraction.min(1.0)))
+        }))
+    }
+}
+
+/// Extrapolates the remaining time from samples of the completed share.
+#[derive(Default)]
+struct Rate {
+    first: Option<(Duration, f64)>,
+    last: Option<f64>,
+}
+
+impl Rate {
+    fn remaining(&mut self, now: Duration, fraction: Option<f64>) -> Option<Duration> {
+        // A share that falls belongs to a new stage.
+        if fraction < std::mem::replace(&mut self.last, fraction) {
+            self.first = None;
+        }
+        let fraction = fraction?;
+        let (since, from) = *self.first.get_or_insert((now, fraction));
+        let seconds =
+            now.saturating_sub(since).as_secs_f64() * (1.0 - fraction) / (fraction - from);
+        Duration::try_from_secs_f64(seconds).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_estimate_follows_the_rate_of_the_current_stage() {
+        let mut rate = Rate::default();
+        for (second, fraction, expected) in [
+            (5, None, None),
+            (10, Some(0.25), None),
+            (11, Some(0.25), None),
+            (20, Some(0.5), Some(20)),
+            (50, Some(0.125), None),
+            (51, Some(0.25), Some(6)),
+        ] {
+            let remaining = rate.remaining(Duration::from_secs(second), fraction);
+            assert_eq!(remaining, expected.map(Duration::from_secs), "at {second} s");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Refuses the plans that are unsafe on a replica or in a cluster.
+
+use doudou_connect::topology::refuse_or_warn;
+
+use crate::mysql::apply::statement::is_lossy;
+use crate::mysql::model::{IndexKind, Schema, Table};
+use crate::mysql::normalise::canonical;
+use crate::mysql::session::Connection;
+use crate::plan::{Error, Object, Plan, Sign, Statement};
+
+/// Fails before the first statement of a plan, or warns if unsafe topologies are allowed.
+pub(crate) fn admit(
+    connection: &mut Connection,
+    plan: &Plan,
+    desired: &Schema,
+) -> Result<(), Error> {
+    if plan.is_empty() {
+        return Ok(());
+    }
+    let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
+    let mut warnings = Vec::from_iter(node.admit(is_allowed)?);
+
+    if node.is_read_only {
+        warnings.push(refuse_or_warn(
+            is_allowed,
+            "the server is read-only, and an administrator's change would make a replica differ \
+             from its primary",
+            "use the primary, or list all servers in the URL",
+        )?);
+    }
+    warnings.into_iter().for_each(|warning| connection.warn(warning));
+    admit_tables(connection, plan, desired)
+}
+
+/// Like [`admit`], without the checks of the connection's own node.
+pub(crate) fn admit_tables(
+    connection: &mut Connection,
+    plan: &Plan,
+    desired: &Schema,
+) -> Result<(), Error> {
+    let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
+    let mut warnings = Vec::new();
+    let mut report = |problem: &str, way_out: &str| {
+        refuse_or_warn(is_allowed, problem, way_out).map(|warning| warnings.push(warning))
+    };
+    if node.galera.is_some() || node.is_in_group() {
+        let cluster = if node.galera.is_some() { "Galera" } else { "Group Replication" };
+        let server = connection.server();
+        for table in
+            desired.tables.iter().filter(|it| is_reshaped(&server.table_key(&it.name), plan))
+        {
+            let (name, table) = (&table.name, canonical(table, server));
+            if table.options.engine.as_deref() != Some("InnoDB") {
+                let problem = format!("{cluster} doesn't replicate the rows of `{name}`");
+                report(&problem, "use the engine InnoDB")?;
+            } else if !has_key(&table) {
+                let problem = format!("{cluster} needs a primary key, which `{name}` lacks");
+                report(&problem, "add `#[dd(pk)]`")?;
+            }
+        }
+    }
+    warnings.into_iter().for_each(|warning| connection.warn(warning));
+    let needs_lock = |it: &&Statement| is_lossy(it) || connection.steps.is_locked(it);
+    match plan.statements.iter().find(needs_lock) {
+        Some(statement) => admit_lock(connection, &format!("the change of `{}`", statement.table)),
+        None => Ok(()),
+    }
+}
+
+/// Fails or warns if `LOCK TABLES` can't keep all writers away from some work. With a host list, the
+/// service writes to the node of this session.
+pub(crate) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), Error> {
+    let galera = connection.session.node.galera.as_ref();
+    if connection.is_listed || galera.is_none_or(|galera| galera.size < 2) {
+        return Ok(());
+    }
+    let problem =
+        format!("{work} must keep writers out, but Galera's LOCK TABLES stops none on other nodes");
+    let way_out = "list all nodes in the URL of the service and of the sync";
+    connection.warn(refuse_or_warn(connection.allows_unsafe_topology, &problem, way_out)?);
+    Ok(())
+}
+
+/// Whether a plan creates a table, changes its engine, or may take a key away from it.
+fn is_reshaped(table: &str, plan: &Plan) -> bool {
+    let statements = plan.statements.iter().filter(|statement| statement.table == table);
+    statements.flat_map(|statement| &statement.changes).any(|change| match change.object() {
+        Object::Table | Object::Engine => true,
+        Object::Index(_) | Object::PrimaryKey => change.sign() == Sign::Remove,
+        _ => false,
+    })
+}
+
+/// Whether a table has a primary key, or a unique index that serves as one.
+fn has_key(table: &Table) -> bool {
+    let is_required = |name| table.column(name).is_some_and(|column| !column.nullable);
+    let mut unique = table.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
+    table.primary_key.is_some() || unique.any(|index| index.columns().all(is_required))
+}

@@ -1,0 +1,241 @@
+//! Plans against a live database: compares, validates definitions and counts rows.
+
+pub(crate) mod cluster;
+mod expressions;
+pub(crate) mod foreign_keys;
+pub(crate) mod online;
+mod preflight;
+pub(crate) mod rights;
+pub(crate) mod scratch;
+pub(crate) mod timestamps;
+pub(crate) mod trial;
+pub(crate) mod zone;
+
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashMap};
+
+use doudou_connect::mysql::batch::Row;
+use doudou_connect::mysql::error;
+use timestamps::keep_implicit;
+
+use crate::mysql::apply::steps::Steps;
+use crate::mysql::diff::{Changing, complete, diff_completed};
+use crate::mysql::model::by_name;
+use crate::mysql::model::{Schema, Server, Table};
+use crate::mysql::session::Connection;
+use crate::mysql::{inspect, sql};
+use crate::plan::wording::example;
+use crate::plan::{
+    Allow, AtStake, Cause, Change, Effect, Error, Estimate, Kept, Options, Plan, Risk, rendered,
+};
+
+/// A plan and the tables that it can't cover.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize))]
+pub struct Planned {
+    /// The plan, with row counts and table size estimates.
+    pub plan: rendered::Plan,
+    /// Tables that are unreadable or use unsupported features. They are never changed.
+    pub inexpressible: Vec<Kept>,
+}
+
+/// Compares the database with `desired`.
+///
+/// New and differing tables are [tried on the server](trial::ask), which removes differences in
+/// spelling and finds invalid definitions before anything changes. If nothing differs, planning
+/// takes two round trips regardless of the number of tables.
+///
+/// # Errors
+/// Fails if a struct maps to an unreadable table, definitions conflict, the server rejects a
+/// definition, or a query fails.
+pub async fn plan(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+) -> Result<Planned, Error> {
+    let (plan, inexpressible) = typed_plan(connection, desired, options).await?;
+    Ok(Planned { plan: plan.render(), inexpressible })
+}
+
+/// Returns the parts of [`plan()`] before they are rendered.
+pub(crate) async fn typed_plan(
+    connection: &mut Connection,
+    desired: &Schema,
+    options: &Options,
+) -> Result<(Plan, Vec<Kept>), Error> {
+    let inspected = inspect::read(connection, desired).await?;
+    let server = connection.server().clone();
+    let unreadable = declared_among(&inspected.inexpressible, desired, &server);
+    if !unreadable.is_empty() {
+        return Err(Error::Unreadable(unreadable));
+    }
+    zone::check(connection, desired, &inspected.schema, options).await?;
+    let desired = &*keep_implicit(connection, desired, &inspected.schema);
+    let completed = complete(desired, &inspected.schema, &server, Changing::Tables);
+    completed.warnings.into_iter().for_each(|warning| connection.warn(warning));
+    let options = &options.ignoring(&desired.views);
+    let compare = |respelled: &[Table]| {
+        diff_completed(&completed.tables, respelled, &inspected.schema, &server, options)
+            .map_err(Error::Conflicts)
+    };
+    let mut plan = compare(&[])?;
+    if plan.is_empty() {
+        return Ok((plan, inspected.inexpressible));
+    }
+
+    let tables = completed.tables.iter().cloned().map(Cow::into_owned).collect();
+    let declared = Schema { tables, views: Vec::new() };
+    let tables = changed(&plan, &declared, &server);
+    let (respelled, mut refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
+    plan = compare(&respelled)?;
+
+    let conflicts =
+        preflight::check(&plan, &declared, &inspected, &server, connection.session.policy);
+    if !conflicts.is_empty() {
+        return Err(Error::Conflicts(conflicts));
+    }
+    // A table that differed only in spelling needs no statement, so its rejection doesn't matter.
+    let tables = changed(&plan, &declared, &server);
+    let names = by_name(&tables);
+    refusals.retain(|refusal| names.contains_key(&*refusal.table));
+    if refusals.is_empty() {
+        refusals = trial::check_omitted_parts(connection, &tables).await?;
+    }
+    if !refusals.is_empty() {
+        return Err(Error::Definitions(refusals));
+    }
+    count_rows(connection, &mut plan, options).await?;
+    let existing = inspected.schema.matcher(&server);
+    for table in &tables {
+        if let Some(old) = existing(table) {
+            zone::choose(connection, &mut plan, [old, table], options).await?;
+        }
+    }
+    connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server);
+    if connection.session.node.galera.is_some() {
+        connection.steps.block_cluster();
+    }
+    connection.measure_plan().await?;
+    Ok((plan, inspected.inexpressible))
+}
+
+/// Returns the entries for which a struct exists.
+fn declared_among(inexpressible: &[Kept], desired: &Schema, server: &Server) -> Vec<Kept> {
+    let names =
+        desired.tables.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
+    let names: BTreeSet<_> = names.map(|name| server.table_key(name)).collect();
+    inexpressible
+        .iter()
+        .filter(|kept| names.contains(&server.table_key(&kept.table)))
+        .cloned()
+        .collect()
+}
+
+/// Returns the declared tables that the plan creates or changes.
+fn changed(plan: &Plan, declared: &Schema, server: &Server) -> Vec<Table> {
+    let names: BTreeSet<_> = plan.statements.iter().map(|it| server.table_key(&it.table)).collect();
+    declared
+        .tables
+        .iter()
+        .filter(|table| names.contains(&server.table_key(&table.name)))
+        .cloned()
+        .collect()
+}
+
+/// Whether a row of `SHOW WARNINGS` reports an invalid number, date or JSON text.
+fn is_invalid_value(warning: &Row) -> bool {
+    warning.text(0) == "Warning"
+        && matches!(warning.number(1), Some(1292 | 1411 | 3156 | 4037 | 4038))
+}
+
+/// Whether a warning of the count would be an error when the value is stored. Counts that use new
+/// columns are exempt: the stand-ins for those columns can cause warnings themselves.
+fn heeds_warnings(stake: &AtStake) -> bool {
+    stake.cause == Cause::Computed
+}
+
+/// Counts the affected rows and reads the table sizes, in one batch. A failed count stays `None`,
+/// and its cause is appended to the description of the rows.
+async fn count_rows(
+    connection: &mut Connection,
+    plan: &mut Plan,
+    options: &Options,
+) -> Result<(), Error> {
+    if plan.is_empty() {
+        return Ok(());
+    }
+    let mut queries = Vec::new();
+    let is_counted =
+        |change: &Change| !options.skips_drop_counts || change.allow != Some(Allow::Drop);
+    for stake in plan
+        .changes()
+        .filter(|change| is_counted(change))
+        .filter_map(|change| change.at_stake.as_ref())
+    {
+        queries.push(stake.query.clone());
+        queries.extend(heeds_warnings(stake).then(|| "SHOW WARNINGS".to_owned()));
+    }
+    let counted = queries.len();
+    let existing: BTreeSet<String> = plan
+        .statements
+        .iter()
+        .filter(|statement| statement.effect() != Effect::Create)
+        .map(|statement| sql::string(&statement.table))
+        .collect();
+    if !existing.is_empty() {
+        if connection.server().mysql(8, 0, 0) {
+            // Otherwise the sizes may be a day old.
+            queries.push("SET information_schema_stats_expiry = 0".to_owned());
+        }
+        let names = Vec::from_iter(existing).join(", ");
+        queries.push(format!(
+            "SELECT table_name, table_rows, data_length + index_length \
+             FROM information_schema.tables \
+             WHERE table_schema = DATABASE() AND table_name IN ({names})"
+        ));
+    }
+    let mut answers = connection.query_each("counting rows", &queries).await?;
+    let sizes = answers.split_off(counted.min(answers.len())).pop();
+    let sizes: HashMap<String, Estimate> = sizes
+        .and_then(Result::ok)
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|row| {
+            Some((
+                connection.server().table_key(&row.text(0)),
+                Estimate { rows: row.number(1)?, bytes: row.number(2)? },
+            ))
+        })
+        .collect();
+    let mut counts = answers.iter();
+    for statement in &mut plan.statements {
+        statement.estimate = sizes.get(&statement.table).copied();
+        for change in statement.changes.iter_mut().filter(|change| is_counted(change)) {
+            let Some(stake) = &mut change.at_stake else { continue };
+            let has_warnings = heeds_warnings(stake);
+            match counts.next().map(Result::as_deref) {
+                Some(Ok([row, ..])) => {
+                    stake.rows = row.number(0);
+                    stake.remark.extend(row.bytes(1).map(|_| example(&row.text(1))));
+                }
+                Some(Err(error)) => stake.remark += &format!(" ({})", error::describe(error)),
+                _ => {}
+            }
+            match (change.allow, stake.rows) {
+                // No flag allows a loss in uncounted rows.
+                (Some(Allow::DataLoss), None) => change.allow = None,
+                (Some(Allow::DataLoss), Some(1..)) => change.risk = Risk::LosesData,
+                _ => {}
+            }
+            if has_warnings
+                && let Some(Ok(warnings)) = counts.next()
+                && stake.rows == Some(0)
+                && let Some(warning) = warnings.iter().find(|row| is_invalid_value(row))
+            {
+                stake.rows = None;
+                stake.remark += &format!(" ({})", warning.text(2));
+            }
+        }
+    }
+    Ok(())
+}

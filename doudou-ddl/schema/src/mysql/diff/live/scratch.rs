@@ -1,0 +1,110 @@
+//! Validates partitions, table options and special indexes, which temporary tables don't support,
+//! on an empty ordinary table.
+
+use std::collections::HashMap;
+
+use doudou_connect::mysql::error;
+
+use super::trial;
+use crate::mysql::apply::lock;
+use crate::mysql::model::{IndexKind, Schema, Server, Table};
+use crate::mysql::normalise::canonical;
+use crate::mysql::session::Connection;
+use crate::mysql::sql;
+use crate::plan::{Change, Error, Object, Plan, Refusal};
+
+/// The name of the empty table. Inspection ignores it.
+pub(crate) const SCRATCH: &str = "_doudou_ddl_scratch";
+const DOING: &str = "validating partitions and table options";
+
+/// Keeps other sessions away from [`SCRATCH`], because a plan takes no other lock. Returns `false`
+/// if one still uses it after 30 s. A server without such locks allows only one run anyway.
+pub(super) async fn reserve(connection: &mut Connection) -> bool {
+    let query = format!("SELECT GET_LOCK({}, 30)", lock::name_for(connection, SCRATCH));
+    connection.rows(query).await.iter().all(|row| row.number(0) != Some(0))
+}
+
+pub(crate) async fn release(connection: &mut Connection) {
+    connection.query(format!("SELECT RELEASE_LOCK({})", lock::name_for(connection, SCRATCH))).await;
+}
+
+/// Fails if the server rejects a table that a later statement of the plan creates or changes.
+pub(crate) async fn validate(
+    connection: &mut Connection,
+    plan: &Plan,
+    declared: &Schema,
+) -> Result<(), Error> {
+    let server = connection.server().clone();
+    // If the first statement fails, nothing has changed.
+    let mut later = HashMap::<_, Vec<_>>::new();
+    for statement in plan.statements.iter().skip(1) {
+        later.entry(server.table_key(&statement.table)).or_default().extend(&statement.changes);
+    }
+    let needs_trial = |table: &&Table| {
+        let mut changes = later.get(&server.table_key(&table.name)).into_iter().flatten();
+        changes.any(|change| is_relevant(change, table))
+            && trial::has_omitted_parts(table)
+            && is_local(table, &server)
+    };
+    let remove = format!("DROP TABLE IF EXISTS {SCRATCH}");
+    let mut refusals = Vec::new();
+    for table in declared.tables.iter().filter(needs_trial) {
+        let mut copy = table.clone();
+        SCRATCH.clone_into(&mut copy.name);
+        // Constraint names are unique in the database.
+        copy.checks.clear();
+        copy.indexes = trial::with_implicit_indexes(table, &server);
+        let create = sql::create_table(&copy, false, &server);
+        reserve(connection).await;
+        // The batch stops at its first error, so nothing is created that can't be dropped.
+        let answer = connection.query(format!("{remove}; {create}; {remove}")).await;
+        release(connection).await;
+        let Some(error) = answer.error else { continue };
+        if error::is_lost(&error) {
+            return Err(Error::server(DOING, &error));
+        }
+        let message = error::describe(&error);
+        if answer.sets.len() != 1 || trial::is_about_temporary(&error) {
+            connection.warn(format!("continuing without {DOING}: {message}"));
+            break;
+        }
+        let message = message.replace(SCRATCH, &table.name);
+        refusals.push(Refusal { table: table.name.clone(), message });
+    }
+    if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
+}
+
+fn is_relevant(change: &Change, table: &Table) -> bool {
+    match change.object() {
+        Object::Table
+        | Object::Partitions
+        | Object::Engine
+        | Object::RowFormat
+        | Object::Option => true,
+        Object::Index(name) => (table.index(name))
+            .is_some_and(|index| matches!(index.kind, IndexKind::Fulltext | IndexKind::Spatial)),
+        Object::Column(_)
+        | Object::PrimaryKey
+        | Object::FullText
+        | Object::ForeignKey(_)
+        | Object::Check(_)
+        | Object::Exclusion(_)
+        | Object::Charset
+        | Object::Comment(_)
+        | Object::Parent
+        | Object::Placement
+        | Object::Schema(_)
+        | Object::Type(_)
+        | Object::Sequence(_)
+        | Object::Rows
+        | Object::Columns
+        | Object::Constraints
+        | Object::Attached(_) => false,
+    }
+}
+
+/// Whether the engine owns its data. Other engines may touch files or servers that options name.
+fn is_local(table: &Table, server: &Server) -> bool {
+    let engine = canonical(table, server).options.engine;
+    matches!(engine.as_deref(), Some("InnoDB" | "MyISAM" | "Aria" | "MEMORY"))
+}

@@ -1,0 +1,131 @@
+//! Reads a database in order to write structs from it.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::{Inspected, read};
+use crate::declared::{self, Described};
+use crate::mysql::describe::{self, Structs};
+use crate::mysql::diff::live::timestamps::keep_implicit;
+use crate::mysql::diff::live::{foreign_keys, trial};
+use crate::mysql::diff::{Changing, complete};
+use crate::mysql::model::{Column, ColumnType, GENERATED_KEY, Mapping, Schema, Table};
+use crate::mysql::normalise::canonical;
+use crate::mysql::session::Connection;
+use crate::mysql::{lower, sql};
+use crate::plan::{Error, Kept};
+
+/// Describes the tables that have a struct or whose names begin with `prefix`.
+#[doc(hidden)]
+pub async fn describe_declared(
+    connection: &mut Connection,
+    declared: &[declared::Table],
+    prefix: &str,
+    mapping: Mapping,
+) -> Result<Described, Error> {
+    let lowered =
+        &Schema { tables: declared.iter().map(lower::lenient).collect(), views: Vec::new() };
+    let Inspected { schema: actual, inexpressible: mut omitted } =
+        inspect_for_structs(connection, lowered, prefix).await?;
+    let lowered = &*keep_implicit(connection, lowered, &actual);
+    let server = &connection.server().clone();
+    omitted.retain(|kept| server.has_prefix(&kept.table, prefix));
+    let describe = |understood: &[Table]| {
+        let structs = Structs { declared, lowered: Some(lowered), understood };
+        describe::describe(&structs, &actual, prefix, server, mapping)
+    };
+    let mut tables = describe(&[]);
+    let structs: HashMap<_, _> = declared.iter().map(|table| (&table.name, table)).collect();
+    if tables.iter().any(|table| structs.get(&table.name).is_some_and(|it| *it != table)) {
+        // The differences may be in spelling only.
+        tables = describe(&server_spelling(connection, lowered, &actual).await?);
+    }
+    Ok(Described { tables, omitted, approximate: Vec::new() })
+}
+
+/// Like [`inspect`](crate::mysql::inspect()), for writing the structs of the tables that start with
+/// `prefix`. `declared` holds the structs that exist already.
+///
+/// A table with a foreign key that doesn't match the referenced table is moved to
+/// [`Inspected::inexpressible`], because its struct would be invalid. A foreign key to a missing
+/// table is kept, with a [warning](Connection::take_warnings).
+///
+/// # Errors
+/// As [`inspect`](crate::mysql::inspect()).
+pub async fn inspect_for_structs(
+    connection: &mut Connection,
+    declared: &Schema,
+    prefix: &str,
+) -> Result<Inspected, Error> {
+    let Inspected { mut schema, mut inexpressible } = read(connection, declared).await?;
+    let server = connection.server().clone();
+    let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, &server));
+    let tables: BTreeMap<_, _> = schema.tables.iter().map(by_name).collect();
+    let keys = tables.values().flat_map(|table| &table.foreign_keys);
+    let needs_generated_key: BTreeSet<_> = keys
+        .filter(|key| key.database.is_none() && key.references == [GENERATED_KEY])
+        .map(|key| &key.table)
+        .collect();
+    schema.tables.retain_mut(|original| {
+        if !needs_generated_key.contains(&server.table_key(&original.name)) {
+            original.remove_generated_key(&server);
+        }
+        let table = tables.get(&server.table_key(&original.name));
+        let Some(table) = table.filter(|it| server.has_prefix(&it.name, prefix)) else {
+            return true;
+        };
+        for key in table.foreign_keys.iter().filter(|key| key.database.is_none()) {
+            let parent = tables.get(&key.table);
+            if let Some(problem) =
+                parent.and_then(|it| foreign_keys::column_problem(table, key, it))
+            {
+                let reason = format!("foreign key `{}` is broken: {problem}", key.name);
+                inexpressible.push(Kept { table: original.name.clone(), reason });
+                return false;
+            }
+            if parent.is_none()
+                && !inexpressible.iter().any(|it| server.table_key(&it.table) == key.table)
+            {
+                connection.warn(format!(
+                    "`{}`: foreign key `{}` references the table `{}`, which does not exist",
+                    original.name, key.name, key.table
+                ));
+            }
+        }
+        true
+    });
+    Ok(Inspected { schema, inexpressible })
+}
+
+/// Returns the declared tables that exist in `actual`, in the server's spelling, for
+/// `update_understood`.
+///
+/// # Errors
+/// Fails if the connection is lost.
+pub async fn server_spelling(
+    connection: &mut Connection,
+    declared: &Schema,
+    actual: &Schema,
+) -> Result<Vec<Table>, Error> {
+    let server = connection.server();
+    let actual = &describe::after_renames(actual, declared, "", server);
+    let existing = actual.matcher(server);
+    let tables = complete(declared, actual, server, Changing::Structs).tables.into_iter();
+    let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();
+    drop(existing);
+    Ok(trial::respell(connection, &tables, actual).await?.0)
+}
+
+/// Reads the columns of a view.
+pub(crate) async fn view_columns(
+    connection: &mut Connection,
+    view: &str,
+) -> Result<Vec<Column>, Error> {
+    let show = format!("SHOW COLUMNS FROM {}", sql::identifier(view));
+    let sets = connection.query(show).await.complete("reading the view")?;
+    let columns = sets.iter().flatten().map(|row| {
+        let ty = row.text(1).parse().unwrap_or_else(|_| ColumnType::Other(row.text(1)));
+        Column { nullable: row.text(2) == "YES", ..Column::new(row.text(0), ty) }
+    });
+    Ok(columns.collect())
+}

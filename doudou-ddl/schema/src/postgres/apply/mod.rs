@@ -1,0 +1,283 @@
+//! Runs the steps of a plan, one transaction after another.
+//!
+//! A statement that waits for a lock makes all later requests wait behind it. So each transaction
+//! takes its locks first, gives up after [`ATTEMPT`], lets the requests pass, and tries again.
+//!
+//! No progress is stored: after a failure, the next run plans from the catalogue.
+
+pub(super) mod lock;
+mod monitor;
+pub(super) mod vacuum;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use doudou_connect::postgres;
+
+use super::diff::Step;
+use super::inspect::list;
+use super::names::string;
+use super::session::{Fault, Session};
+use crate::plan::{
+    Allow, AtStake, Cause, Change, Done, Error, Failed, Progress, RefusedChange, Report, TableLock,
+};
+
+/// The longest time for which a waiting statement blocks requests. It is below the default of
+/// `deadlock_timeout`, so that a request never fails as the victim of a deadlock.
+const ATTEMPT: Duration = Duration::from_millis(500);
+
+pub(super) struct Run<'a> {
+    pub(super) session: &'a mut Session,
+    pub(super) server: &'a postgres::Options,
+    /// Whether the plan is one transaction, which the session has begun. Another stays open after it.
+    pub(super) is_begun: bool,
+    pub(super) allowed: &'a [Allow],
+    /// The time for which a transaction keeps trying to get its locks.
+    pub(super) patience: Duration,
+    pub(super) progress: &'a mut dyn Progress,
+}
+
+/// The reason why a group of steps has not run.
+enum Stop {
+    Interrupted,
+    /// The step at this position in its group has failed.
+    Failed(usize, Fault),
+    /// Rows that would lose values have been written since the plan was made.
+    Outdated(Box<RefusedChange>),
+}
+
+/// Splits the steps into transactions and single statements.
+pub(super) fn groups(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
+    steps.chunk_by(|a, b| a.cost.transaction.is_some() && a.cost.transaction == b.cost.transaction)
+}
+
+/// Returns the statement that limits each wait for a lock. The server takes 0 for no limit.
+pub(super) fn lock_timeout(wait: Duration) -> String {
+    format!("SET LOCAL lock_timeout = {}", wait.as_millis().clamp(1, i32::MAX as u128))
+}
+
+impl Run<'_> {
+    /// Runs the steps until one fails.
+    ///
+    /// # Errors
+    /// The rows or other objects forbid a change, and nothing has been committed.
+    pub(super) async fn all(&mut self, steps: &[Step]) -> Result<Report, Error> {
+        let mut report = Report::default();
+        for group in groups(steps) {
+            let first = report.done.len();
+            let stop = match self.with_retries(group, first).await {
+                Ok(times) => {
+                    for ((step, took), number) in group.iter().zip(times).zip(first..) {
+                        self.progress.done(number, &step.statement.render(), took);
+                        report.done.push(Done { statement: step.statement.render(), took });
+                    }
+                    continue;
+                }
+                Err(stop) => stop,
+            };
+            report.not_tried.extend(steps[first..].iter().map(|step| step.statement.render()));
+            let (at, mut message) = match stop {
+                Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
+                Stop::Outdated(change) => {
+                    let error = match self.allowed.contains(&Allow::DataLoss) {
+                        true => Error::Graver(vec![*change]),
+                        false => Error::Refused(vec![*change]),
+                    };
+                    if first == 0 {
+                        return Err(error);
+                    }
+                    (0, error.to_string())
+                }
+                Stop::Failed(at, fault) if first == 0 && fault.is_refusal() => {
+                    return Err(Error::Refused(vec![refused(&group[at], &fault)]));
+                }
+                Stop::Failed(at, fault) => (at, fault.message),
+            };
+            if group.len() > 1 {
+                message += "; its whole transaction was rolled back";
+            }
+            report.failed = Some(Failed { statement: report.not_tried.remove(at), message });
+            break;
+        }
+        Ok(report)
+    }
+
+    /// Runs a group whose first step has the number `first`. Returns the time of each step.
+    async fn with_retries(&mut self, group: &[Step], first: usize) -> Result<Vec<Duration>, Stop> {
+        let (deadline, mut attempts) = (Instant::now() + self.patience, 0);
+        loop {
+            let result = match group {
+                [step] if step.cost.transaction.is_none() => self.concurrently(step, first).await,
+                _ => self.transaction(group, first, attempts).await,
+            };
+            match result {
+                Err(Stop::Failed(_, fault))
+                    if fault.is_about_locks() && Instant::now() < deadline =>
+                {
+                    attempts += 1;
+                    tokio::time::sleep(ATTEMPT / 2 * attempts.min(8)).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn step(&mut self, step: &Step, first: usize, at: usize) -> Result<Duration, Stop> {
+        if self.progress.interrupted() {
+            return Err(Stop::Interrupted);
+        }
+        self.progress.started(first + at, &step.statement.render());
+        let start = Instant::now();
+        let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
+        let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
+            self.progress.advanced(first + at, &step.statement.render(), stage);
+        });
+        let result = tokio::select! {
+            result = self.session.query(&step.statement.sql) => result,
+            never = watch => match never {},
+        };
+        result.map_err(|fault| Stop::Failed(at, fault))?;
+        Ok(start.elapsed())
+    }
+
+    async fn concurrently(&mut self, step: &Step, number: usize) -> Result<Vec<Duration>, Stop> {
+        let result = self.step(step, number, 0).await;
+        if let (Err(Stop::Failed(_, fault)), Some(cleanup)) = (&result, &step.cleanup) {
+            // An object that had the name before isn't this step's. The next run drops leftovers.
+            if fault.code != "42P07" {
+                let _ = self.session.query(cleanup).await;
+            }
+        }
+        result.map(|took| vec![took])
+    }
+
+    async fn transaction(
+        &mut self,
+        group: &[Step],
+        first: usize,
+        attempts: u32,
+    ) -> Result<Vec<Duration>, Stop> {
+        let failed = |fault| Stop::Failed(0, fault);
+        let (begun, commit, rollback) = match self.is_begun {
+            false => (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK"),
+            true => (
+                self.session.query("SAVEPOINT run").await.map(drop),
+                "COMMIT AND CHAIN",
+                "ROLLBACK TO run",
+            ),
+        };
+        let result = async {
+            begun.map_err(failed)?;
+            if self.progress.interrupted() {
+                return Err(Stop::Interrupted);
+            }
+            self.lock_tables(group, attempts).await.map_err(failed)?;
+            self.count_again(group).await?;
+            let mut times = Vec::with_capacity(group.len());
+            for (at, step) in group.iter().enumerate() {
+                times.push(self.step(step, first, at).await?);
+            }
+            self.session.query(commit).await.map_err(failed)?;
+            Ok(times)
+        }
+        .await;
+        if result.is_err() {
+            // If this fails too, the connection is lost, which rolls back as well.
+            let _ = self.session.query(rollback).await;
+        }
+        result
+    }
+
+    /// Takes the locks of a transaction within one [`ATTEMPT`].
+    async fn lock_tables(&mut self, group: &[Step], attempts: u32) -> Result<(), Fault> {
+        let mut wanted = BTreeMap::new();
+        for step in group {
+            for table in &step.tables {
+                let lock = wanted.entry(*table).or_insert(None);
+                *lock = step.cost.lock.max(*lock);
+            }
+        }
+        let query = format!(
+            "SELECT oid::regclass AS name, oid FROM pg_class \
+             WHERE oid IN {} AND pg_has_role(relowner, 'USAGE') ORDER BY oid",
+            list(wanted.keys())
+        );
+        let rows = self.session.query(&query).await?;
+        let locks = rows.iter().filter_map(|row| Some((row.value(), wanted[&row.number("oid")]?)));
+        let mut locks: Vec<_> = locks.collect();
+        // Requests may take the same locks in the other order.
+        if attempts % 2 == 1 {
+            locks.reverse();
+        }
+        let attempt = ATTEMPT.min(self.patience);
+        // This lock blocks no request, and only a long wait for it cancels an autovacuum.
+        for (name, _) in &locks {
+            self.lock_table(name, TableLock::ShareUpdateExclusive, self.patience).await?;
+        }
+        let deadline = Instant::now() + attempt;
+        for (name, lock) in locks.iter().filter(|it| it.1 > TableLock::ShareUpdateExclusive) {
+            self.lock_table(name, *lock, deadline.saturating_duration_since(Instant::now()))
+                .await?;
+        }
+        self.session.query(&lock_timeout(attempt)).await.map(drop)
+    }
+
+    async fn lock_table(
+        &mut self,
+        name: &str,
+        lock: TableLock,
+        wait: Duration,
+    ) -> Result<(), Fault> {
+        let sql = format!("{}; LOCK {name} IN {} MODE", lock_timeout(wait), lock.as_sql());
+        let named = |fault: Fault| Fault {
+            message: format!("can't lock {name}: {}", fault.message),
+            ..fault
+        };
+        self.session.query(&sql).await.map(drop).map_err(named)
+    }
+
+    /// Repeats, under the locks, each count that admitted a lossy change.
+    async fn count_again(&mut self, group: &[Step]) -> Result<(), Stop> {
+        for (at, Step { statement, .. }) in group.iter().enumerate() {
+            for change in &statement.changes {
+                let is_lossy = change.allow == Some(Allow::DataLoss);
+                let Some(stake) = change.at_stake.as_ref().filter(|_| is_lossy) else {
+                    continue;
+                };
+                let count = self.session.value(&stake.query).await;
+                let rows = count.map_err(|fault| Stop::Failed(at, fault))?.parse().ok();
+                if rows > stake.rows {
+                    let change = Change {
+                        at_stake: Some(AtStake { rows, ..stake.clone() }),
+                        ..change.clone()
+                    };
+                    return Err(Stop::Outdated(Box::new(RefusedChange {
+                        table: statement.table.clone(),
+                        change: change.render(),
+                    })));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the statement with which a script repeats the count of a lossy change.
+pub(super) fn recount(change: &Change) -> Option<String> {
+    let stake = change.at_stake.as_ref().filter(|_| change.allow == Some(Allow::DataLoss))?;
+    let block = format!(
+        "BEGIN IF ({}) > {} THEN RAISE 'more rows lose values than were counted'; END IF; END",
+        stake.query, stake.rows?
+    );
+    Some(format!("\nDO {};\n", string(&block)))
+}
+
+/// Describes a refusal that no count has foreseen.
+fn refused(step: &Step, fault: &Fault) -> RefusedChange {
+    let what = match fault.is_about_rows() {
+        true => format!("rows that the server refuses ({}), at least", fault.message).into(),
+        false => Cause::Dependents(vec![fault.message.clone()]),
+    };
+    let change = step.statement.changes[0].clone().forbidden(what, 1).render();
+    RefusedChange { table: step.statement.table.clone(), change }
+}

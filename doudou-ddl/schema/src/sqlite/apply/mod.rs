@@ -1,0 +1,307 @@
+//! Plans and applies changes, each run in one transaction.
+
+pub(super) mod lock;
+pub(super) mod script;
+mod verify;
+
+use std::time::{Duration, Instant};
+
+use script::Basis;
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqliteConnection};
+use verify::Baseline;
+
+use super::diff::{self, renames};
+use super::error::{Error, conflict, first};
+use super::inspect;
+use super::inspect::definition::Definition;
+use crate::mysql::model::Schema;
+use crate::plan::wording::example;
+use crate::plan::{
+    Allow, AtStake, Done, Edit, Options, Plan, Progress, Report, Risk, Sign, Statement, refused,
+    rendered,
+};
+
+/// Returns the `CREATE` statements of the tables and views whose names start with `prefix`,
+/// including their indexes and triggers.
+///
+/// # Errors
+/// [`Error::Database`] if the schema cannot be read.
+pub async fn definitions(
+    connection: &mut SqliteConnection,
+    prefix: &str,
+) -> Result<Vec<String>, Error> {
+    let mut statements = Vec::new();
+    for actual in inspect::read(connection).await?.into_values() {
+        if actual.name.starts_with(prefix) && actual.kind != "shadow" {
+            statements.push(actual.sql);
+            statements
+                .extend(actual.indexes.into_iter().chain(actual.triggers).map(|(_, sql)| sql));
+        }
+    }
+    Ok(statements)
+}
+
+/// Returns the names of the tables that another tool made and that [`apply`] would convert.
+pub(super) async fn foreign_tables(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+) -> Result<Vec<String>, Error> {
+    let catalog = inspect::read(connection).await?;
+    let entries: Vec<_> = catalog.values().collect();
+    let sources = renames::pair_tables(desired, &catalog).sources;
+    let existing = sources.into_iter().flatten().map(|at| entries[at]);
+    let foreign = existing.filter(|it| it.kind == "table" && Definition::of(it).is_foreign());
+    Ok(foreign.map(|actual| actual.name.clone()).collect())
+}
+
+/// Compares the database with the declared tables and counts the rows at stake.
+///
+/// A [`Statement`](rendered::Statement) holds all SQL statements for one table. Pending renames are tried and rolled
+/// back, so only they need write access.
+///
+/// # Errors
+/// [`Error::Conflict`] if SQLite cannot hold a declared table, or if a change would break a view, a
+/// trigger or a full-text index; [`Error::Database`].
+///
+/// # Handwritten rules
+///
+/// A replaced primary key stays as `UNIQUE`, and a declared default replaces the old one. A
+/// handwritten rule that can't stay is named, and needs `--allow-drop`:
+///
+/// - `NOT NULL` on an `Option` field, or `AUTOINCREMENT` without `auto`
+/// - a generated column that the struct lacks or doesn't generate
+/// - `ON CONFLICT` or `COLLATE` of a primary key, `WITHOUT ROWID` with `auto`, or a collation that
+///   differs from the declared one
+/// - a foreign key that is deferred or has other actions than the field's `references`; omit
+///   `references` to keep it
+/// - a rule or index that loses a column, and a check or index expression that reads a column whose
+///   stored form changes
+///
+/// # Changes that would break other objects
+///
+/// No flag allows these. Uses are found by name, so the sync refuses in doubt. A change is refused
+/// because of:
+///
+/// - A view, trigger or handwritten full-text index, if it uses a dropped column, table or index,
+///   or relies on the order or number of columns: an `INSERT` without a column list, or `SELECT *`
+///   in a trigger or a compound view.
+/// - A view or trigger, if it compares, computes with or writes a column whose stored form changes.
+/// - A trigger, if it inserts without a newly required column.
+/// - A full-text index with external content, if a column or table that it reads is renamed, or its
+///   values are cut.
+/// - A virtual table, if an existing column becomes the integer key, which changes the rowids.
+/// - A foreign key of another table, if it would lose its table, its column or that column's
+///   uniqueness.
+/// - A handwritten default, if it lacks the form of the new type, as `'f'` does for a `bool`;
+///   declare `#[dd(default = …)]`.
+///
+/// `--prune` leaves the tables named `<virtual table>_…` if the program lacks the virtual table's
+/// module.
+///
+/// # Conversions
+///
+/// When the type of a column changes, its existing values decide:
+///
+/// - Converted: `t`, `f`, `true` and `false` to `bool`; text that is wholly a number; UUID text to
+///   `binary(16)`; a float to text; an `f32` to another number, with the digits that it shows.
+/// - Cut with `--allow-data-loss`: longer text or bytes, finer times, and spellings such as `007`.
+/// - Rounded with `--allow-data-loss`: fractions; an `f64` below `1e-80` or above `1e100` from or
+///   to text.
+/// - Refused: other text to a number, `bool` or `binary(16)`; an enum to an integer; numbers out of
+///   range; a number, date or JSON to a shorter text.
+/// - Refused: numbers or UUID text to a blob; a blob to text.
+/// - Refused: times with an offset other than UTC; Unix or Julian numbers to times; from or to a
+///   time of day.
+///
+/// Text is not reformatted for a text column, so UUIDs without hyphens need the default
+/// `binary(16)`, not `char(36)`.
+pub async fn plan(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+) -> Result<rendered::Plan, Error> {
+    Ok(typed_plan(connection, desired, options).await?.0.render())
+}
+
+pub(super) async fn typed_plan(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+) -> Result<(Plan, Basis), Error> {
+    let mut basis = Basis { catalog: inspect::read(connection).await?, losses: Vec::new() };
+    let renames = !renames::pair(desired, &basis.catalog)?.steps.is_empty();
+    let mut transaction =
+        connection.begin_with(if renames { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
+    let (plan, _) = rename_and_plan(&mut transaction, desired, options, &mut basis.losses).await?;
+    transaction.rollback().await?;
+    Ok((plan, basis))
+}
+
+/// Brings the database to the declared state and returns the applied plan.
+///
+/// The plan is made under the write lock. If `confirmed` is given, the plan must equal it. If the
+/// future is dropped, the changes are rolled back, but foreign keys stay off on this connection.
+///
+/// # Errors
+/// As [`plan`], and [`Error::Refused`] or [`Error::Outdated`]. Nothing is changed.
+pub async fn apply(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+    allow: &[Allow],
+    confirmed: Option<&rendered::Plan>,
+) -> Result<rendered::Plan, Error> {
+    let admit = |plan: &Plan| {
+        if !refused(plan, allow).is_empty() {
+            return Err(Error::Refused(plan.render()));
+        }
+        let is_outdated =
+            !plan.is_empty() && confirmed.is_some_and(|confirmed| *confirmed != plan.render());
+        if is_outdated { Err(Error::Outdated) } else { Ok(()) }
+    };
+    Ok(execute(connection, desired, options, admit, &mut ()).await??.0.render())
+}
+
+/// Plans under the write lock, and runs the plan unless `admit` refuses it, which is the inner error.
+/// After an interruption all statements are rolled back, and count as not tried.
+pub(super) async fn execute<E>(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+    admit: impl FnOnce(&Plan) -> Result<(), E>,
+    progress: &mut dyn Progress,
+) -> Result<Result<(Plan, Report), E>, Error> {
+    // With foreign keys on, dropping the old copy of a table would run `ON DELETE` actions.
+    connection.execute("PRAGMA foreign_keys = OFF").await?;
+    let result = async {
+        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
+        let (plan, renames) =
+            rename_and_plan(&mut transaction, desired, options, &mut Vec::new()).await?;
+        if let Err(refusal) = admit(&plan) {
+            return Ok(Err(refusal));
+        }
+        progress.admitted(&plan);
+        let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
+        match report.interrupted {
+            true => transaction.rollback().await?,
+            false => transaction.commit().await?,
+        }
+        progress.committed(&plan.statements[..report.done.len()]);
+        Ok(Ok((plan, report)))
+    }
+    .await;
+    connection.execute("PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF").await?;
+    result
+}
+
+/// Runs a plan on an empty copy of the database, and fails as [`execute`] would for its definitions.
+pub(super) async fn rehearse(connection: &mut SqliteConnection, plan: &Plan) -> Result<(), Error> {
+    let mut copy = SqliteConnection::connect("sqlite::memory:").await?;
+    copy.execute("PRAGMA foreign_keys = OFF").await?;
+    for sql in definitions(connection, "").await? {
+        // An object that needs another program's module or function can't be checked in a run either.
+        let _ = copy.execute(AssertSqlSafe(sql)).await;
+    }
+    let mut rest = &plan.statements[..];
+    while let [first, others @ ..] = rest
+        && matches!(first.changes[0].edit, Edit::Rename { .. })
+    {
+        run(&mut copy, first).await?;
+        rest = others;
+    }
+    run_checked(&mut copy, rest, &[], &mut ()).await.map(drop)
+}
+
+/// Runs the pending renames and plans the rest. Returns the whole plan and each rename's duration.
+/// `losses` receives the entries of [`Basis::losses`].
+///
+/// SQLite rewrites views, triggers and foreign keys in a rename, and a rebuild needs the new text.
+async fn rename_and_plan(
+    connection: &mut SqliteConnection,
+    desired: &Schema,
+    options: &Options,
+    losses: &mut Vec<(String, AtStake)>,
+) -> Result<(Plan, Vec<Duration>), Error> {
+    let (mut statements, mut renames) = (Vec::new(), Vec::new());
+    let mut catalog = inspect::read(connection).await?;
+    let paired = renames::pair(desired, &catalog)?;
+    for step in &paired.steps {
+        let rename = step.statement(&catalog)?;
+        renames.push(run(connection, &rename).await?);
+        statements.push(rename);
+        catalog = inspect::read(connection).await?;
+    }
+    let plan = diff::diff(desired, &paired, &catalog, options)?;
+    for mut statement in plan.statements {
+        for change in &mut statement.changes {
+            let Some(stake) = &mut change.at_stake else { continue };
+            if options.skips_drop_counts && change.allow == Some(Allow::Drop) {
+                continue;
+            }
+            let count = sqlx::query(AssertSqlSafe(stake.query.clone())).persistent(false);
+            let row = count.fetch_one(&mut *connection).await;
+            let row = row.map_err(|error| rejected(&statement.table, error))?;
+            stake.rows = Some(row.try_get(0)?);
+            stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
+            if change.allow == Some(Allow::DataLoss) {
+                losses.push((statement.table.clone(), stake.clone()));
+            }
+        }
+        // A redefined column is listed once, plus once for each check that found rows.
+        statement.changes.retain(|change| {
+            (change.sign(), change.risk) != (Sign::Change, Risk::MayFail) || change.is_refused(&[])
+        });
+        statements.push(statement);
+    }
+    let (mut plan, mut conflicts) = (Plan { statements, kept: plan.kept }, Vec::new());
+    paired.tables.report_swaps(&mut plan, &mut conflicts);
+    first(conflicts)?;
+    Ok((plan, renames))
+}
+
+/// Runs the statements after the `renames`, and fails if they break a view, a trigger or a foreign key.
+async fn run_checked(
+    connection: &mut SqliteConnection,
+    statements: &[Statement],
+    renames: &[Duration],
+    progress: &mut dyn Progress,
+) -> Result<Report, Error> {
+    let rest = &statements[renames.len()..];
+    let baseline =
+        if rest.is_empty() { None } else { Some(Baseline::read(connection, rest).await?) };
+    let mut report = Report::default();
+    for (number, statement) in statements.iter().enumerate() {
+        if progress.interrupted() {
+            let not_tried = statements.iter().map(Statement::render).collect();
+            return Ok(Report { interrupted: true, not_tried, ..Report::default() });
+        }
+        let shown = statement.render();
+        progress.started(number, &shown);
+        let took = match renames.get(number) {
+            Some(took) => *took,
+            None => run(connection, statement).await?,
+        };
+        progress.done(number, &shown, took);
+        report.done.push(Done { statement: shown, took });
+    }
+    if let Some(baseline) = baseline {
+        baseline.verify(connection, rest).await?;
+    }
+    Ok(report)
+}
+
+/// Runs a statement, and returns its duration.
+async fn run(connection: &mut SqliteConnection, statement: &Statement) -> Result<Duration, Error> {
+    let start = Instant::now();
+    let result = connection.execute(AssertSqlSafe(statement.sql.clone())).await;
+    result.map(|_| start.elapsed()).map_err(|error| rejected(&statement.table, error))
+}
+
+fn rejected(table: &str, error: sqlx::Error) -> Error {
+    match error {
+        sqlx::Error::Database(error) => {
+            conflict(table, format!("SQLite rejects the change: {}", error.message()))
+        }
+        error => error.into(),
+    }
+}

@@ -1,0 +1,205 @@
+//! Refuses the changes that would break a view, a trigger or a full-text index.
+
+mod object;
+
+use std::collections::{BTreeSet, HashMap};
+
+use doudou_model::sqlite::search::MARK;
+
+use self::object::{Kind, Object, Sources};
+use super::changes::{guard, rows_where};
+use super::impact::Converted;
+use crate::plan::Change;
+use crate::plan::Object::Attached;
+use crate::sqlite::error::{Error, conflict};
+use crate::sqlite::inspect::Catalog;
+use crate::sqlite::inspect::definition::{self, Definition};
+
+/// The names of the rowid.
+pub(crate) const ROWID: [&str; 3] = ["_rowid_", "rowid", "oid"];
+
+/// The bundled modules that store rows. SQLite recognises their shadow tables.
+const STORING: [&str; 5] = ["fts3", "fts4", "fts5", "rtree", "rtree_i32"];
+/// The bundled modules that only show other data.
+const SHOWING: [&str; 4] = ["fts3tokenize", "fts4aux", "fts5vocab", "dbstat"];
+
+/// The views, triggers and virtual tables of a database.
+pub(super) struct Dependents<'a> {
+    catalog: &'a Catalog,
+    objects: Vec<Object<'a>>,
+    /// Positions in `objects`, by the lower-case name of a table, view or index that they use.
+    users: HashMap<String, Vec<usize>>,
+    /// The virtual tables whose rows may belong to any table.
+    unattached: Vec<Object<'a>>,
+}
+
+fn refusal(table: &str, object: &Object<'_>, problem: &str) -> Error {
+    let title = &object.title;
+    conflict(
+        table,
+        format!("the {title} {problem}; drop it before the sync, and create it anew afterwards"),
+    )
+}
+
+impl<'a> Dependents<'a> {
+    pub(crate) fn new(catalog: &'a Catalog) -> Self {
+        let mut objects = Vec::new();
+        for (key, actual) in catalog {
+            match &*actual.kind {
+                "view" => objects.push(Object::new("view", &actual.name, Kind::View, &actual.sql)),
+                "virtual" => objects.push(Object::virtual_table(&actual.name, &actual.sql)),
+                _ => {}
+            }
+            // A release removes its own triggers before their columns, and a rebuild renews
+            // those of a full-text index.
+            for (name, sql) in actual
+                .triggers
+                .iter()
+                .filter(|(name, _)| !name.starts_with("doudou_link_") && !name.contains(MARK))
+            {
+                objects.push(Object::new(
+                    "trigger",
+                    name,
+                    Kind::Trigger { table: key.clone() },
+                    sql,
+                ));
+            }
+        }
+        let (mut unattached, objects): (Vec<_>, Vec<_>) =
+            objects.into_iter().partition(|object| matches!(object.kind, Kind::Virtual { .. }));
+        unattached.retain(|object| !object.has_module(&SHOWING));
+        let mut users = HashMap::<_, Vec<_>>::new();
+        for (at, object) in objects.iter().enumerate() {
+            for name in object.relations() {
+                users.entry(name).or_default().push(at);
+            }
+        }
+        Self { catalog, objects, users, unattached }
+    }
+
+    fn direct(&self, name: &str) -> impl Iterator<Item = &Object<'a>> {
+        self.users
+            .get(&name.to_ascii_lowercase())
+            .into_iter()
+            .flatten()
+            .map(|at| &self.objects[*at])
+    }
+
+    /// Returns the objects that use a table, also through views.
+    fn of(&self, table: &str) -> (Vec<&Object<'a>>, Sources) {
+        let mut pending = vec![table.to_ascii_lowercase()];
+        let (mut found, mut sources) = (BTreeSet::<usize>::new(), Sources::new());
+        while let Some(name) = pending.pop() {
+            for &at in self.users.get(&name).into_iter().flatten() {
+                if found.insert(at) && matches!(self.objects[at].kind, Kind::View) {
+                    pending.push(self.objects[at].key.clone());
+                }
+            }
+            sources.insert(name);
+        }
+        (found.into_iter().map(|at| &self.objects[at]).collect(), sources)
+    }
+
+    /// Whether a table may hold the data of a virtual table whose module isn't loaded.
+    pub(super) fn may_be_shadow(&self, table: &str) -> bool {
+        self.unattached.iter().any(|object| {
+            !object.has_module(&STORING)
+                && table.strip_prefix(&object.key).is_some_and(|rest| rest.starts_with('_'))
+        })
+    }
+
+    /// Checks the rename of a table or of its column. SQLite updates all but full-text indexes.
+    pub(super) fn check_rename(&self, table: &str, column: Option<&str>) -> Result<(), Error> {
+        let (users, sources) = self.of(table);
+        let broken = users.into_iter().find(|object| match (&object.kind, column) {
+            (Kind::Index { content, .. }, None) => content.eq_ignore_ascii_case(table),
+            (Kind::Index { .. }, Some(column)) => {
+                object.uses_layout(&sources)
+                    || object.uses(&column.to_ascii_lowercase(), &sources, self.catalog)
+            }
+            _ => false,
+        });
+        let problem = format!("would still use the old name `{}`", column.unwrap_or(table));
+        broken.map_or(Ok(()), |object| Err(refusal(table, object, &problem)))
+    }
+
+    /// Checks that nothing needs these tables, but their own triggers.
+    pub(super) fn check_drops(&self, tables: &BTreeSet<&String>) -> Result<(), Error> {
+        for table in tables {
+            let stays = |it: &&Object<'_>| !matches!(&it.kind, Kind::Trigger { table } if tables.contains(table));
+            if let Some(object) = self.direct(table).find(stays) {
+                return Err(conflict(
+                    table,
+                    format!("the {} uses it; drop that first", object.title),
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that no `INDEXED BY` names an index.
+    pub(super) fn check_index_drop(&self, table: &str, index: &str) -> Result<(), Error> {
+        let problem = format!("needs the index `{index}`, which would be dropped");
+        self.direct(index).next().map_or(Ok(()), |object| Err(refusal(table, object, &problem)))
+    }
+
+    /// Checks a rebuild, and returns the guards for the problems that depend on rows.
+    ///
+    /// `moved` is the condition under which a row gets another rowid.
+    pub(super) fn check_rebuild(
+        &self,
+        table: &str,
+        old: &Definition<'_>,
+        new: &Definition<'_>,
+        converted: &[Converted<'_>],
+        moved: Option<String>,
+    ) -> Result<Vec<Change>, Error> {
+        let (users, sources) = self.of(table);
+        let uses = |object: &Object<'_>, column: &str| object.uses(column, &sources, self.catalog);
+        let layout = |table: &Definition<'_>| -> Vec<_> {
+            let is_generated = |key| table.rule(key, definition::Kind::Generated).is_some();
+            table.columns.iter().map(|it| (it.key.clone(), is_generated(&it.key))).collect()
+        };
+        let itself = [table.to_ascii_lowercase()].into();
+        let mut guards = Vec::new();
+        for &object in &users {
+            let refuse = |problem: String| Err(refusal(table, object, &problem));
+            let uses_all = object.uses_layout(&sources);
+            let mut dropped = old.columns.iter().filter(|it| new.column(&it.key).is_none());
+            if let Some(column) = dropped.find(|it| uses(object, &it.key)) {
+                return refuse(format!("uses the column `{}`, which would be dropped", column.key));
+            }
+            if uses_all && layout(old) != layout(new) {
+                return refuse("relies on the number and order of the columns".to_owned());
+            }
+            for listed in object.inserts(&itself).flatten() {
+                let mut missing = new.required().filter(|it| !listed.contains(it));
+                if let Some(column) = missing.find(|it| !old.required().any(|old| old == *it)) {
+                    return refuse(format!("inserts rows without the required column `{column}`"));
+                }
+            }
+            let is_index = matches!(object.kind, Kind::Index { .. });
+            let reads = |it: &&Converted<'_>| {
+                uses_all || object.interprets(&it.old.key, &sources, self.catalog)
+            };
+            for column in converted.iter().filter(reads) {
+                if !is_index && column.affects(&object.tokens) {
+                    return refuse(format!(
+                        "would treat `{}` differently as {}",
+                        column.old.key, column.ty
+                    ));
+                }
+                guards.extend(column.guard(Attached(&object.title), is_index));
+            }
+        }
+        if let Some(moved) = moved {
+            let by_rowid = users.into_iter().filter(|it| ROWID.iter().any(|name| uses(it, name)));
+            for object in by_rowid.chain(&self.unattached) {
+                let reason = "it may refer to the rowids of this table; drop it for this sync";
+                let at_stake = rows_where(table, &moved, "rows whose rowid would change");
+                guards.push(guard(Attached(&object.title), reason, at_stake));
+            }
+        }
+        Ok(guards)
+    }
+}

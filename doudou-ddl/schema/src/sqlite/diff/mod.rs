@@ -1,0 +1,122 @@
+//! Compares declared tables with the catalog.
+
+mod alter;
+mod changes;
+mod convert;
+pub(super) mod dependents;
+mod impact;
+mod indexes;
+pub(super) mod renames;
+pub(super) mod search;
+mod undeclared;
+mod violations;
+pub(super) mod work;
+pub(super) mod write;
+
+use std::collections::{BTreeSet, HashMap};
+
+use alter::alter;
+use changes::{change, removal, rows_where, statement};
+use dependents::Dependents;
+use renames::Paired;
+use violations::Parents;
+
+use super::ambiguous;
+use super::error::{Error, conflict, first};
+use super::inspect::Catalog;
+use super::tokens::identifier;
+use crate::mysql::model::{IndexKind, Schema, Table};
+use crate::plan::{Change, Edit, Kept, Object, Options, Plan, Risk, Statement};
+
+/// Plans everything but renames, which must have been applied.
+pub(super) fn diff(
+    desired: &Schema,
+    paired: &Paired,
+    catalog: &Catalog,
+    options: &Options,
+) -> Result<Plan, Error> {
+    let mut plan = Plan { statements: Vec::new(), kept: paired.kept.clone() };
+    let mut created = Vec::new();
+    let dependents = Dependents::new(catalog);
+    let declared = desired.tables.iter().map(|table| (table.name.to_ascii_lowercase(), table));
+    let parents = Parents { catalog, declared: declared.collect() };
+    // In a chain of renames, each table gives up its index names before the next one takes them.
+    let renames = paired.tables.renames.iter().enumerate();
+    let turns: HashMap<_, _> = renames.map(|(turn, rename)| (&rename.to, turn)).collect();
+    let mut tables: Vec<_> = desired.tables.iter().collect();
+    tables.retain(|table| !options.untouched_tables.contains(&table.name));
+    tables.sort_by_key(|table| turns.get(&table.name));
+    for table in tables {
+        match catalog.get(&table.name.to_ascii_lowercase()) {
+            None => created.push(create(table, catalog)?),
+            Some(actual) if actual.kind == "table" => {
+                plan.statements.extend(alter(
+                    table,
+                    actual,
+                    &dependents,
+                    &parents,
+                    options,
+                    &mut plan.kept,
+                )?);
+            }
+            Some(_) => {
+                let message = "a view or virtual table has this name; add `#[dd(view)]` to read it, or rename the struct";
+                return Err(conflict(&table.name, message));
+            }
+        }
+        for reason in ambiguous::warnings(table) {
+            plan.kept.push(Kept { table: table.name.clone(), reason });
+        }
+        for index in table
+            .indexes
+            .iter()
+            .filter(|index| index.kind == IndexKind::Fulltext && !search::is_held(table, index))
+        {
+            let reason = format!(
+                "the full-text index `{}` is not created: SQLite needs plain columns and a primary key",
+                index.name
+            );
+            plan.kept.push(Kept { table: table.name.clone(), reason });
+        }
+    }
+    // A renamed table gives up its index names before a new table takes them.
+    plan.statements.append(&mut created);
+    let is_managed = |at: usize| {
+        let (key, actual) = (&paired.keys[at], &catalog[&paired.keys[at]]);
+        actual.kind == "table"
+            && actual.name.starts_with(&options.prefix)
+            && !dependents.may_be_shadow(key)
+    };
+    let (mut dropped, mut conflicts) = (BTreeSet::new(), Vec::new());
+    for at in paired.tables.prune(
+        is_managed,
+        &options.ignoring(&desired.views),
+        &mut plan.kept,
+        &mut conflicts,
+    ) {
+        let name = &catalog[&paired.keys[at]].name;
+        let drop = Change {
+            at_stake: rows_where(name, "1", "rows"),
+            ..removal(Object::Table, "no struct declares it")
+        };
+        dropped.insert(&paired.keys[at]);
+        let searches = search::existing(&catalog[&paired.keys[at]]);
+        let mut steps = Vec::from_iter(searches.flat_map(|(name, _)| search::remove(name)));
+        steps.push(format!("DROP TABLE {}", identifier(name)));
+        plan.statements.push(statement(name, &steps, vec![drop]));
+    }
+    first(conflicts)?;
+    dependents.check_drops(&dropped)?;
+    Ok(plan)
+}
+
+fn create(table: &Table, catalog: &Catalog) -> Result<Statement, Error> {
+    let mut steps = vec![write::create_table(&table.name, &write::clauses(table)?, true)];
+    for index in write::indexes(table) {
+        steps.push(write::create_index(table, &index)?);
+    }
+    steps.extend(search::declared(table).flat_map(|index| search::create(table, index, catalog)));
+    let count = table.columns.len();
+    let reason = format!("{count} column{}", if count == 1 { "" } else { "s" });
+    Ok(statement(&table.name, &steps, vec![change(Object::Table, Edit::Add(reason), Risk::Safe)]))
+}

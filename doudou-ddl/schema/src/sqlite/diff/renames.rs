@@ -1,0 +1,98 @@
+//! Finds the pending renames of tables and columns.
+
+use super::changes::{change, statement};
+use super::dependents::Dependents;
+use super::write;
+use crate::matching::{Case, Columns, Name, Rename, Tables};
+use crate::mysql::model::{Schema, Table};
+use crate::plan::{Change, Edit, Kept, Object, Risk, Statement};
+use crate::sqlite::error::Error;
+use crate::sqlite::inspect::definition::{Definition, StoredColumn};
+use crate::sqlite::inspect::{Actual, Catalog};
+use crate::sqlite::tokens::identifier;
+
+/// Name of a column while it trades names with others.
+const SPARE: &str = "doudou_swap";
+
+/// The declared tables, paired with the catalog before any rename.
+pub(crate) struct Paired {
+    /// Positions are those of the catalog's entries.
+    pub(crate) tables: Tables,
+    /// The catalog's keys.
+    pub(crate) keys: Vec<String>,
+    /// The renames, in execution order.
+    pub(crate) steps: Vec<Step>,
+    /// Notes on swaps that appear to be done.
+    pub(crate) kept: Vec<Kept>,
+}
+
+/// A pending rename.
+pub(crate) enum Step {
+    Table(Rename),
+    /// A column of the table with this declared name.
+    Column(String, Rename),
+}
+
+pub(crate) fn pair_tables(desired: &Schema, catalog: &Catalog) -> Tables {
+    let declared = desired.tables.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref()));
+    let existing: Vec<&str> = catalog.values().map(|it| &*it.name).collect();
+    Tables::pair(&declared.collect::<Vec<_>>(), &existing, Case::AsciiInsensitive)
+}
+
+pub(crate) fn pair(desired: &Schema, catalog: &Catalog) -> Result<Paired, Error> {
+    let tables = pair_tables(desired, catalog);
+    let mut steps: Vec<_> = tables.renames.iter().cloned().map(Step::Table).collect();
+    let (keys, mut kept) = (Vec::from_iter(catalog.keys().cloned()), Vec::new());
+    for (table, source) in desired.tables.iter().zip(&tables.sources) {
+        let Some(actual) = source.map(|at| &catalog[&keys[at]]) else { continue };
+        if table.columns.iter().any(|column| column.renamed_from.is_some()) {
+            // A change of case needs no step: the rebuild makes it.
+            let columns = pair_columns(table, actual)?;
+            let renames = columns.steps(SPARE).into_iter();
+            steps.extend(renames.map(|rename| Step::Column(table.name.clone(), rename)));
+            kept.extend(columns.kept);
+        }
+    }
+    Ok(Paired { tables, keys, steps, kept })
+}
+
+fn pair_columns(table: &Table, actual: &Actual) -> Result<Columns, Error> {
+    let declared: Vec<_> =
+        table.columns.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref())).collect();
+    let existing: Vec<&str> = actual.columns.iter().map(|(name, _)| &**name).collect();
+    let create = write::create_table(&table.name, &write::clauses(table)?, true);
+    let (new, old) = (Definition::parse(&create, declared.len()), Definition::of(actual));
+    let differs = |new_at: usize, old_at: usize| {
+        new.columns.get(new_at).map(unnamed) != old.columns.get(old_at).map(unnamed)
+    };
+    Ok(Columns::pair(&table.name, &declared, &existing, Case::AsciiInsensitive, differs)?)
+}
+
+/// Returns the tokens of a column's definition without its name, which its check repeats.
+fn unnamed<'a>(column: &StoredColumn<'a>) -> Vec<&'a str> {
+    column.own.iter().copied().filter(|token| Some(token) != column.own.first()).collect()
+}
+
+impl Step {
+    /// Returns the statement, unless it would break an object of `catalog`, which shows the earlier
+    /// steps.
+    pub(crate) fn statement(&self, catalog: &Catalog) -> Result<Statement, Error> {
+        let dependents = Dependents::new(catalog);
+        let renamed = |object: Object<&str>, from: &str| -> Vec<Change> {
+            vec![change(object, Edit::Rename { from: from.to_owned() }, Risk::Safe)]
+        };
+        Ok(match self {
+            Self::Table(Rename { from, to }) => {
+                dependents.check_rename(from, None)?;
+                let sql = format!("ALTER TABLE {} RENAME TO {}", identifier(from), identifier(to));
+                statement(to, &[sql], renamed(Object::Table, from))
+            }
+            Self::Column(table, Rename { from, to }) => {
+                dependents.check_rename(table, Some(from))?;
+                let [name, old, new] = [table, from, to].map(|name| identifier(name));
+                let sql = format!("ALTER TABLE {name} RENAME COLUMN {old} TO {new}");
+                statement(table, &[sql], renamed(Object::Column(to), from))
+            }
+        })
+    }
+}

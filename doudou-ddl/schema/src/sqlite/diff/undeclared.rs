@@ -1,0 +1,294 @@
+//! Decides which rules of a table stay although no struct declares them.
+
+use super::changes::{change, guard, removal};
+use super::impact::{Converted, on_expression};
+use super::write::indexes;
+use crate::mysql::model::{IndexKind, Table};
+use crate::plan::options::KeyKind;
+use crate::plan::{AtStake, Change, Edit, Kept, Object, Options, Risk};
+use crate::sqlite::inspect::definition::{Definition, KEPT, Kind, Rule};
+use crate::sqlite::tokens::{default_string, has, identifier, string};
+
+/// The two states of a table, and the columns that differ.
+pub(crate) struct Comparison<'a> {
+    pub(crate) table: &'a Table,
+    pub(crate) old: &'a Definition<'a>,
+    /// The table as the struct declares it.
+    pub(crate) new: &'a Definition<'a>,
+    pub(super) converted: &'a [Converted<'a>],
+    pub(crate) options: &'a Options,
+}
+
+/// The result for a handwritten rule or index.
+pub(super) enum Fate {
+    /// The struct declares the same rule, or replaces it on purpose.
+    Declared,
+    /// It stays, unless these guards find rows.
+    Kept(Vec<Change>),
+    /// It cannot stay, for this reason.
+    Lost(String),
+}
+
+impl Comparison<'_> {
+    /// Adds the undeclared rules that stay to `clauses`, and records the others as changes.
+    pub(super) fn carry_over(
+        &self,
+        clauses: &mut Vec<String>,
+        changes: &mut Vec<Change>,
+        notes: &mut Vec<String>,
+    ) {
+        let same = |a: &Rule<'_>, b: &Rule<'_>| (&a.name, &a.body) == (&b.name, &b.body);
+        let (old, new) = (constraints(self.old), constraints(self.new));
+        let added = || new.iter().filter(|new| !old.iter().any(|old| same(old, new)));
+        let mut differs = added().next().is_some();
+        let mut marked = None;
+        let mut dropped = Vec::new();
+        for rule in &self.old.rules {
+            let (kind, name) = title(rule);
+            let title = format!("{kind} {name}");
+            let object = Object::Attached(&*title);
+            if !rule.is_handwritten {
+                if rule.inline.is_some() || new.iter().any(|new| same(new, rule)) {
+                    continue;
+                }
+                let uses =
+                    |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
+                let is_replaced = rule.kind == Kind::ForeignKey
+                    && self.options.replaces(&self.table.name, KeyKind::Foreign, uses);
+                // A struct once declared this rule.
+                if self.options.keep_undeclared
+                    && !is_replaced
+                    && rule.kind != Kind::PrimaryKey
+                    && self.dropped(&rule.columns).is_none()
+                    && !added().any(|new| replaces(new, rule))
+                {
+                    let fate = self.restriction(rule, object);
+                    if self.record(fate, object, changes) {
+                        clauses.push(sql(rule));
+                        notes.push(Kept::undeclared(kind, rule.name.as_ref().unwrap_or(&rule.sql)));
+                    }
+                } else {
+                    differs = true;
+                    dropped.extend((!added().any(|new| replaces(new, rule))).then_some(title));
+                }
+                continue;
+            }
+            let position = |key: &String| self.new.columns.iter().position(|it| it.key == *key);
+            let inline = rule.inline.as_ref().map(position);
+            // The rules of a dropped column go with it.
+            if inline == Some(None) || !self.record(self.fate(rule, object), object, changes) {
+                continue;
+            }
+            notes.push(note(object));
+            match inline.flatten() {
+                _ if rule.kind == Kind::PrimaryKey => {
+                    let columns: Vec<_> = rule.columns.iter().map(|it| identifier(it)).collect();
+                    clauses.push(format!("{KEPT} UNIQUE ({})", columns.join(", ")));
+                }
+                Some(at) if marked.replace(at) == Some(at) => {
+                    clauses[at] += &format!(" {}", sql(rule));
+                }
+                Some(at) => clauses[at] += &format!(" {KEPT} {}", sql(rule)),
+                None => clauses.push(format!("{KEPT} {}", sql(rule))),
+            }
+        }
+        if differs {
+            changes.push(change(Object::Constraints, Edit::Constraints { dropped }, Risk::Rebuild));
+        }
+    }
+
+    /// Returns whether the table keeps its rowids, or gets them.
+    pub(crate) fn has_rowids(&self, changes: &mut Vec<Change>) -> bool {
+        if self.old.has_rowids {
+            return true;
+        }
+        let needs_rowids = self.table.primary_key.is_none()
+            || self.table.columns.iter().any(|column| column.auto_increment);
+        let fate = match needs_rowids {
+            true => Fate::Lost("it needs a primary key without `auto`".to_owned()),
+            false => Fate::Kept(Vec::new()),
+        };
+        !self.record(fate, Object::Attached("option `WITHOUT ROWID`"), changes)
+    }
+
+    /// Adds the changes that a fate implies, and returns whether the object stays.
+    pub(crate) fn record(
+        &self,
+        fate: Fate,
+        object: Object<&str>,
+        changes: &mut Vec<Change>,
+    ) -> bool {
+        match fate {
+            Fate::Declared => {}
+            Fate::Kept(_) if self.options.prune && !self.options.keep_undeclared => {
+                changes.push(removal(object, "no struct declares it"));
+            }
+            Fate::Kept(guards) => {
+                changes.extend(guards);
+                return true;
+            }
+            Fate::Lost(reason) => changes.push(removal(object, reason)),
+        }
+        false
+    }
+
+    /// Returns the fate of something that uses these names, if one is a column that is dropped.
+    pub(crate) fn dropped(&self, names: &[String]) -> Option<Fate> {
+        let is_dropped =
+            |it: &&String| self.old.column(it).is_some() && self.new.column(it).is_none();
+        Some(Fate::Lost(format!("its column `{}` is dropped", names.iter().find(is_dropped)?)))
+    }
+
+    fn fate(&self, rule: &Rule<'_>, object: Object<&str>) -> Fate {
+        if let Some(lost) = self.dropped(&rule.columns) {
+            return lost;
+        }
+        let column = rule.inline.as_deref().unwrap_or_default();
+        let declared = |kind| self.new.rule(column, kind).is_some();
+        let field = self.table.columns.iter().find(|it| it.name.eq_ignore_ascii_case(column));
+        let lost = |reason: &str| Fate::Lost(reason.to_owned());
+        match rule.kind {
+            Kind::Generated if declared(Kind::Generated) => Fate::Declared,
+            Kind::Generated => lost("the field has no `#[dd(generated = …)]`"),
+            Kind::NotNull if field.is_some_and(|it| it.nullable) => {
+                lost("the field is an `Option`")
+            }
+            Kind::NotNull if rule.is_plain() => Fate::Declared,
+            Kind::Collation if has(&rule.body, &["BINARY"]) => Fate::Declared,
+            Kind::Collation if declared(Kind::Collation) && has(&rule.body, &["NOCASE"]) => {
+                Fate::Declared
+            }
+            Kind::Collation
+                if declared(Kind::Collation) || field.is_some_and(|it| it.collation.is_some()) =>
+            {
+                lost("the field declares another collation")
+            }
+            Kind::Default
+                if is_null(rule)
+                    || [Kind::Default, Kind::Generated, Kind::PrimaryKey]
+                        .into_iter()
+                        .any(declared) =>
+            {
+                Fate::Declared
+            }
+            Kind::Default => Fate::Kept(self.default_guard(rule, object).into_iter().collect()),
+            Kind::PrimaryKey if !rule.is_plain() => {
+                lost("a struct's key has no conflict clause and no collation of its own")
+            }
+            Kind::PrimaryKey if has(&rule.body, &["AUTOINCREMENT"]) && !self.is_auto(rule) => {
+                lost("without `auto`, the ids of deleted rows would be used again")
+            }
+            Kind::PrimaryKey | Kind::Unique if rule.is_plain() && self.is_unique(&rule.columns) => {
+                Fate::Declared
+            }
+            Kind::ForeignKey => self.foreign_key(rule),
+            _ => self.restriction(rule, object),
+        }
+    }
+
+    /// Returns the fate of a rule that nothing replaces.
+    fn restriction(&self, rule: &Rule<'_>, object: Object<&str>) -> Fate {
+        if rule.kind != Kind::Check {
+            return Fate::Kept(Vec::new());
+        }
+        let mut checks = self.new.rules.iter().filter(|new| new.kind == Kind::Check);
+        if rule.is_handwritten && checks.any(|new| new.condition() == rule.condition()) {
+            return Fate::Declared;
+        }
+        on_expression(self.converted, object, &rule.body).map_or_else(Fate::Lost, Fate::Kept)
+    }
+
+    fn foreign_key(&self, rule: &Rule<'_>) -> Fate {
+        let mut keys = self.new.rules.iter().filter(|new| new.kind == Kind::ForeignKey);
+        let Some(new) =
+            keys.find(|new| (&new.columns, new.parent()) == (&rule.columns, rule.parent()))
+        else {
+            return Fate::Kept(Vec::new());
+        };
+        let lacks = |event| rule.action(event).is_some_and(|it| Some(it) != new.action(event));
+        // Keeping both would not help: the stricter key would always decide.
+        if rule.is_deferred() {
+            Fate::Lost("the struct's `references` replaces it, and is not deferred".to_owned())
+        } else if lacks("DELETE") || lacks("UPDATE") {
+            Fate::Lost("the struct's `references` replaces it, with other actions".to_owned())
+        } else {
+            Fate::Declared
+        }
+    }
+
+    /// Returns a change that is refused unless a default has the stored form of the new type.
+    fn default_guard(&self, rule: &Rule<'_>, object: Object<&str>) -> Option<Change> {
+        let column = self.converted.iter().find(|it| Some(&it.old.key) == rule.inline.as_ref())?;
+        let (name, conversion) = (identifier(&column.old.key), &column.conversion);
+        let written = &rule.sql["DEFAULT".len()..];
+        let default = default_string(written).map_or_else(|| written.to_owned(), |it| string(&it));
+        let (value, invalid) = (&conversion.value, &conversion.invalid);
+        let query = format!(
+            "SELECT count(*) FROM (SELECT {default} AS {name}) WHERE {invalid} \
+             OR {value} <> {name} AND (typeof({value}) = 'blob' OR CAST({value} AS TEXT) <> CAST({name} AS TEXT))"
+        );
+        let at_stake = AtStake::new(query, "defaults that do not fit the type");
+        Some(guard(object, "declare it with `#[dd(default = …)]`", Some(at_stake)))
+    }
+
+    fn is_auto(&self, key: &Rule<'_>) -> bool {
+        key.columns.iter().all(|name| self.new.rule(name, Kind::PrimaryKey).is_some())
+    }
+
+    /// Whether the struct declares a key or a unique index on exactly these columns.
+    fn is_unique(&self, columns: &[String]) -> bool {
+        let indexes = indexes(self.table);
+        let unique = indexes.iter().filter(|index| index.kind == IndexKind::Unique);
+        unique.chain(&self.table.primary_key).any(|index| {
+            index.parts.len() == columns.len()
+                && index.parts.iter().all(|part| part.prefix.is_none())
+                && columns.iter().all(|it| index.columns().any(|own| own.eq_ignore_ascii_case(it)))
+        })
+    }
+}
+
+/// Returns the table constraints that a struct declares or once declared.
+fn constraints<'a>(table: &'a Definition<'a>) -> Vec<&'a Rule<'a>> {
+    table.rules.iter().filter(|rule| rule.inline.is_none() && !rule.is_handwritten).collect()
+}
+
+/// Whether a newly declared constraint is an edit of one that is no longer declared.
+fn replaces(new: &Rule<'_>, old: &Rule<'_>) -> bool {
+    let names = new.name.as_ref().zip(old.name.as_ref());
+    new.body == old.body
+        || names.is_some_and(|(new, old)| new.eq_ignore_ascii_case(old))
+        || new.kind == old.kind
+            && new.columns.len() == old.columns.len()
+            && new.columns.iter().all(|column| old.columns.contains(column))
+            && (old.name.is_none() || old.kind != Kind::Check)
+}
+
+fn is_null(default: &Rule<'_>) -> bool {
+    default.body.len() == 2 && has(&default.body, &["NULL"])
+}
+
+fn sql(rule: &Rule<'_>) -> String {
+    let name = rule.name.as_ref().map(|name| format!("CONSTRAINT {} ", identifier(name)));
+    name.unwrap_or_default() + &rule.sql
+}
+
+/// Returns the kind of a rule, and its name or text with its column.
+pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
+    let kind = match rule.kind {
+        Kind::PrimaryKey => "primary key",
+        Kind::Unique => "unique constraint",
+        Kind::ForeignKey => "foreign key",
+        Kind::Check => "check",
+        Kind::NotNull => "constraint",
+        Kind::Default => "default",
+        Kind::Collation => "collation",
+        Kind::Generated => "expression",
+    };
+    let column = rule.inline.as_ref().map(|column| format!(" of `{column}`")).unwrap_or_default();
+    (kind, format!("`{}`{column}", rule.name.as_ref().unwrap_or(&rule.sql)))
+}
+
+/// Returns the note for a handwritten rule or index that stays.
+pub(super) fn note(object: Object<&str>) -> String {
+    format!("no struct declares the {object}; `doudou-ddl sync --prune` would drop it")
+}

@@ -1,0 +1,174 @@
+//! Counts the rows that would violate a key or a check.
+//!
+//! A constraint on a value that only the rebuild computes isn't counted. SQLite then rejects the
+//! statement, and the run is rolled back.
+
+use std::collections::HashMap;
+
+use super::changes::guard;
+use super::undeclared::{Comparison, title};
+use crate::mysql::model::{ForeignKey, Index, IndexKey, Table};
+use crate::plan::{AtStake, Change, Object};
+use crate::sqlite::inspect::Catalog;
+use crate::sqlite::inspect::definition::{Definition, Kind, Rule};
+use crate::sqlite::tokens::identifier;
+
+/// The tables that foreign keys may refer to.
+pub(super) struct Parents<'a> {
+    pub(crate) catalog: &'a Catalog,
+    /// The declared tables, by lower-case name.
+    pub(crate) declared: HashMap<String, &'a Table>,
+}
+
+/// The rows of a table as they will be after its change.
+pub(super) struct Outlook<'a> {
+    comparison: &'a Comparison<'a>,
+    /// An expression over the old row for each column, by its quoted lower-case name.
+    values: HashMap<String, String>,
+}
+
+impl<'a> Outlook<'a> {
+    /// `result` is the new table with its kept rules. `copied` has the quoted name and the value of
+    /// the columns that are filled from the old row.
+    pub(crate) fn new(
+        comparison: &'a Comparison<'a>,
+        result: &Definition<'_>,
+        copied: &[(String, String)],
+    ) -> Self {
+        let copied: HashMap<_, _> =
+            copied.iter().map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
+        let values = result.columns.iter().filter_map(|column| {
+            let name = identifier(&column.key);
+            let collation = result.rule(&column.key, Kind::Collation);
+            let collation = collation.map_or("COLLATE BINARY", |rule| &rule.sql);
+            let value = format!("CAST({} AS {}) {collation}", copied.get(&name)?, column.type_name);
+            Some((name, value))
+        });
+        Self { comparison, values: values.collect() }
+    }
+
+    /// Returns a subquery with these columns, unless the value of one is unknown.
+    fn rows<'n>(&self, columns: impl IntoIterator<Item = &'n str>) -> Option<String> {
+        let mut list = vec!["1".to_owned()];
+        for name in columns.into_iter().map(|name| identifier(&name.to_ascii_lowercase())) {
+            list.push(format!("{} AS {name}", self.values.get(&name)?));
+        }
+        Some(format!(
+            "(SELECT {} FROM {})",
+            list.join(", "),
+            identifier(&self.comparison.table.name)
+        ))
+    }
+
+    /// Whether one of these columns gets a new definition.
+    pub(super) fn converts<'n>(&self, mut columns: impl Iterator<Item = &'n str>) -> bool {
+        let converted = self.comparison.converted;
+        columns.any(|name| converted.iter().any(|it| it.old.key.eq_ignore_ascii_case(name)))
+    }
+
+    /// Counts the rows that a unique index would reject.
+    pub(super) fn duplicates(&self, index: &Index) -> Option<AtStake> {
+        let parts = index.parts.iter().map(|part| match (&part.key, part.prefix) {
+            (IndexKey::Column(name), None) => Some(identifier(name)),
+            (IndexKey::Column(name), Some(n)) => {
+                Some(super::write::prefix(self.comparison.table, name, n))
+            }
+            (IndexKey::Expression(_), _) => None,
+        });
+        let parts: Vec<String> = parts.collect::<Option<_>>()?;
+        let query = format!(
+            "SELECT coalesce(sum(n - 1), 0) FROM \
+             (SELECT count(*) AS n FROM {} WHERE {} NOT NULL GROUP BY {})",
+            self.rows(index.columns())?,
+            parts.join(" NOT NULL AND "),
+            parts.join(", ")
+        );
+        Some(AtStake::new(query, "duplicate rows"))
+    }
+
+    /// Returns guards for the declared primary key, checks and foreign keys that rows may violate.
+    pub(crate) fn guards(&self, parents: &Parents<'_>) -> Vec<Change> {
+        let Comparison { table, old, new, .. } = self.comparison;
+        let mut guards = Vec::new();
+        let mut push = |object: Object<&str>, reason: &str, at_stake: Option<AtStake>| {
+            guards.extend(at_stake.map(|at_stake| guard(object, reason, Some(at_stake))));
+        };
+        let had = |is: &dyn Fn(&Rule<'_>) -> bool| old.rules.iter().any(is);
+        let lower = |names: &mut dyn Iterator<Item = &str>| -> Vec<String> {
+            names.map(str::to_ascii_lowercase).collect()
+        };
+        if let Some(key) = &table.primary_key {
+            let columns = lower(&mut key.columns());
+            if self.converts(key.columns())
+                || !had(&|it| it.kind == Kind::PrimaryKey && it.columns == columns)
+            {
+                // The key ignores prefixes.
+                let whole = Index::new("", key.kind, key.columns());
+                push(
+                    Object::PrimaryKey,
+                    &format!("({})", columns.join(", ")),
+                    self.duplicates(&whole),
+                );
+            }
+        }
+        for check in new.rules.iter().filter(|it| it.kind == Kind::Check && it.inline.is_none()) {
+            let columns = || check.columns.iter().map(String::as_str);
+            if self.converts(columns()) || !had(&|it| it.body == check.body) {
+                let (kind, name) = title(check);
+                let at_stake = self.rows(columns()).map(|rows| {
+                    AtStake::new(
+                        format!(
+                            "SELECT count(*) FROM {rows} WHERE NOT {}",
+                            &check.sql["CHECK".len()..]
+                        ),
+                        "rows that violate it",
+                    )
+                });
+                push(Object::Attached(&format!("{kind} {name}")), "", at_stake);
+            }
+        }
+        for key in &table.foreign_keys {
+            // The orphans of an existing key don't stop a run.
+            let columns = lower(&mut key.columns.iter().map(String::as_str));
+            let parent = Some(key.table.to_ascii_lowercase());
+            if !had(&|it| it.columns == columns && it.parent() == parent) {
+                let (object, reason) =
+                    (Object::ForeignKey(&*key.name), format!("to `{}`", key.table));
+                push(object, &reason, self.orphans(key, parents));
+            }
+        }
+        guards
+    }
+
+    /// Counts the rows without a parent, unless the referenced columns change too.
+    fn orphans(&self, key: &ForeignKey, parents: &Parents<'_>) -> Option<AtStake> {
+        let name = key.table.to_ascii_lowercase();
+        let children: Vec<_> =
+            key.columns.iter().map(|it| format!("child.{}", identifier(it))).collect();
+        let mut conditions: Vec<_> = children.iter().map(|it| format!("{it} NOT NULL")).collect();
+        if let Some(parent) = parents.catalog.get(&name) {
+            let (stored, declared) = (Definition::of(parent), parents.declared.get(&name));
+            let mut joins = Vec::new();
+            for (column, child) in key.references.iter().zip(&children) {
+                let recorded = stored.column(column)?.recorded.as_ref();
+                if declared.is_some_and(|table| {
+                    table.column(column).is_none_or(|it| {
+                        recorded != Some(&it.ty)
+                            || it.collation.is_some()
+                            || table.options.collation.is_some()
+                    })
+                }) {
+                    return None;
+                }
+                let collation = stored.rule(&column.to_ascii_lowercase(), Kind::Collation);
+                let collation = collation.map_or("COLLATE BINARY", |rule| &rule.sql);
+                joins.push(format!("parent.{} {collation} = +{child}", identifier(column)));
+            }
+            let (parent, joins) = (identifier(&parent.name), joins.join(" AND "));
+            conditions.push(format!("NOT EXISTS (SELECT 1 FROM {parent} parent WHERE {joins})"));
+        }
+        let rows = self.rows(key.columns.iter().map(String::as_str))?;
+        let query = format!("SELECT count(*) FROM {rows} child WHERE {}", conditions.join(" AND "));
+        Some(AtStake::new(query, format!("rows that refer to no row of `{}`", key.table)))
+    }
+}

@@ -62,9 +62,8 @@ macro_rules! include_tables {
 pub mod __private {
     pub use doudou_macros::allow_generated;
     pub use doudou_model::declared;
-    pub use doudou_schema::release;
 
-    pub use crate::db::surveys;
+    pub use crate::db::{Difference, Survey, Verdict, surveys};
     pub use crate::driver::errors::warn_once;
     pub use crate::driver::in_background;
     pub use crate::error::invalid;

@@ -1,6 +1,6 @@
 //! The versions that use the database, and the changes of its tables that are still pending.
 
-use doudou_db::__private::release::{Difference, Survey, Verdict};
+use doudou_db::__private::{Difference, Survey, Verdict};
 use serde_json::{Value, json};
 
 use super::html::Html;

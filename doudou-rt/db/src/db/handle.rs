@@ -14,10 +14,10 @@ use doudou_context::recording;
 use super::accounts::Accounts;
 use super::lease::{Lease, Slot};
 use super::merged::Unmergeable;
-use super::running::Started;
 use super::session::Session;
 #[cfg(feature = "pipeline")]
 use super::sharing::Lanes;
+use super::sync::running::Started;
 use super::tenancy::{NoTenant, Tenancy};
 use crate::backend::{self, Backend};
 use crate::driver::Pool;

@@ -4,14 +4,11 @@ use std::any::Any;
 use std::sync::Arc;
 
 use doudou_model::Kind;
-use doudou_model::own_tables::Feature;
 
 use super::handle::Db;
-use super::own_tables;
-use super::sync::failed;
 use crate::backend;
 use crate::error::Result;
-use crate::options::{Options, SyncMode};
+use crate::options::Options;
 use crate::value::Bound;
 
 #[doc(hidden)]
@@ -92,22 +89,5 @@ impl Db {
     /// Returns `Ok` at once if the database can't deliver any, and otherwise only fails.
     pub async fn listen(&self, channel: &str, receive: &(dyn Fn(&str) + Sync)) -> Result<()> {
         backend::admin(&self.0.shared.options.target)?.listen(channel, receive).await
-    }
-
-    /// Creates the tables of a feature where a [`release`](Self::release) would, or else requires them.
-    pub async fn prepare_for(&self, feature: Feature) -> Result<()> {
-        let db = self.pool();
-        // A task of its own returns the connection in order, even if the caller is cancelled.
-        let task = tokio::spawn(async move {
-            let options = &db.0.shared.options;
-            let mut connection = db.admin().await?;
-            let applies = options.is_sync_unset || options.sync == SyncMode::Apply;
-            let mut result = own_tables::require(feature, &mut connection, options, applies).await;
-            if result.is_ok() {
-                result = db.check_placement(&mut connection, &[]).await;
-            }
-            connection.close().await.map_err(failed).and(result)
-        });
-        task.await.map_err(failed)?
     }
 }

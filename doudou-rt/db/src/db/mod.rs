@@ -1,7 +1,6 @@
 //! [`Db`] and its operations. Generic methods only convert types; other functions do the work.
 
 mod accounts;
-mod additions;
 mod any_row;
 mod foreign_keys;
 mod handle;
@@ -14,26 +13,20 @@ mod lease;
 mod lent;
 mod merged;
 mod offboarding;
-mod own_tables;
 mod page;
 mod probe;
 mod queue;
 mod read;
-mod readable;
 mod relations;
-mod release;
 mod replica;
 mod returning;
 mod row_source;
-mod running;
 mod scratch;
 mod session;
 mod shards;
 #[cfg(feature = "pipeline")]
 mod sharing;
-mod steps;
 mod sync;
-mod sync_messages;
 mod tenancy;
 mod tenants;
 mod transaction;
@@ -48,8 +41,8 @@ pub use handle::Db;
 pub use lent::Sqlx;
 pub use page::{Page, Slice};
 pub use relations::{IntoRelated, Load, Many, Parent, Related, children, linked, parent};
-pub use release::Release;
 pub use replica::Replica;
-pub use running::surveys;
+pub use sync::release::Release;
+pub use sync::running::{Difference, Survey, Verdict, surveys};
 pub use tenancy::{AllTenants, NoTenant, Tenancy, Tenant};
 pub use transaction::Transaction;

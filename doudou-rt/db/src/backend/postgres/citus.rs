@@ -2,9 +2,7 @@
 
 use doudou_connect::postgres;
 use doudou_connect::topology::refuse_or_warn;
-use doudou_model::declared::Table;
 use doudou_model::postgres::{HAS_CITUS, IS_CITUS_WORKER};
-use doudou_schema::Connection;
 use sqlx::{Executor as _, PgConnection};
 
 use crate::error::{Error, Result};
@@ -27,26 +25,8 @@ pub(super) async fn detect(link: &mut PgConnection, options: &Options) -> Result
     Ok(is_installed)
 }
 
-/// Implements `Admin::check_placement`.
-pub(super) async fn check(
-    connection: &mut Connection,
-    tables: &[Table],
-    options: &Options,
-) -> Result<()> {
-    #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
-    let Connection::Postgres(connection) = connection else { return Ok(()) };
-    let found = connection.hazards(tables, &options.prefix, options.tenant_role.is_some()).await;
-    let hazards = found.map_err(|error| Error::Schema(error.to_string()))?;
-    let refusals =
-        hazards.iter().filter_map(|(problem, cure)| refuse(options, problem, cure).err());
-    match &*Vec::from_iter(refusals) {
-        [] => Ok(()),
-        refusals => Err(Error::Schema(refusals.join("\n"))),
-    }
-}
-
 /// Fails with a problem, or logs it if the deployment has accepted such risks.
-fn refuse(options: &Options, problem: &str, way_out: &str) -> Result<(), String> {
+pub(super) fn refuse(options: &Options, problem: &str, way_out: &str) -> Result<(), String> {
     let warning = refuse_or_warn(options.allow_unsafe_topology, problem, way_out);
     let warning = warning.map_err(|error| error.to_string())?;
     doudou_text::log!(WARN, "{warning}");

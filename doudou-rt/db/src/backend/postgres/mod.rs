@@ -88,7 +88,6 @@ mod state;
 mod statements;
 mod stored;
 mod syntax;
-mod tenant_role;
 mod types;
 mod wire;
 

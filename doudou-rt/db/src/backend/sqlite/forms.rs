@@ -1,6 +1,6 @@
 //! The forms in which values are stored, and the views of columns that hold other forms.
 //!
-//! The stored forms match the checks, defaults and conversions of `doudou_schema::sqlite`.
+//! The stored forms match the checks, defaults and conversions of doudou-schema's `sqlite`.
 
 use sea_query::Value;
 

@@ -2,7 +2,7 @@
 
 use doudou_schema::Fill;
 
-use super::handle::Db;
+use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::sql::Capabilities;
 use crate::sql::tree::{Node, Rows, Select};

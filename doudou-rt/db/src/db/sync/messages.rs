@@ -10,6 +10,8 @@ use super::steps::Step;
 use crate::error::{Error, Result};
 use crate::options::Options;
 
+const TARGET: &str = "doudou_db::db::sync_messages";
+
 /// Logs the statements, and the work on triggers, views and rows.
 pub(super) struct Log;
 
@@ -22,11 +24,11 @@ impl Progress for Log {
     }
 
     fn warned(&mut self, text: &str) {
-        doudou_text::log!(WARN, "{text}");
+        doudou_text::log!(target: TARGET, WARN, "{text}");
     }
 
     fn noted(&mut self, text: &str) {
-        doudou_text::log!(INFO, "{text}");
+        doudou_text::log!(target: TARGET, INFO, "{text}");
     }
 }
 
@@ -53,7 +55,7 @@ fn log(statement: &Statement) {
     };
     let Statement { table, changes, .. } = statement;
     let changes: Vec<String> = changes.iter().filter_map(describe).collect();
-    doudou_text::log!(INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
+    doudou_text::log!(target: TARGET, INFO, table, "{verb} the table `{table}`: {}", changes.join("; "));
 }
 
 pub(super) fn log_pending(survey: &Survey) {
@@ -62,8 +64,12 @@ pub(super) fn log_pending(survey: &Survey) {
     }
     for difference @ Difference { table, verdict, .. } in survey.differences() {
         match verdict {
-            Verdict::Waits { .. } => doudou_text::log!(INFO, table, "postponed: {difference}"),
-            Verdict::Left(_) => doudou_text::log!(WARN, table, "left as it is: {difference}"),
+            Verdict::Waits { .. } => {
+                doudou_text::log!(target: TARGET, INFO, table, "postponed: {difference}");
+            }
+            Verdict::Left(_) => {
+                doudou_text::log!(target: TARGET, WARN, table, "left as it is: {difference}");
+            }
             _ => {}
         }
     }
@@ -90,7 +96,7 @@ fn guest(production: &str) -> String {
 }
 
 pub(super) fn refuse_step(name: &str, production: Option<&str>) -> Error {
-    super::sync::failed(match production {
+    super::failed(match production {
         Some(production) => format!("the step `{name}` has not run; {}", guest(production)),
         None => format!("the step `{name}` needs the lock, and a record that it has run"),
     })
@@ -186,13 +192,13 @@ pub(super) fn review(
         if differences.iter().any(|it| it.is_needed) {
             return Err(Error::Schema(text));
         }
-        doudou_text::log!(WARN, "{text}");
+        doudou_text::log!(target: TARGET, WARN, "{text}");
     }
     for Kept { table, reason } in &pass.plan.kept {
         // The indexes of a postponed change are logged with that.
         let is_pending = differences.iter().any(|it| it.table == *table && it.is_pending());
         if !is_pending && release.tables().iter().any(|declared| declared.name == *table) {
-            doudou_text::log!(WARN, table, "{reason}");
+            doudou_text::log!(target: TARGET, WARN, table, "{reason}");
         }
     }
     Ok(())

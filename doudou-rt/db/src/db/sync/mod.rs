@@ -2,6 +2,16 @@
 //!
 //! Indexes and constraints that no struct declares are kept, because this plan runs without a
 //! review.
+//!
+//! Only this folder and each backend's `admin` use doudou-schema.
+
+mod additions;
+mod messages;
+mod own_tables;
+mod readable;
+pub(super) mod release;
+pub(super) mod running;
+mod steps;
 
 use std::time::Duration;
 
@@ -13,11 +23,10 @@ use doudou_schema::release::{
 };
 use doudou_schema::{Connection, Fill};
 
+use self::messages::Log;
+use self::readable::Doubt;
+use self::steps::Step;
 use super::handle::Db;
-use super::own_tables;
-use super::readable::Doubt;
-use super::steps::Step;
-use super::sync_messages::{self as messages, Log};
 use crate::backend;
 use crate::error::{Error, Result};
 use crate::options::SyncMode;
@@ -27,9 +36,9 @@ use crate::table::Tables;
 const WATCH: Duration = Duration::from_hours(1);
 
 /// The time after which a postponed change that has failed is tried again.
-pub(super) const RETRY: Duration = Duration::from_mins(10);
+const RETRY: Duration = Duration::from_mins(10);
 
-pub(super) fn failed(error: impl std::fmt::Display) -> Error {
+fn failed(error: impl std::fmt::Display) -> Error {
     Error::Schema(format!("cannot sync the tables: {error}"))
 }
 
@@ -37,15 +46,15 @@ pub(super) fn failed(error: impl std::fmt::Display) -> Error {
 #[derive(Clone)]
 pub(super) struct Sync {
     tables: Tables,
-    pub(super) release: Release,
+    release: Release,
     /// The production version for which a development run changes nothing.
     production: Option<String>,
     /// The statement that records that the version still runs.
-    pub(super) heartbeat: Option<String>,
+    heartbeat: Option<String>,
     /// The time after which a postponed change may be due.
-    pub(super) next_due: Option<Duration>,
+    next_due: Option<Duration>,
     /// The numbers of the changes that are postponed, left to a person, and failed.
-    pub(super) unfinished: [usize; 3],
+    unfinished: [usize; 3],
 }
 
 impl Sync {
@@ -86,7 +95,7 @@ impl Db {
     }
 
     /// Prepares a sync. `names` are those of the service and its version, if it is to be recorded.
-    pub(super) fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
+    fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
         let settings = &self.0.shared.options;
         self.0.shared.tenant_tables.learn(tables);
         let (declared, _) = tables.declared(&settings.prefix);
@@ -124,7 +133,7 @@ impl Db {
     }
 
     /// Runs a sync with the steps of the program's own.
-    pub(super) async fn start(&self, mut sync: Sync, steps: Vec<Step>) -> Result<Sync> {
+    async fn start(&self, mut sync: Sync, steps: Vec<Step>) -> Result<Sync> {
         if self.0.pinned.is_some() || self.joined().is_some() {
             return Err(Error::Unsupported(
                 "call `sync` on the pool, outside any transaction".into(),
@@ -163,7 +172,7 @@ impl Db {
     }
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.
-    pub(super) async fn admin(&self) -> Result<Connection> {
+    async fn admin(&self) -> Result<Connection> {
         let options = &self.0.shared.options;
         let mut connection = backend::admin(&options.target)?.connect(&self.0.shared.pool).await?;
         connection.allow_unsafe_topology(options.allow_unsafe_topology);
@@ -209,11 +218,7 @@ impl Db {
     }
 
     /// Fails if the placement of the tables on several servers would break a guarantee.
-    pub(super) async fn check_placement(
-        &self,
-        connection: &mut Connection,
-        tables: &[Table],
-    ) -> Result<()> {
+    async fn check_placement(&self, connection: &mut Connection, tables: &[Table]) -> Result<()> {
         if !self.is_distributed() {
             return Ok(());
         }

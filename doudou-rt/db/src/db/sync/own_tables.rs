@@ -3,11 +3,34 @@
 use doudou_model::own_tables::Feature;
 use doudou_schema::{Connection, own_tables};
 
-use super::sync::failed;
-use super::sync_messages::command;
+use super::failed;
+use super::messages::command;
+use crate::db::handle::Db;
 use crate::error::{Error, Result};
-use crate::options::Options;
+use crate::options::{Options, SyncMode};
 use crate::table::Tables;
+
+const TARGET: &str = "doudou_db::db::own_tables";
+
+impl Db {
+    /// Creates the tables of a feature where a [`release`](Self::release) would, or else requires them.
+    #[doc(hidden)]
+    pub async fn prepare_for(&self, feature: Feature) -> Result<()> {
+        let db = self.pool();
+        // A task of its own returns the connection in order, even if the caller is cancelled.
+        let task = tokio::spawn(async move {
+            let options = &db.0.shared.options;
+            let mut connection = db.admin().await?;
+            let applies = options.is_sync_unset || options.sync == SyncMode::Apply;
+            let mut result = require(feature, &mut connection, options, applies).await;
+            if result.is_ok() {
+                result = db.check_placement(&mut connection, &[]).await;
+            }
+            connection.close().await.map_err(failed).and(result)
+        });
+        task.await.map_err(failed)?
+    }
+}
 
 /// Provides the tables for the features of a program.
 pub(super) async fn sync(
@@ -20,7 +43,7 @@ pub(super) async fn sync(
         match require(feature, connection, options, applies).await {
             // The program may have no jobs, so only the start of a worker requires their tables.
             Err(problem) if feature == Feature::Jobs => {
-                tracing::warn!("jobs and idempotency keys are unavailable: {problem}");
+                tracing::warn!(target: TARGET, "jobs and idempotency keys are unavailable: {problem}");
             }
             other => other?,
         }
@@ -28,7 +51,7 @@ pub(super) async fn sync(
     Ok(())
 }
 
-pub(super) async fn require(
+async fn require(
     feature: Feature,
     connection: &mut Connection,
     options: &Options,
@@ -50,7 +73,7 @@ pub(super) async fn require(
     };
     match provided {
         Err(error) if !missing.iter().any(|table| table.is_essential) => {
-            tracing::warn!("jobs with a key can't be stored: {error}");
+            tracing::warn!(target: TARGET, "jobs with a key can't be stored: {error}");
             Ok(())
         }
         other => other,

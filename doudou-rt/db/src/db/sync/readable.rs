@@ -6,11 +6,13 @@
 use doudou_schema::release::Survey;
 use sea_query::BinOper;
 
-use super::handle::Db;
+use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Projection, Right, Rows, Select, Sort, Term};
 use crate::table::{Shape, Tables, Type};
 use crate::value::{Bound, FieldKind};
+
+const TARGET: &str = "doudou_db::db::readable";
 
 /// The number of rows in one query.
 const PAGE: u64 = 1000;
@@ -72,7 +74,7 @@ impl Db {
                     )));
                 }
                 Err(error) => {
-                    doudou_text::log!(WARN, "reading `{}` may fail: {error}", doubt.shape.name());
+                    doudou_text::log!(target: TARGET, WARN, "reading `{}` may fail: {error}", doubt.shape.name());
                 }
             }
         }

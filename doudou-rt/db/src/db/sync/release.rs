@@ -9,9 +9,9 @@ use std::fmt;
 
 use futures_util::future::BoxFuture;
 
-use super::handle::Db;
 use super::running;
 use super::steps::Step;
+use crate::db::handle::Db;
 use crate::error::{BoxError, Error, Result};
 use crate::query::IntoQuery;
 use crate::table::{Keyed, Tables};

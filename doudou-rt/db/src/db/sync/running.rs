@@ -3,19 +3,22 @@
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use doudou_context::boxed;
-use doudou_schema::release::{Survey, heartbeat_interval};
+use doudou_schema::release::heartbeat_interval;
+pub use doudou_schema::release::{Difference, Survey, Verdict};
 use tokio::sync::mpsc;
 
-use super::handle::{Db, Handle, Shared};
-use super::sync::{RETRY, Sync, failed};
+use super::{RETRY, Sync, failed};
+use crate::db::handle::{Db, Handle, Shared};
 use crate::error::Result;
 use crate::metrics::METRICS;
+
+const TARGET: &str = "doudou_db::db::running";
 
 /// The latest sync of each version that this process has started.
 static STARTED: Mutex<Vec<Weak<Started>>> = Mutex::new(Vec::new());
 
 /// A version that runs on a pool. The pool owns it.
-pub(super) struct Started {
+pub(in crate::db) struct Started {
     pool: Weak<Shared>,
     sync: Mutex<Sync>,
 }
@@ -37,8 +40,7 @@ impl Started {
         match db.start(sync.clone(), Vec::new()).await {
             Ok(finished) => sync = finished,
             Err(error) => {
-                doudou_text::log!(
-                    WARN,
+                doudou_text::log!(target: TARGET, WARN,
                     "the postponed changes of the tables are tried again later: {error}"
                 );
                 let [.., failed] = &mut sync.unfinished;
@@ -98,7 +100,7 @@ pub(super) fn keep_running(db: &Db, sync: Sync) {
                 // The tables may be older too.
                 Ok(()) => _ = report_restore.try_send(()),
                 Err(error) => {
-                    doudou_text::log!(WARN, "cannot record that this version still runs: {error}");
+                    doudou_text::log!(target: TARGET, WARN, "cannot record that this version still runs: {error}");
                 }
             }
         }

@@ -5,13 +5,15 @@ use std::time::{Duration, Instant};
 use doudou_model::declared::names::STEPS;
 use futures_util::future::BoxFuture;
 
-use super::handle::Db;
-use super::page::Slice;
-use super::transaction::Transaction;
+use crate::db::handle::Db;
+use crate::db::page::Slice;
+use crate::db::transaction::Transaction;
 use crate::error::{BoxError, Error, Result};
 use crate::sql::KEEPS_TIMES;
 use crate::sql::tree::Select;
 use crate::table::Keyed;
+
+const TARGET: &str = "doudou_db::db::steps";
 
 /// The rows in one transaction.
 const BATCH: u32 = 500;
@@ -87,7 +89,7 @@ impl Step {
                 while db.transaction_with(Transaction::new().retries(10), batch).await? {
                     done += u64::from(BATCH);
                     if reported.elapsed() >= REPORT {
-                        doudou_text::log!(INFO, "the step `{label}`: {done} rows are done");
+                        doudou_text::log!(target: TARGET, INFO, "the step `{label}`: {done} rows are done");
                         reported = Instant::now();
                     }
                     if !db.0.shared.pool.source.builder().can.locks_rows {
@@ -118,7 +120,7 @@ impl Step {
 
     pub(super) async fn run(self, db: &Db, service: &str) -> Result<()> {
         let Self { name, key, work } = self;
-        doudou_text::log!(INFO, "running the step `{name}`");
+        doudou_text::log!(target: TARGET, INFO, "running the step `{name}`");
         KEEPS_TIMES.scope((), work(db.clone(), key, service.to_owned())).await.map_err(|error| {
             Error::Schema(format!(
                 "the step `{name}` failed, and runs again at the next start: {error}"

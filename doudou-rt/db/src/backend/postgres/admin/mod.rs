@@ -1,6 +1,8 @@
 //! Administrative operations on PostgreSQL: opens connections for schema migrations, and creates
 //! and drops test databases.
 
+mod tenant_role;
+
 use std::sync::Arc;
 
 use doudou_connect::postgres::{self, Options};
@@ -25,11 +27,11 @@ impl Admin for Options {
         tables: &'a [Table],
         options: &'a options::Options,
     ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(super::citus::check(connection, tables, options))
+        Box::pin(check_placement(connection, tables, options))
     }
 
     fn tenant_settings(&self, role: &str, id: &str) -> Result<Settings> {
-        Ok(super::tenant_role::settings(role, id))
+        Ok(tenant_role::settings(role, id))
     }
 
     fn limit_role<'a>(
@@ -39,7 +41,7 @@ impl Admin for Options {
         role: &'a str,
         applies: bool,
     ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(super::tenant_role::limit(connection, tables, role, applies))
+        Box::pin(tenant_role::limit(connection, tables, role, applies))
     }
 
     fn connect<'a>(&'a self, _: &'a Arc<Pool>) -> BoxFuture<'a, Result<Connection>> {
@@ -67,6 +69,24 @@ impl Admin for Options {
         receive: &'a (dyn Fn(&str) + Sync),
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(super::listen::listen(self, channel, receive))
+    }
+}
+
+async fn check_placement(
+    connection: &mut Connection,
+    tables: &[Table],
+    options: &options::Options,
+) -> Result<()> {
+    #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
+    let Connection::Postgres(connection) = connection else { return Ok(()) };
+    let found = connection.hazards(tables, &options.prefix, options.tenant_role.is_some()).await;
+    let hazards = found.map_err(|error| Error::Schema(error.to_string()))?;
+    let refusals = hazards
+        .iter()
+        .filter_map(|(problem, cure)| super::citus::refuse(options, problem, cure).err());
+    match &*Vec::from_iter(refusals) {
+        [] => Ok(()),
+        refusals => Err(Error::Schema(refusals.join("\n"))),
     }
 }
 

@@ -9,6 +9,8 @@ use doudou_schema::{Connection, plan};
 use crate::error::{Error, Result};
 use crate::sql::Settings;
 
+const TARGET: &str = "doudou_db::backend::postgres::tenant_role";
+
 const DOING: &str = "preparing DB_TENANT_ROLE";
 
 pub(super) fn settings(role: &str, id: &str) -> Settings {
@@ -44,7 +46,7 @@ pub(super) async fn limit(
             connection.query(DOING, &policies::script(&statements)).await.map_err(|error| {
                 Error::Schema(format!("{error}; the statements are:\n{};", statements.join(";\n")))
             })?;
-            doudou_text::log!(INFO, "{}", statements.join("; "));
+            doudou_text::log!(target: TARGET, INFO, "{}", statements.join("; "));
         }
     }
     if !left.is_empty() {

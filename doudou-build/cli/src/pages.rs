@@ -45,10 +45,12 @@ pub(crate) fn read(
             Ok(json) => answers.found.push((base, json)),
             Err(error) => {
                 let failure = failure!("can't read {base}{path}: {}", OneLine(&error));
+                let problem = error.body().and_then(|body| serde_json::from_slice(body).ok());
+                let problem: Value = problem.unwrap_or_default();
                 let failure = match error.status().map(|status| status.as_u16()) {
                     Some(400) => return Err(failure),
                     // The message says all that there is to do.
-                    Some(404) if failure.message.contains("remembers") => failure,
+                    Some(404) if problem["code"] == "unknown_request" => failure,
                     Some(401 | 403) => {
                         failure.help("export the service's GDD_MANAGE_USER and GDD_MANAGE_PASS")
                     }

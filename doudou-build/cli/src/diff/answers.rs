@@ -1,7 +1,7 @@
 //! Finds the changes that would break the responses that `#[idempotency_key]` has recorded.
 
 use doudou_build::ChangeKind::{Enum, FieldAdded, FieldRequired, Null, VariantRemoved};
-use doudou_build::tooling;
+use doudou_build::{Change, tooling};
 use serde_json::{Map, Value, json};
 
 use crate::outcome::{Context, Result};
@@ -25,7 +25,7 @@ pub(super) fn changes(old: &str, new: &Declared) -> Result<Vec<String>> {
     let mut found = found.context("can't compare the recorded answers")?;
     // The comparison of the APIs has reported the other kinds.
     found.retain(|change| match change.kind {
-        FieldAdded | FieldRequired => !may_be_absent(new, &change.message),
+        FieldAdded | FieldRequired => !may_be_absent(new, change),
         kind => matches!(kind, Enum | Null | VariantRemoved),
     });
     let changes = tooling::summarise(&found).into_iter().map(|change| {
@@ -35,16 +35,14 @@ pub(super) fn changes(old: &str, new: &Declared) -> Result<Vec<String>> {
     Ok(changes.collect())
 }
 
-/// Whether the field that a message names is an `Option` or has a default. The schema of a response
+/// Whether the changed field is an `Option` or has a default. The schema of a response
 /// doesn't say so, because it requires each field that is always written.
-fn may_be_absent(service: &Declared, message: &str) -> bool {
-    let Some((owner, name)) = message.split('`').find_map(|part| part.rsplit_once('.')) else {
-        return false;
-    };
+fn may_be_absent(service: &Declared, change: &Change) -> bool {
+    let Some(owner) = change.new.strip_prefix("/components/schemas/") else { return false };
     let fields = service.model.types.iter().flat_map(|ty| {
         // A flattened field is shown under another type, and a schema's name may have a suffix.
         let likeness = if owner.starts_with(&ty.name) { ty.name.len() } else { 0 };
-        let named = ty.kind.fields().into_iter().filter(|field| field.wire == name);
+        let named = ty.kind.fields().into_iter().filter(|field| field.wire == change.subject);
         named.map(move |field| (likeness, field.required))
     });
     fields.max().is_some_and(|(_, is_required)| !is_required)

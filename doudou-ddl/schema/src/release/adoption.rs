@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::bridge::{adds_tenant, table_of_tenants};
-use super::rule::{Rule, is_constant, may_be, mentions};
+use super::expression::{is_constant, mentions};
+use super::rule::{Rule};
 use super::usage::zero;
 use super::{Mode, Release, Survey, Verdict};
 use crate::declared::{Column, DefaultValue, IndexKind, Table};
@@ -32,7 +33,7 @@ impl Survey {
             let unique = actual.keys().filter(|key| key.kind <= IndexKind::Unique).map(Rule::Index);
             let old_keys = Vec::from_iter(unique.filter(|key| {
                 !key.uses(&tenant.name)
-                    && Rule::all(own).all(|rule| !may_be(&key.text(), &rule.text()))
+                    && Rule::all(own).all(|rule| !key.text().may_be(&rule.text()))
             }));
             let is_new = tenant.fill.is_some()
                 || actual.column(&tenant.name).is_none_or(|column| column.nullable);

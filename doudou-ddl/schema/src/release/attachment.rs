@@ -1,6 +1,7 @@
 //! Reads the unmanaged objects that depend on a table: the triggers, views, routines, policies and
 //! grants that doudou didn't create.
 
+use super::expression::copies_rows;
 use crate::declared::TableName;
 use crate::declared::names::same_name;
 use crate::plan::Error;
@@ -180,20 +181,7 @@ impl Attachment {
     /// Whether the object copies whole rows of `table` into another table, as `INSERT … SELECT *`
     /// does.
     pub(super) fn copies_rows(&self, table: &str) -> bool {
-        let code = self.text.to_lowercase().replace(['`', '"'], "");
-        let copies = |statement: &str| {
-            // Look for `*` only in the outermost select list, and not in subqueries.
-            let (head, rest) = statement.split_once("into")?.1.split_once("select")?;
-            let (list, source) = rest.split_once("from")?;
-            let source =
-                source.trim_start().split(|letter| !is_letter(letter) && letter != '.').next()?;
-            Some(
-                !head.contains("exists")
-                    && list.split(',').any(|item| item.trim().ends_with('*'))
-                    && same_name(source.rsplit('.').next()?, table),
-            )
-        };
-        self.counts_columns() || code.split(';').any(|statement| copies(statement) == Some(true))
+        self.counts_columns() || copies_rows(&self.text, table)
     }
 
     /// Whether the columns that the object uses can be found only by searching its SQL text.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::rule::Rule;
+use super::rule::{Rule};
 use crate::declared::{
     Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
     IndexPart, Nulls, Table, TableName, Type,
@@ -59,7 +59,7 @@ fn rule(rule: Rule<'_>) -> String {
         }
         Rule::Exclusion(exclusion) => attributes!(exclusion: Exclusion, name; except definition),
     };
-    rule.text() + &attributes
+    format!("{}{attributes}", rule.text())
 }
 
 /// The value of an attribute.

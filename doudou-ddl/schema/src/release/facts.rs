@@ -11,7 +11,7 @@ use super::attachment::{self, Attachment};
 use super::bridge::{self, Role, without_history};
 use super::link::{Link, Stage};
 use super::meaning::{self, Aspect};
-use super::rule::mentions;
+use super::expression::{mentions};
 use super::store::{self, Records};
 use super::usage::{former_name, former_names};
 use super::{Mode, Release};

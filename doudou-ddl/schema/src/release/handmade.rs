@@ -6,9 +6,11 @@
 
 use std::collections::HashMap;
 
+use super::rule_text::RuleKind;
 use super::meaning::of_rule;
 use super::removal::Removal;
-use super::rule::{Rule, may_be, mentions};
+use super::expression::{mentions};
+use super::rule::{Rule};
 use super::store::Records;
 use super::unmanaged::{TableStatements, describe};
 use super::{Pass, Release, Role, Survey, history};
@@ -196,12 +198,12 @@ impl Origins<'_> {
                     .unwrap_or(name);
                 let mut checks = declared
                     .flat_map(|used| &used.rules)
-                    .filter_map(|rule| rule.strip_prefix("check "));
+                    .filter(|rule| rule.kind == RuleKind::Check);
                 self.has_records
                     && actual.checks.iter().any(|check| {
                         mentions(&check.expression, name) && !self.is_declared(Rule::Check(check))
                     })
-                    && !checks.any(|check| mentions(check, name))
+                    && !checks.any(|check| check.uses(name))
             }
             Removal::Rule(Some(name)) => {
                 let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
@@ -269,9 +271,9 @@ impl Origins<'_> {
 
     /// Whether a struct has declared a foreign key on the columns of an index.
     fn had_key(&self, index: Rule<'_>) -> bool {
-        let start = index.text().replacen("index", "foreign key", 1);
+        let index = index.text();
         let declared = self.survey.facts.records.declarations(self.planned);
-        declared.flat_map(|used| &used.rules).any(|rule| rule.starts_with(&start))
+        declared.flat_map(|used| &used.rules).any(|rule| index.has_columns_of(rule))
     }
 }
 
@@ -352,20 +354,12 @@ fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
             planned.columns.iter().find(|field| field.renamed_from.as_deref() == Some(name));
         field.map_or(name, |field| &field.name).to_owned()
     };
-    // Compare without quotes, parentheses, spaces and casts to text, because the server adds its own
-    // to expressions.
-    let bare = |text: &str| {
-        text.to_lowercase()
-            .replace(['`', '"', '(', ')', ' '], "")
-            .replace("!=", "<>")
-            .replace("::text", "")
-    };
     let text = rule.text();
-    let future = bare(&rule.text_with(&renamed, &str::to_owned));
-    Rule::all(planned).any(|own| bare(&own.text()) == future && of_rule(own) == of_rule(rule))
+    let future = rule.text_with(&renamed, &str::to_owned).bare();
+    Rule::all(planned).any(|own| own.text().bare() == future && of_rule(own) == of_rule(rule))
         || records.declarations(planned).flat_map(|used| &used.rules).any(|known| {
             // A plain index also counts as declared if it is the temporary substitute for a
             // postponed unique index.
-            may_be(&text, known) || bare(known) == bare(&text) || *known == format!("unique {text}")
+            text.may_be(known) || known.bare() == text.bare() || known.without_uniqueness() == text
         })
 }

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::rule::mentions;
+use super::expression::{mentions};
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
 use crate::dialect::trigger::Filling;

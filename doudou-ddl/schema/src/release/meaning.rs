@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use super::rule::Rule;
+use super::rule::{Rule};
 use crate::declared::{
     Action, Auto, Check, Column, DefaultValue, ForeignKey, Index, IndexPart, Table,
 };
@@ -246,7 +246,7 @@ pub(super) fn all(table: &Table) -> BTreeMap<String, String> {
         [Aspect::Default, Aspect::Expression, Aspect::Options]
             .map(|aspect| (aspect.key(&column.name), aspect.of(column)))
     });
-    let rules = Rule::all(table).map(|rule| (rule.text(), of_rule(rule)));
+    let rules = Rule::all(table).map(|rule| (rule.text().into(), of_rule(rule)));
     let all = aspects.chain(rules).chain([(TABLE.to_owned(), of_table(table))]);
     all.filter(|(_, text)| !text.is_empty()).collect()
 }

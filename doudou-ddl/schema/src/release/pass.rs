@@ -7,7 +7,7 @@ use super::bridge::{Bridge, Role};
 use super::difference::{Unreadable, Verdict};
 use super::facts::Facts;
 use super::link::Action;
-use super::rule::Rule;
+use super::rule::{Rule};
 use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
 use super::unmanaged::TableStatements;

@@ -3,7 +3,7 @@
 
 use super::link::Task;
 use super::operations::Operation;
-use super::rule::mentions;
+use super::expression::{mentions};
 use super::survey::Survey;
 use crate::capacity::Capacity;
 use crate::declared::{Table, Type};

@@ -1,8 +1,8 @@
 //! A common view of indexes and constraints (rules), for comparing them between versions.
 
-use crate::declared::names::same_name;
+use super::expression::mentions;
+use super::rule_text::{RuleKind, RuleText};
 use crate::declared::{Check, Exclusion, ForeignKey, Index, IndexKey, IndexKind, Table};
-use crate::lexer::{self, Syntax};
 
 /// An index or a constraint.
 #[derive(Debug, Clone, Copy)]
@@ -21,10 +21,8 @@ impl<'a> Rule<'a> {
             .chain(table.exclusions.iter().map(Self::Exclusion))
     }
 
-    /// Returns the text that identifies this index or constraint, such as `unique index (email)`.
-    /// It omits the name and tuning options. Version records store it, so its format must never
-    /// change.
-    pub(super) fn text(self) -> String {
+    /// Returns the text that identifies this index or constraint.
+    pub(super) fn text(self) -> RuleText {
         self.text_with(&|column| column.to_owned(), &|table| table.to_owned())
     }
 
@@ -34,37 +32,23 @@ impl<'a> Rule<'a> {
         self,
         column: &dyn Fn(&str) -> String,
         table: &dyn Fn(&str) -> String,
-    ) -> String {
+    ) -> RuleText {
         match self {
             Self::Index(index) => {
-                let kind = match index.kind {
-                    IndexKind::Primary => "primary key",
-                    IndexKind::Unique => "unique index",
-                    IndexKind::Plain => "index",
-                    IndexKind::Fulltext => "full-text index",
-                    IndexKind::Spatial => "spatial index",
-                };
                 let parts = index.parts.iter().map(|part| match &part.key {
                     IndexKey::Column(name) => column(name),
                     IndexKey::Expression(sql) => sql.clone(),
                 });
-                let condition = index.condition.iter().map(|sql| format!(" where {sql}"));
-                format!(
-                    "{kind} ({}){}",
-                    Vec::from_iter(parts).join(", "),
-                    String::from_iter(condition)
-                )
+                let parts = Vec::from_iter(parts).join(", ");
+                RuleText::new(RuleKind::Index(index.kind), &parts, index.condition.as_deref())
             }
             Self::Foreign(key) => {
-                let columns: Vec<_> = key.columns.iter().map(|name| column(name)).collect();
-                format!(
-                    "foreign key ({}) to {}",
-                    columns.join(", "),
-                    table(&key.parent.to_string())
-                )
+                let columns = Vec::from_iter(key.columns.iter().map(|name| column(name)));
+                let parent = table(&key.parent.to_string());
+                RuleText::new(RuleKind::Foreign, &columns.join(", "), Some(&parent))
             }
-            Self::Check(check) => format!("check ({})", check.expression),
-            Self::Exclusion(exclusion) => format!("exclusion ({})", exclusion.definition),
+            Self::Check(check) => RuleText::new(RuleKind::Check, &check.expression, None),
+            Self::Exclusion(rule) => RuleText::new(RuleKind::Exclusion, &rule.definition, None),
         }
     }
 
@@ -149,16 +133,6 @@ impl<'a> Rule<'a> {
     }
 }
 
-/// Whether the text of an existing index or constraint may describe the same one as a recorded
-/// text. The `WHERE` conditions of partial indexes aren't compared, because the server reformats
-/// them.
-pub(super) fn may_be(existing: &str, recorded: &str) -> bool {
-    match [existing, recorded].map(|text| text.split_once(") where ")) {
-        [Some((one, _)), Some((other, _))] => one == other,
-        _ => existing == recorded,
-    }
-}
-
 /// Removes a column from a table definition, together with the indexes and constraints that use it.
 pub(super) fn remove_column(table: &mut Table, column: &str) {
     table.columns.retain(|other| other.name != column);
@@ -166,51 +140,3 @@ pub(super) fn remove_column(table: &mut Table, column: &str) {
     Rule::all(&before).filter(|rule| rule.uses(column)).for_each(|rule| rule.remove_from(table));
 }
 
-/// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
-pub(super) fn mentions(sql: &str, name: &str) -> bool {
-    // The text of a rule has such a name without quotes.
-    if name.contains(|letter: char| !letter.is_alphanumeric() && letter != '_') {
-        return sql.contains(name);
-    }
-    lexer::code(sql, Syntax::COMMON)
-        .filter_map(|token| token.name())
-        .any(|word| same_name(&word, name))
-}
-
-/// Whether a `fill` expression is a constant, such as a literal or a cast of one: it has no
-/// subquery, no call without arguments and no column of `table`.
-pub(super) fn is_constant(sql: &str, table: &Table) -> bool {
-    !mentions(sql, "select")
-        && !sql.contains("()")
-        && !table.columns.iter().any(|column| mentions(sql, &column.name))
-}
-
-/// Removes other tables' columns, such as `t.id`, from SQL that has a subquery. A column belongs to
-/// another table if its qualifier isn't one of the names in `own`.
-pub(super) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
-    let is_part = |letter: char| letter.is_alphanumeric() || "_.\"`".contains(letter);
-    let pieces = sql.split_inclusive(|letter| !is_part(letter)).map(|piece| {
-        let qualifier = piece.rsplit('.').nth(1).map(|name| name.trim_matches(['"', '`']));
-        let is_other = qualifier.is_some_and(|name| {
-            !name.is_empty() && !own.iter().any(|table| same_name(table, name))
-        });
-        if is_other { piece.trim_start_matches(is_part) } else { piece }
-    });
-    if mentions(sql, "select") { pieces.collect() } else { sql.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_name_is_found_outside_literals() {
-        for sql in ["length(Body)", "t.\"body\" || 'it''s'", "`body`+1"] {
-            assert!(mentions(sql, "body"), "{sql}");
-        }
-        for sql in ["'body'", "somebody", "body_text", "'a''body'"] {
-            assert!(!mentions(sql, "body"), "{sql}");
-        }
-        assert!(mentions("\"full name\" || ''", "full name"));
-    }
-}

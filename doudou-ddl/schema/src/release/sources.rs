@@ -7,7 +7,7 @@
 use super::link::{Action, Task};
 use super::operations::disagrees;
 use super::pass::count;
-use super::rule::mentions;
+use super::expression::{is_volatile, mentions};
 use super::{Pass, Release, Role, store};
 use crate::Connection;
 use crate::declared::names::same_name;
@@ -15,11 +15,6 @@ use crate::declared::{Table, Type};
 use crate::dialect::trigger::{Filling, Formula};
 use crate::plan::{Allow, Change, Edit, Error, Object, Progress};
 use crate::storage::Storage as _;
-
-/// Words that can give an expression another result for an unchanged row.
-const VOLATILE: &str = "select nextval now sysdate current_timestamp current_date current_time \
-                        localtime localtimestamp utc_timestamp utc_date utc_time rand random \
-                        randomblob random_bytes gen_random_bytes gen_salt pgp_sym_encrypt";
 
 /// Fails if the statements of a pass would truncate or round a source before its backfill reads it.
 pub(super) fn refuse_lossy_sources(Pass { survey, plan, .. }: &Pass) -> Result<(), Error> {
@@ -74,11 +69,8 @@ impl Release {
                         .as_ref()
                         .is_none_or(|sql| mentions(sql, "varchar") || mentions(sql, "text"))
         });
-        let is_volatile = value.sql.contains("()")
-            || value.sql.to_lowercase().contains("'now'")
-            || VOLATILE.split(' ').any(|word| mentions(&value.sql, word));
         let mut missed = 0;
-        if is_exact && !is_volatile && !allow.contains(&Allow::DataLoss) && !progress.interrupted()
+        if is_exact && !is_volatile(&value.sql) && !allow.contains(&Allow::DataLoss) && !progress.interrupted()
         {
             missed = count_differing(connection, table, value).await?;
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::link::Link;
 use super::meaning;
-use super::rule::mentions;
+use super::expression::{mentions};
 use super::usage::{TableUse, former_names};
 use super::version::{READER, UNRECORDED, Version};
 use crate::Connection;

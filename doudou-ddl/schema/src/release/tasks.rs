@@ -5,7 +5,7 @@ use doudou_connect::Replicas;
 use super::link::{Action, Task};
 use super::operations::Operation;
 use super::rehearsal::Rehearsal;
-use super::rule::remove_column;
+use super::rule::{remove_column};
 use super::{Survey, store};
 use crate::Connection;
 use crate::declared::{Table, TableName};

@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::rule_text::RuleText;
 use super::meaning;
-use super::rule::Rule;
+use super::rule::{Rule};
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Column, DefaultValue, Table, TableName, Type};
@@ -26,8 +27,8 @@ pub(super) struct TableUse {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) earlier_names: Vec<String>,
     pub(super) columns: Vec<ColumnUse>,
-    /// The identifying [texts](Rule::text) of the table's indexes and constraints.
-    pub(super) rules: Vec<String>,
+    /// The table's indexes and constraints.
+    pub(super) rules: Vec<RuleText>,
     /// A hash of the defaults, comments and similar details. Other versions only need to see
     /// whether these differ.
     pub(super) details: u32,
@@ -132,7 +133,7 @@ impl TableUse {
     /// under which they were recorded earlier.
     pub(super) fn identity(&self) -> Self {
         let mut meanings = self.meanings.clone().unwrap_or_default();
-        meanings.retain(|key, _| self.rules.contains(key));
+        meanings.retain(|key, _| self.rules.iter().any(|rule| rule.as_str() == key));
         Self {
             meanings: (!meanings.is_empty()).then_some(meanings),
             fills: BTreeMap::new(),

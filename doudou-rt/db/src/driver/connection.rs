@@ -258,10 +258,11 @@ impl Connection {
     }
 
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
-        let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text);
+        let syntax = self.link()?.syntax();
+        let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text, syntax);
         let writes = !self.is_read_only && !self.link()?.only_reads(&script.text, is_query);
         let needs_bookmark =
-            self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text));
+            self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text, syntax));
         self.has_state |= has_state;
         if !is_pure {
             Ticket::update(Ticket::add_effect);

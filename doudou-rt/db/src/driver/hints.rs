@@ -1,5 +1,6 @@
-//! Judges raw SQL by its words, on any database. A word in a string or a comment counts too, which
-//! only makes a connection more careful.
+//! Judges raw SQL by its tokens, on any database.
+
+use crate::sql::tokens::{Kind, Syntax, Token, with_comments};
 
 pub(super) struct Hints {
     /// Whether it is a query that could write only through a function.
@@ -12,77 +13,94 @@ pub(super) struct Hints {
     pub(super) has_state: bool,
 }
 
+/// Whether all strings are data, and end where the lexer thinks. A session's mode decides what a
+/// backslash means, and a further statement may run a string.
+fn has_plain_strings(sql: &str) -> bool {
+    !sql.contains(['\\', ';'])
+}
+
 impl Hints {
-    pub(super) fn of(sql: &str) -> Self {
-        let is = |word: &[u8], list: &[&str]| {
-            list.iter().any(|own| word.eq_ignore_ascii_case(own.as_bytes()))
-        };
-        let is_gap = |byte: &u8| !byte.is_ascii_alphanumeric() && *byte != b'_';
-        // After a leading comment, the first word is empty.
-        let mut words = sql.trim_ascii_start().as_bytes().split(is_gap);
-        let first = words.next().unwrap_or_default();
-        let is_query = is(first, &["SELECT", "WITH"]);
-        let is_plain = is_query || is(first, &["INSERT", "UPDATE", "DELETE"]);
+    pub(super) fn of(sql: &str, syntax: Syntax) -> Self {
+        let mut tokens = with_comments(sql, syntax);
+        let first = tokens.find(|token| token.kind != Kind::Comment);
+        let begins = |words| first.is_some_and(|token| token.is(words));
+        let is_plain = begins("SELECT WITH INSERT UPDATE DELETE");
         let mut hints = Self {
-            is_query,
-            is_pure: false,
-            commits: is(first, &["CALL", "COMMIT"]),
-            has_state: !is_plain || sql.contains(":="),
+            is_query: begins("SELECT WITH"),
+            is_pure: true,
+            commits: begins("CALL COMMIT"),
+            has_state: !is_plain,
         };
-        let may_count = |word: &&[u8]| {
-            word.len() >= 8 || word.len() >= 4 && b"cdinu".contains(&(word[0] | 0x20))
-        };
-        for word in words.filter(may_count) {
-            hints.is_query &= !is(word, &["INTO", "UPDATE", "DELETE", "NEXT"]);
-            hints.commits |= is(word, &["CALL", "COMMIT", "CONCURRENTLY"]);
-            hints.has_state |= word.len() >= 8
-                && word
-                    .split(|byte| *byte == b'_')
-                    .any(|part| is(part, &["LOCK", "UNLOCK", "CONFIG"]));
+        // Otherwise the words in strings and comments count, which only makes a connection careful.
+        let skips_text = is_plain && has_plain_strings(sql);
+        let is_text = |token: &Token<'_>| token.kind == Kind::Comment || token.text.starts_with('\'');
+        for token in tokens.filter(|token| !(skips_text && is_text(token))) {
+            hints.is_pure &= !token.text.contains(['(', ';']);
+            hints.has_state |= sql[token.start..].starts_with(":=");
+            for text in token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_') {
+                let word = Token { text, ..token };
+                hints.is_query &= !word.is("INTO UPDATE DELETE NEXT");
+                hints.commits |= word.is("CALL COMMIT CONCURRENTLY");
+                // These are parts of functions such as `get_lock` and `set_config`.
+                let is_stateful = |text| Token { text, ..token }.is("LOCK UNLOCK CONFIG");
+                hints.has_state |= text.contains('_') && text.split('_').any(is_stateful);
+            }
         }
-        Self { is_pure: hints.is_query && !sql.contains('(') && !sql.contains(';'), ..hints }
+        Self { is_pure: hints.is_query && hints.is_pure, ..hints }
     }
 }
 
 /// Returns whether each parenthesis of a single query follows an operator, a keyword or a standard
 /// function, so that it calls no stored function.
-pub(super) fn calls_nothing(sql: &str) -> bool {
+pub(super) fn calls_nothing(sql: &str, syntax: Syntax) -> bool {
     const HARMLESS: &str = "SELECT FROM JOIN ON USING WHERE HAVING AND OR NOT IN EXISTS ALL AS UNION \
                             OVER COUNT SUM MIN MAX AVG COALESCE CAST LOWER UPPER";
-    let is_gap = |it: char| it.is_ascii_whitespace() || "(),=<>+-*/".contains(it);
-    let is_harmless = |(at, _): (usize, &str)| {
-        let before = sql[..at].trim_ascii_end();
-        let rest = before.trim_end_matches(|it| !is_gap(it));
-        let word = &before[rest.len()..];
-        !rest.trim_ascii_end().ends_with('.')
-            && (word.is_empty() || HARMLESS.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
+    let tokens = Vec::from_iter(with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment));
+    let is_harmless = |at: usize| match &tokens[..at] {
+        [.., dot, _] if dot.is(".") => false,
+        [.., before] => before.kind == Kind::Symbol || before.is(HARMLESS),
+        [] => true,
     };
-    // A comment could stand between a name and its parenthesis.
-    ![";", "--", "/*", "#"].iter().any(|it| sql.contains(it))
-        && sql.match_indices('(').all(is_harmless)
+    has_plain_strings(sql) && (0..tokens.len()).filter(|at| tokens[*at].is("(")).all(is_harmless)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn hints(sql: &str) -> Hints {
+        Hints::of(sql, Syntax::BACKTICKS)
+    }
+
+    fn is_harmless(sql: &str) -> bool {
+        calls_nothing(sql, Syntax::BACKTICKS)
+    }
+
+    #[test]
+    fn a_word_in_a_string_counts_only_where_it_may_run() {
+        assert!(hints("/* report */ SELECT 'update (all)' FROM t").is_pure);
+        assert!(hints("EXECUTE IMMEDIATE 'commit'").commits);
+        assert!(!hints(r"SELECT 'a\' INTO @b -- '").is_query);
+        assert!(hints("SELECT `get_lock`('a', 1)").has_state && hints("SELECT @a := 1").has_state);
+    }
+
     #[test]
     fn only_known_words_before_a_parenthesis_call_nothing() {
-        assert!(calls_nothing("SELECT count(*) FROM t WHERE ((id IN (1)) OR a = (SELECT 1))"));
+        assert!(is_harmless("SELECT count(*) FROM t WHERE ((id IN (1)) OR a = (SELECT 1))"));
         for call in
             ["f", "f\n", "s.count", "s . count", "`a in`", "éin", "f$in", "f/**/", "f -- in\n"]
         {
-            assert!(!calls_nothing(&format!("SELECT max({call}(1))")), "{call}");
+            assert!(!is_harmless(&format!("SELECT max({call}(1))")), "{call}");
         }
     }
 
     #[test]
     fn only_a_plain_query_is_pure() {
-        assert!(Hints::of("\n select a FROM t WHERE b = ?").is_pure);
+        assert!(hints("\n select a FROM t WHERE b = ?").is_pure);
         for sql in
             ["-- select\nCALL p", "/* with */ TRUNCATE t", "SELECT NEXT VALUE FOR s", "SELECT f()"]
         {
-            assert!(!Hints::of(sql).is_pure, "{sql}");
+            assert!(!hints(sql).is_pure, "{sql}");
         }
     }
 }

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_model::lexer::Syntax;
 use doudou_model::declared::TableName;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
@@ -149,6 +150,9 @@ pub(crate) trait Link: Any + Send {
         false
     }
 
+    /// Returns the lexical rules of raw SQL.
+    fn syntax(&self) -> Syntax;
+
     /// Returns the means to cancel a running statement while its answer is still awaited.
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {
         None
@@ -281,16 +285,15 @@ pub(crate) enum Step {
 }
 
 impl Step {
-    /// Returns the standard SQL of a step that concerns a savepoint.
-    pub(crate) fn savepoint_sql(self) -> Option<String> {
-        Some(match self {
-            Self::Savepoint(n) => format!("SAVEPOINT doudou_{n}"),
-            Self::Release(n) => format!("RELEASE SAVEPOINT doudou_{n}"),
-            Self::RollbackTo(n) => {
-                format!("ROLLBACK TO SAVEPOINT doudou_{n}; RELEASE SAVEPOINT doudou_{n}")
-            }
-            _ => return None,
-        })
+    /// Returns the standard statements of a step that concerns a savepoint, or else none.
+    pub(crate) fn savepoint_sql(self) -> Vec<String> {
+        let (verbs, number): (&[_], _) = match self {
+            Self::Savepoint(number) => (&[""], number),
+            Self::Release(number) => (&["RELEASE "], number),
+            Self::RollbackTo(number) => (&["ROLLBACK TO ", "RELEASE "], number),
+            _ => return Vec::new(),
+        };
+        verbs.iter().map(|verb| format!("{verb}SAVEPOINT doudou_{number}")).collect()
     }
 }
 

@@ -28,6 +28,7 @@ pub(crate) mod tokens;
 pub(crate) mod tree;
 mod write;
 
+pub(crate) use confine::OTHER_TENANT;
 pub(crate) use arithmetic::Scaled;
 pub use builder::Sql;
 pub(crate) use builder::{Builder, Effect, Layout, Statement};

@@ -11,7 +11,10 @@ use super::rounding;
 use super::traits::{Field, Value};
 use crate::error::{BoxError, Error, Result};
 
-pub(crate) const NULL: &str = "the value is NULL or a zero date, but the type is not an `Option`";
+/// The reason why a required field can't read a missing value.
+#[derive(Debug, thiserror::Error)]
+#[error("the value is NULL or a zero date, but the type is not an `Option`")]
+pub(crate) struct UnexpectedNull;
 
 /// The result rows of a statement, as a driver holds them.
 pub(crate) trait ResultRows: Send + Sync {

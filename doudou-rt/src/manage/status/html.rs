@@ -64,7 +64,7 @@ impl Status {
 fn card(incident: &[Finding]) -> Html {
     let finding = &incident[0];
     let subject = Html::element("b", [], &Html::text(&finding.subject));
-    let mut words = vec![subject, Html::text(finding.headline())];
+    let mut words = vec![subject, Html::text(&finding.text)];
     if !finding.service.is_empty() {
         words.insert(0, Html::badge(if finding.note { "warn" } else { "bad" }, &finding.service));
     }

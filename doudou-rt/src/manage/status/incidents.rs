@@ -68,7 +68,7 @@ impl Finding {
     }
 
     fn next_step(&self) -> Option<&str> {
-        if let Some((_, advice)) = self.text.split_once("; ") {
+        if let Some(advice) = &self.advice {
             return Some(advice);
         }
         Some(match (&*self.kind, &*self.clues.variant) {
@@ -85,6 +85,7 @@ impl Finding {
             ("failed", _) => "fix the cause of the error, and retry the jobs",
             ("late", _) => "add workers, or raise the job's concurrency",
             ("slower", PARTLY) => "compare these nodes with the other replicas",
+            ("stuck", LOCKED) => "its table or row may be locked, so look for a long transaction",
             ("slower" | "stuck", _) => "open the example request to see where its time goes",
             ("repeats", _) => "load the rows with one query",
             ("database", _) => "check the database and the connection pool",
@@ -228,7 +229,7 @@ pub(super) fn group(mut findings: Vec<Finding>) -> Vec<Finding> {
                 root.seconds = root.seconds.max(symptom.seconds);
             }
             // Advice for a symptom would mislead.
-            symptom.text = symptom.headline().to_owned();
+            symptom.advice = None;
             symptom.caused_by = Some(root.key().map(str::to_owned));
         }
         root.advice = root.next_step().map(str::to_owned);

@@ -155,8 +155,9 @@ impl Status {
         }
         // The only seed may be this node itself, so this is no problem for certain.
         if peers.has_seeds && members.active().count() == 1 {
-            let text = "is alone; if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY";
-            self.add(Finding { note: true, ..absent("alone", &members.this, text) });
+            let finding = absent("alone", &members.this, "is alone")
+.advising("if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY");
+            self.add(Finding { note: true, ..finding });
         }
         let mut reports = Vec::new();
         for (name, reply) in peers.ask::<Report>(&Peers::servers(&members), &Question::Status).await

@@ -28,7 +28,8 @@ impl Onsets {
                 _ => continue,
             };
             let text = format!("{trouble} {} ago", Span(now - *last));
-            findings.push(Finding { kind: "earlier".into(), text, note: true, ..old.clone() });
+            let kind = "earlier".into();
+            findings.push(Finding { kind, text, advice: None, note: true, ..old.clone() });
         }
     }
 }

@@ -136,7 +136,7 @@ fn add_stuck(records: &Records, running: &[Arc<Recording>], report: &mut Report)
         if seen.insert((title.clone(), is_problem, variant)) {
             let (place, example) = match statement {
                 Some(_) => (
-                    "in a statement; its table or row may be locked, so look for a long transaction",
+                    "in a statement",
                     example(&entry, statement, [Dependency::Database]),
                 ),
                 None => ("without an answer", longest(records, &entry)),

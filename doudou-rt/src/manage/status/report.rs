@@ -32,7 +32,7 @@ pub(super) struct Finding {
     pub(super) kind: String,
     /// The route, job, callee or member.
     pub(super) subject: String,
-    /// The rest of the sentence that begins with the subject. Advice follows a semicolon.
+    /// The rest of the sentence that begins with the subject.
     pub(super) text: String,
     /// Whether it is only worth knowing. A note doesn't count as a problem.
     pub(super) note: bool,
@@ -48,7 +48,7 @@ pub(super) struct Finding {
     pub(super) seconds: u64,
     /// The known start of an incident, in RFC 3339. Only its root cause has it.
     pub(super) since: Option<String>,
-    /// The next step. Only a root cause has it.
+    /// The next step. In the overview, only a root cause has it.
     pub(super) advice: Option<String>,
     /// The service, the kind and the subject of the root cause, if this is a symptom.
     pub(super) caused_by: Option<[String; 3]>,
@@ -108,6 +108,10 @@ impl Finding {
         self
     }
 
+    pub(super) fn advising(self, advice: &str) -> Self {
+        Self { advice: Some(advice.to_owned()), ..self }
+    }
+
     pub(super) fn lasting(self, time: Duration) -> Self {
         Self { seconds: time.as_secs(), ..self }
     }
@@ -153,11 +157,6 @@ impl Finding {
         self.nodes.extend(other.nodes);
         self.nodes.sort();
         self.nodes.dedup();
-    }
-
-    /// Returns the text without its advice.
-    pub(super) fn headline(&self) -> &str {
-        self.text.split_once("; ").map_or(&self.text, |(headline, _)| headline)
     }
 }
 

@@ -110,7 +110,7 @@ fn cards(status: &Status) -> Vec<String> {
 }
 
 fn outage() -> Finding {
-    Finding::new("outage", "db:3306", "is unavailable; check it", "")
+    Finding::new("outage", "db:3306", "is unavailable", "").advising("check it")
 }
 
 fn overload(cluster: &mut Cluster) {

@@ -174,14 +174,14 @@ async fn outages() -> Vec<Finding> {
         probes.spawn(async move {
             let subject = format!("The database at {}", db.server()?);
             let error = db.probe().await.err()?;
-            let text = match error {
+            let (text, advice) = match error {
                 doudou_db::Error::ReadOnly => {
-                    "is read-only; finish the failover, or let it accept writes again"
+                    ("is read-only", "finish the failover, or let it accept writes again")
                 }
-                _ => "is unavailable; check its server, the network, and its limit of connections",
+                _ => ("is unavailable", "check its server, the network, and its limit of connections"),
             };
             let cause = Some(doudou_text::secret::hide(&error.to_string()));
-            Some(Finding { cause, ..Finding::new("outage", &subject, text, "config") })
+            Some(Finding { cause, ..Finding::new("outage", &subject, text, "config").advising(advice) })
         });
     }
     let mut found = Vec::new();

@@ -8,7 +8,7 @@ use crate::matching::{Columns, Name};
 use crate::release::difference::{Unreadable, Verdict, cost, sentence};
 use crate::release::link::Stage;
 use crate::release::meaning::{self, Aspect};
-use crate::release::rule::mentions;
+use crate::release::expression::{mentions};
 use crate::release::usage::Inserts;
 use crate::release::version::Version;
 use crate::storage::Storage as _;

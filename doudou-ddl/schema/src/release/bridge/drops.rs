@@ -8,7 +8,7 @@ use crate::declared::{Column, IndexKind};
 use crate::is_required;
 use crate::release::difference::{Verdict, sentence};
 use crate::release::link::{Action, Link, Stage};
-use crate::release::rule::Rule;
+use crate::release::rule::{Rule};
 use crate::release::usage::{ColumnUse, Inserts, TableUse, zero};
 
 impl TableDiff<'_> {

@@ -10,7 +10,7 @@ use crate::dialect::trigger::{Filling, Formula};
 use crate::release::attachment::Tie;
 use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::link::{Action, Link, Purpose, Stage, Task};
-use crate::release::rule::{mentions, without_other_tables};
+use crate::release::expression::{begins_with_call, has_operator, mentions, without_other_tables};
 use crate::release::version::Version;
 use crate::storage::Storage as _;
 
@@ -424,11 +424,11 @@ impl<'a> TableDiff<'a> {
                 .is_some_and(|column| column.nullable)
         };
         let is_partial = ["nullif", "case", "select"].iter().any(|word| mentions(sql, word))
-            || sql.contains("->");
+            || has_operator(sql, "->");
         mentions(sql, "cast")
-            || sql.contains("::")
+            || has_operator(sql, "::")
             || *is_required
-                && !sql.to_lowercase().starts_with("coalesce")
+                && !begins_with_call(sql, "coalesce")
                 && (is_partial || inputs.iter().any(is_optional))
     }
 

@@ -6,12 +6,13 @@
 
 use std::collections::BTreeSet;
 
+use crate::release::rule_text::{RuleKind, RuleText};
 use super::state::TableDiff;
 use crate::declared::{Action, Column, IndexKind, Table};
 use crate::release::attachment::{Attachment, Tie};
 use crate::release::difference::Verdict;
 use crate::release::meaning::effect;
-use crate::release::rule::{Rule, may_be, mentions};
+use crate::release::rule::{Rule};
 use crate::release::version::Version;
 
 impl<'a> TableDiff<'a> {
@@ -103,10 +104,11 @@ impl<'a> TableDiff<'a> {
         let texts = |table| Vec::from_iter(Rule::all(table).map(Rule::text));
         let existing = texts(self.actual);
         let own = texts(self.own);
+        let unique = RuleKind::Index(IndexKind::Unique);
         self.having(|used| {
-            ["unique", "foreign", "check", "exclusion"].iter().any(|kind| {
-                let has = |rules: &[String], column| {
-                    rules.iter().any(|text| text.starts_with(kind) && mentions(text, column))
+            [unique, RuleKind::Foreign, RuleKind::Check, RuleKind::Exclusion].iter().any(|kind| {
+                let has = |rules: &[RuleText], column| {
+                    rules.iter().any(|text| text.kind == *kind && text.uses(column))
                 };
                 has(&existing, old)
                     && !has(&existing, new)
@@ -125,18 +127,12 @@ impl<'a> TableDiff<'a> {
         );
         // Compare loosely. A plain index may be the temporary substitute for a declared unique one,
         // and the table that a foreign key references may have been renamed.
-        let core = |text: &str| {
-            text.trim_start_matches("unique ")
-                .split(") to ")
-                .next()
-                .map(str::to_owned)
-                .unwrap_or_default()
-        };
         let is_declared = |rule: &Rule<'_>| {
             let text = rule.text();
-            let is_unique = text.starts_with("unique");
             declared.iter().any(|other| {
-                may_be(&text, other) || !is_unique && may_be(&core(&text), &core(other))
+                text.may_be(other)
+                    || text.may_be(&other.without_uniqueness())
+                    || text.kind == RuleKind::Foreign && text.has_columns_of(other)
             })
         };
         let serves_key = |rule: &Rule<'_>| {
@@ -151,16 +147,8 @@ impl<'a> TableDiff<'a> {
         // matched by text. They count as declared if there are no more of them than unmatched
         // declarations.
         let existing = BTreeSet::from_iter(Rule::all(self.actual).map(Rule::text));
-        let has_expressions = |text: &&String| {
-            text.starts_with("check")
-                || text.starts_with("exclusion")
-                || text.matches('(').count() > 1
-        };
-        let respelled = declared
-            .difference(&existing)
-            .filter(has_expressions)
-            .filter(|text| mentions(text, column))
-            .count();
+        let unmatched = declared.difference(&existing);
+        let respelled = unmatched.filter(|text| text.has_expressions() && text.uses(column)).count();
         if rules.iter().filter(|rule| rule.has_expressions()).count() <= respelled {
             rules.retain(|rule| !rule.has_expressions());
         }

@@ -6,7 +6,7 @@ use super::state::{TableDiff, blank, retype};
 use crate::declared::Column;
 use crate::release::difference::{Unreadable, Verdict, cost};
 use crate::release::link::{Action, Link, Purpose, Stage};
-use crate::release::rule::mentions;
+use crate::release::expression::{mentions};
 use crate::release::usage::TableUse;
 
 impl<'a> TableDiff<'a> {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::release::rule_text::{RuleKind, RuleText};
 use super::state::TableDiff;
 use super::{Role, settled};
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
 use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::link::Link;
 use crate::release::meaning::{effect, of_rule};
-use crate::release::rule::{Rule, may_be};
+use crate::release::rule::{Rule};
 use crate::release::usage::{TableUse, former_name};
 
 impl<'a> TableDiff<'a> {
@@ -36,8 +37,8 @@ impl<'a> TableDiff<'a> {
         let may_be_respelled = Rule::all(self.actual)
             .any(|rule| rule.has_expressions() && !declared.contains(&rule.text()));
         let used = BTreeSet::from_iter(self.users.iter().flat_map(|(_, used)| used.rules.clone()));
-        for text in used.difference(&declared).filter(|text| !text.starts_with("primary")) {
-            let exists = may_be_respelled || existing.iter().any(|other| may_be(other, text));
+        for text in used.difference(&declared).filter(|text| text.kind != RuleKind::Index(IndexKind::Primary)) {
+            let exists = may_be_respelled || existing.iter().any(|other| other.may_be(text));
             if let Some(waits) =
                 Verdict::waits(&self.having(|used| exists && used.rules.contains(text)))
             {
@@ -49,7 +50,7 @@ impl<'a> TableDiff<'a> {
 
     /// Returns two identifying texts of an index or constraint: with the current column and table
     /// names, and with the names from before their renames.
-    pub(super) fn texts(&self, rule: Rule<'_>) -> [String; 2] {
+    pub(super) fn texts(&self, rule: Rule<'_>) -> [RuleText; 2] {
         let column = |name: &str| {
             let twin = self.link(name).and_then(|link| link.twin());
             let former = self.own.column(name).and_then(|field| field.renamed_from.as_deref());
@@ -73,7 +74,7 @@ impl<'a> TableDiff<'a> {
 
     /// Postpones or refuses a change to the options of an existing index or constraint, or to a
     /// foreign key's actions, while a running version declares the current ones.
-    fn change_rule(&mut self, rule: Rule<'a>, texts: &[String; 2], has_twin: bool) {
+    fn change_rule(&mut self, rule: Rule<'a>, texts: &[RuleText; 2], has_twin: bool) {
         let meaning = of_rule(rule);
         let is_declared = |old: Rule<'_>| {
             Rule::all(self.own).any(|own| own.text() == texts[0] && of_rule(own) == of_rule(old))
@@ -95,7 +96,7 @@ impl<'a> TableDiff<'a> {
         let acts = |key: &ForeignKey| effect(key.on_delete).or(effect(key.on_update)).is_some();
         let needing =
             self.having(|used| match texts.iter().find(|text| used.rules.contains(text)) {
-                Some(text) => !used.means(text, &meaning),
+                Some(text) => !used.means(text.as_str(), &meaning),
                 None => matches!(rule, Rule::Foreign(key) if acts(key)),
             });
         let Some(waits) = Verdict::waits(&needing).filter(|_| !has_twin || rule.restricts()) else {
@@ -143,7 +144,7 @@ impl<'a> TableDiff<'a> {
     fn spare_index_names(&mut self) {
         let mut indexes = std::mem::take(&mut self.table.indexes);
         for index in indexes.iter_mut().filter(|index| index.is_named) {
-            let core = |text: &str| text.trim_start_matches("unique ").to_owned();
+            let core = RuleText::without_uniqueness;
             let text = core(&Rule::Index(index).text());
             let is_taken = self
                 .actual
@@ -162,22 +163,22 @@ impl<'a> TableDiff<'a> {
         self.table.indexes = indexes;
     }
 
-    fn add_rule(&mut self, rule: Rule<'a>, texts: &[String; 2]) {
+    fn add_rule(&mut self, rule: Rule<'a>, texts: &[RuleText; 2]) {
         let change = format!("add the {}", texts[0]);
         // If a plain index was dropped by hand after this version had it, don't recreate it on a
         // restart. Full-text indexes are recreated, because a search fails without one.
         if matches!(rule, Rule::Index(index) if index.kind == IndexKind::Plain)
-            && self.is_settled(&texts[0])
+            && self.is_settled(texts[0].as_str())
         {
             rule.remove_from(&mut self.table);
             self.note(change, settled::left());
             return;
         }
         let violating = self.having(|used| {
-            let acts_alike = |text| {
+            let acts_alike = |text: &RuleText| {
                 !matches!(rule, Rule::Foreign(_))
                     || used.meanings.is_none()
-                    || used.means(text, &of_rule(rule))
+                    || used.means(text.as_str(), &of_rule(rule))
             };
             rule.restricts()
                 && !texts.iter().any(|text| used.rules.contains(text) && acts_alike(text))
@@ -313,7 +314,7 @@ impl<'a> TableDiff<'a> {
         let text = Rule::Index(old).text();
         let is_declared = Rule::all(self.own).any(|rule| rule.text() == text);
         let needing =
-            self.having(|used| !is_declared && used.rules.iter().any(|other| may_be(&text, other)));
+            self.having(|used| !is_declared && used.rules.iter().any(|other| text.may_be(other)));
         Some((old, Verdict::waits(&needing)?))
     }
 }

@@ -13,7 +13,7 @@ use crate::declared::{Column, Table};
 use crate::release::difference::Verdict;
 use crate::release::facts::Facts;
 use crate::release::meaning;
-use crate::release::rule::Rule;
+use crate::release::rule::{Rule};
 
 /// Returns the columns, indexes, constraints and options of a struct that don't match the existing
 /// table yet. Returns `None` if the table doesn't exist.
@@ -27,7 +27,7 @@ pub(in crate::release) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeS
     let existing = BTreeSet::from_iter(Rule::all(actual).map(Rule::text));
     let rules = Rule::all(own).map(Rule::text).filter(|text| !existing.contains(text));
     let options = (!has_same_options(own, actual)).then(|| meaning::TABLE.to_owned());
-    Some(columns.map(|column| column.name).chain(rules).chain(options).collect())
+    Some(columns.map(|column| column.name).chain(rules.map(String::from)).chain(options).collect())
 }
 
 fn plain(column: &Column) -> Column {

@@ -8,7 +8,7 @@ use super::state::TableDiff;
 use crate::declared::{Column, Table};
 use crate::release::difference::Verdict;
 use crate::release::link::{Action, Link, Purpose, Stage};
-use crate::release::rule::remove_column;
+use crate::release::rule::{remove_column};
 
 impl<'a> TableDiff<'a> {
     /// Returns the field whose `rename_from` names `column`, if the field's own column doesn't

@@ -123,8 +123,7 @@ impl TableDiff<'_> {
             let text = rule.text();
             let is_known = self.applied().any(|(_, used)| used.rules.contains(&text));
             if is_known
-                || Rule::all(self.actual)
-                    .any(|existing| [&text, &format!("unique {text}")].contains(&&existing.text()))
+                || Rule::all(self.actual).map(Rule::text).any(|existing| existing == text || existing.without_uniqueness() == text)
             {
                 continue;
             }

@@ -12,7 +12,7 @@ use crate::release::difference::{Verdict, cost};
 use crate::release::facts::Facts;
 use crate::release::link::{Action, Link, Purpose, Stage};
 use crate::release::meaning;
-use crate::release::rule::Rule;
+use crate::release::rule::{Rule};
 use crate::release::usage::former_name;
 use crate::storage::Storage as _;
 

@@ -8,7 +8,7 @@ use super::{Bridge, Situation};
 use crate::declared::{Column, IndexKind, Table, TableName};
 use crate::plan::options::{KeyKind, ReplacedKey};
 use crate::release::difference::{Verdict, cost};
-use crate::release::rule::{Rule, may_be};
+use crate::release::rule::{Rule};
 use crate::release::version::Version;
 
 /// Returns the table that lists the tenants of `own`, and its id column.
@@ -118,7 +118,7 @@ pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
             let has_it = |version: &Version| {
                 version
                     .table(own)
-                    .is_some_and(|used| used.rules.iter().any(|rule| may_be(&text, rule)))
+                    .is_some_and(|used| used.rules.iter().any(|rule| text.may_be(rule)))
             };
             let needs_it = |version: &&Version| {
                 has_it(version)

@@ -77,8 +77,7 @@ fn recognize(number: u16, message: &str, shape: Option<&'static Shape>) -> Optio
                 .and_then(|(_, rest)| rest.split(['`', '"']).nth(1));
             Error::ForeignKey { constraint: name.map(str::to_owned) }
         }
-        // `sql::confine` stops a raw upsert with an overflow, whose message quotes this literal.
-        1690 if message.contains("duplicate of another tenant") => {
+        1690 if message.contains(crate::sql::OTHER_TENANT) => {
             Error::invalid("a unique value is already in use by another tenant")
         }
         // The same number stands for a malformed number. The message quotes the text.

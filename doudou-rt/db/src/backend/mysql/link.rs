@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
 use sqlx::mysql::MySqlArguments;
@@ -289,6 +290,10 @@ impl Link for MySqlLink {
         })
     }
 
+    fn syntax(&self) -> Syntax {
+ handwritten::SYNTAX
+}
+
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             // Every loan ends with a step.
@@ -296,16 +301,16 @@ impl Link for MySqlLink {
                 let after = Box::pin(self.counters()).await?;
                 self.tenure.is_spoiled |= before != after;
             }
-            match (step, step.savepoint_sql()) {
-                (_, Some(sql)) => {
-                    for statement in sql.split("; ") {
-                        self.send(AssertSqlSafe(statement.to_owned())).await?;
+            match step {
+                Step::Begin(level) => self.begin(level).await,
+                Step::WriteLatest(is_on) => self.write_latest(is_on).await,
+                Step::Commit | Step::Rollback => self.finish(step == Step::Commit).await,
+                Step::Savepoint(_) | Step::Release(_) | Step::RollbackTo(_) => {
+                    for statement in step.savepoint_sql() {
+                        self.send(AssertSqlSafe(statement)).await?;
                     }
                     Ok(())
                 }
-                (Step::Begin(level), _) => self.begin(level).await,
-                (Step::WriteLatest(is_on), _) => self.write_latest(is_on).await,
-                _ => self.finish(step == Step::Commit).await,
             }
         })
     }

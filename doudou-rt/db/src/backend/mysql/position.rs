@@ -8,22 +8,24 @@ use crate::driver::replicas::{Position, Replication};
 use crate::error::{Error, Result};
 
 /// Each query selects the database, the GTIDs, whether commits get GTIDs, and the server's role.
-const MYSQL: &str = "\
+const MYSQL: &[&str] = &["\
     SELECT DATABASE(), @@global.gtid_executed, @@global.gtid_mode = 'ON' AND @@global.log_bin, \
     @@global.read_only, @@global.gtid_purged, @@global.server_uuid, @@global.innodb_read_only, \
-    @@global.log_bin AND COALESCE(/*!80026 @@global.log_replica_updates, */ 0)";
+    @@global.log_bin AND COALESCE(/*!80026 @@global.log_replica_updates, */ 0)"];
 /// A promoted server needs both positions. `gtid_binlog_pos` omits what it has replicated without
 /// logging it, and `gtid_current_pos` omits its own commits while their numbers are lower.
-const MARIADB: &str = "\
+const MARIADB: &[&str] = &["\
     SELECT DATABASE(), @@global.gtid_current_pos, @@global.log_bin, @@global.read_only, \
-    @@global.gtid_binlog_pos, @@global.server_id";
+    @@global.gtid_binlog_pos, @@global.server_id"];
 /// The number of replication threads on MariaDB, and of the tables that were ever created. Unlike
 /// `SHOW REPLICA STATUS`, these need no privilege.
-const COUNTERS: &str =
-    "SHOW GLOBAL STATUS LIKE 'Slaves_running'; SHOW GLOBAL STATUS LIKE 'Com_create_table'";
-const GALERA: &str = "\
-    SELECT DATABASE(); SHOW GLOBAL STATUS LIKE 'wsrep_cluster_state_uuid'; \
-    SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'";
+const COUNTERS: &[&str] =
+    &["SHOW GLOBAL STATUS LIKE 'Slaves_running'", "SHOW GLOBAL STATUS LIKE 'Com_create_table'"];
+const GALERA: &[&str] = &[
+    "SELECT DATABASE()",
+    "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_state_uuid'",
+    "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'",
+];
 
 /// Returns the position. The inner error is the reason why the server has none.
 pub(super) async fn read(
@@ -36,9 +38,9 @@ pub(super) async fn read(
         Variables { is_mariadb: true, .. } => (MARIADB, "`log_bin`"),
         _ => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
     };
-    let counters = if is_replica && query == MARIADB { COUNTERS } else { "" };
+    let counters = if is_replica && query == MARIADB { COUNTERS } else { &[] };
     let mut rows = Vec::new();
-    for statement in query.split("; ").chain(counters.split("; ")).filter(|it| !it.is_empty()) {
+    for &statement in query.iter().chain(counters) {
         rows.extend(link.fetch_all(statement).await?);
     }
     let text = |row: usize, column: usize| -> sqlx::Result<&str> {

@@ -9,7 +9,7 @@ use sqlx::{Column as _, Decode, Either, MySql, Row as _, Type, TypeInfo as _, Va
 
 use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
+use crate::value::{Cell, Content, Fetched, UnexpectedNull, ResultRows};
 
 /// Receives the responses to a statement, and keeps its rows if `fetch` is set.
 pub(super) async fn receive(
@@ -38,7 +38,7 @@ impl ResultRows for Vec<MySqlRow> {
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         let value = self[row].try_get_raw(column)?;
         if value.is_null() {
-            return Err(NULL.into());
+            return Err(UnexpectedNull.into());
         }
         let ty = self[row].columns()[column].type_info();
         Ok(Cell(if <[u8] as Type<MySql>>::compatible(ty) {

@@ -10,6 +10,8 @@ use doudou_model::postgres::names::{identifier, qualified, string};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::exchange::{Results, Work};
+use super::handwritten::NUMBERED;
+use crate::sql::tokens::{Kind, with_comments};
 use super::fields::malformed;
 use super::link::PostgresLink;
 use super::request::Request;
@@ -235,15 +237,16 @@ fn is_narrow(ty: &Type) -> bool {
 /// from its sixth run on, and that plan can't use the partial index.
 fn needs_own_plan(shape: &Shape, sql: &str) -> bool {
     let is_compared = |column: &str| {
-        let filter = sql.split_once(" WHERE ").map_or("", |(_, filter)| filter);
-        let is_operator = |letter: char| " <=>()".contains(letter) || letter.is_ascii_uppercase();
-        filter
-            .split(&identifier(column))
-            .skip(1)
-            .any(|after| after.trim_start_matches(is_operator).starts_with('$'))
+        let (name, mut follows_column) = (identifier(column), false);
+        with_comments(sql, NUMBERED).skip_while(|token| !token.is("WHERE")).any(|token| {
+            let is_argument = follows_column && token.kind == Kind::Mark;
+            let is_operator = token.kind == Kind::Word || token.is("= <> < <= > >= ( )");
+            follows_column = token.text == name || follows_column && is_operator;
+            is_argument
+        })
     };
     let conditions = shape.indexes().filter_map(|index| index.condition.as_deref());
-    let mut words = conditions
-        .flat_map(|sql| sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
-    words.any(|word| shape.position(word).is_some_and(|at| is_compared(&shape.columns()[at].name)))
+    let tokens = conditions.flat_map(|sql| with_comments(sql, NUMBERED));
+    let mut columns = tokens.filter_map(|token| shape.position(token.text.trim_matches(['"', '`'])));
+    columns.any(|at| is_compared(&shape.columns()[at].name))
 }

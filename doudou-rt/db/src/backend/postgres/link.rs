@@ -19,6 +19,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, mem};
 
+use doudou_model::lexer::Syntax;
 use doudou_connect::postgres::{self, SharedSocket};
 use futures_util::future::BoxFuture;
 use sqlx::{Connection as _, PgConnection};
@@ -484,27 +485,32 @@ impl Link for PostgresLink {
         matches!(step, Step::Begin(_) | Step::Savepoint(_) | Step::Release(_)) && !self.is_lent
     }
 
+    fn syntax(&self) -> Syntax {
+ handwritten::PLAIN
+}
+
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             self.local.note_rollback();
-            match (step, step.savepoint_sql()) {
-                (Step::Begin(level), _) => self.begin(level),
+            match step {
+                Step::Begin(level) => self.begin(level),
                 // Release the guard savepoint first, which fails if the transaction is aborted.
                 // `COMMIT` alone would then roll back without reporting an error.
-                (Step::Commit, _) => self.end(&[RELEASE_GUARD, "COMMIT"], None).await?,
+                Step::Commit => self.end(&[RELEASE_GUARD, "COMMIT"], None).await?,
                 // The ORM has no open transaction, but application code may have begun one through
                 // sqlx. `BEGIN` avoids the server's warning about a `ROLLBACK` outside a
                 // transaction.
-                (Step::Rollback, _) if self.guard.is_none() => {
+                Step::Rollback if self.guard.is_none() => {
                     self.end(&["BEGIN", "ROLLBACK"], None).await?;
                 }
-                (Step::Rollback, _) => self.end(&["ROLLBACK"], None).await?,
-                (Step::Savepoint(_), Some(sql)) => {
-                    self.defer(RELEASE_GUARD);
-                    self.defer(sql);
+                Step::Rollback => self.end(&["ROLLBACK"], None).await?,
+                Step::WriteLatest(_) => return Ok(()),
+                Step::Savepoint(_) | Step::Release(_) | Step::RollbackTo(_) => {
+                    if matches!(step, Step::Savepoint(_)) {
+                        self.defer(RELEASE_GUARD);
+                    }
+                    step.savepoint_sql().into_iter().for_each(|sql| self.defer(sql));
                 }
-                (_, Some(sql)) => sql.split("; ").for_each(|sql| self.defer(sql.to_owned())),
-                (_, None) => return Ok(()),
             }
             if matches!(step, Step::Commit | Step::Rollback) {
                 self.guard = None;

@@ -11,7 +11,7 @@ use super::types::Column;
 use super::wire::{Decoded, Wire, decode};
 use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, Fetched, NULL, ResultRows};
+use crate::value::{Cell, Content, Fetched, UnexpectedNull, ResultRows};
 
 /// When a result gets its second row, space for `LIST` rows is reserved at once, but at most
 /// `MAX_RESERVED` bytes.
@@ -99,7 +99,7 @@ impl ResultRows for Rows {
         let Some(Column { ty, .. }) = self.columns.get(column) else {
             return Err(sqlx::Error::ColumnIndexOutOfBounds { index: column, len: width }.into());
         };
-        let value = self.raw.value(row, column).ok_or(NULL)?;
+        let value = self.raw.value(row, column).ok_or(UnexpectedNull)?;
         let wire = Wire::of(ty)
             .ok_or_else(|| format!("it has the type {}; cast it to `text`", ty.name))?;
         Ok(Cell(match decode(value, wire)? {

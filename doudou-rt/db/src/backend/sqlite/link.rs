@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use doudou_model::lexer::Syntax;
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
@@ -234,6 +235,10 @@ impl Link for SqliteLink {
         })
     }
 
+    fn syntax(&self) -> Syntax {
+ handwritten::SYNTAX
+}
+
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
             let sql = match step {
@@ -242,7 +247,8 @@ impl Link for SqliteLink {
                 Step::Begin(_) => Some("BEGIN IMMEDIATE".to_owned()),
                 Step::Commit => Some("COMMIT".to_owned()),
                 Step::Rollback => Some("ROLLBACK".to_owned()),
-                _ => step.savepoint_sql(),
+                Step::WriteLatest(_) => None,
+                _ => Some(step.savepoint_sql().join("; ")),
             };
             let Some(sql) = sql else { return Ok(()) };
             if let Err(error) = self.send(sql).await {

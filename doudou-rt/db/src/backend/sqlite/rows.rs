@@ -4,7 +4,7 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{Column as _, Decode, Row as _, Sqlite, TypeInfo as _, ValueRef as _};
 
 use crate::error::BoxError;
-use crate::value::{Cell, Content, NULL, ResultRows};
+use crate::value::{Cell, Content, UnexpectedNull, ResultRows};
 
 impl ResultRows for Vec<SqliteRow> {
     fn len(&self) -> usize {
@@ -14,7 +14,7 @@ impl ResultRows for Vec<SqliteRow> {
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         let value = self[row].try_get_raw(column)?;
         if value.is_null() {
-            return Err(NULL.into());
+            return Err(UnexpectedNull.into());
         }
         let ty = value.type_info().into_owned();
         Ok(Cell(match ty.name() {

@@ -10,7 +10,7 @@ use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Projection, Right, Rows, Select, Sort, Term};
 use crate::table::{Shape, Tables, Type};
-use crate::value::{Bound, FieldKind};
+use crate::value::{Bound, FieldKind, UnexpectedNull};
 
 const TARGET: &str = "doudou_db::db::readable";
 
@@ -136,10 +136,10 @@ impl Db {
             for (position, &at) in columns.iter().enumerate() {
                 let Err(reason) = rows.check(row, position, shape.field(at)) else { continue };
                 // Other reasons quote the value, which no log may have.
-                let reason = Some(format!(" ({reason})")).filter(|reason| {
-                    reason.starts_with(" (missing field")
-                        || reason.starts_with(" (the value is NULL")
-                });
+                let json = reason.downcast_ref::<serde_json::Error>();
+                let is_shown = reason.is::<UnexpectedNull>()
+                    || json.is_some_and(|error| error.to_string().starts_with("missing field"));
+                let reason = is_shown.then(|| format!(" ({reason})"));
                 let place = key
                     .zip(id(row))
                     .map(|(key, id)| format!(" where `{}` is {id}", shape.columns()[*key].name));

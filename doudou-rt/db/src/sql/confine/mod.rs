@@ -34,6 +34,10 @@ use super::tokens::{self, Kind, Token};
 use crate::table::Shape;
 use crate::value::Bound;
 
+/// Marks the overflow that stops a raw upsert. An expression can't raise an error of its own, but
+/// the server quotes the expression that has overflowed.
+pub(crate) const OTHER_TENANT: &str = "doudou_other_tenant";
+
 /// The surroundings of a statement.
 #[derive(Clone, Copy)]
 pub(super) struct Context<'a> {
@@ -268,7 +272,7 @@ impl Edits<'_> {
                     // The sum overflows for another tenant's row, which is an error even with `IGNORE`.
                     // An `IF` around each value would change its type, and lose the write silently.
                     let sum =
-                        format!("~0 + length(IF({condition}, '', 'duplicate of another tenant'))");
+                        format!("~0 + length(IF({condition}, '', '{OTHER_TENANT}'))");
                     let guard = format!(" {stored} = IF({sum}, {stored}, NULL), ");
                     self.insertions.push((tokens[update].range().end, guard));
                 }

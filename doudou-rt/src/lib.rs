@@ -26,6 +26,8 @@ pub mod jobs;
 #[cfg(feature = "jwt")]
 mod jwt;
 pub mod layer;
+#[cfg(feature = "quotas")]
+mod login_table;
 #[cfg(feature = "logins")]
 pub mod logins;
 mod manage;

@@ -76,7 +76,7 @@ pub fn client<S: Service>(service: S) -> Client {
             let is_head = request.method() == Method::HEAD;
             let mut current = Current::with_deadline(request.headers());
             let work = service.call(request);
-            #[cfg(feature = "logins")]
+            #[cfg(feature = "quotas")]
             let work =
                 crate::context::charges::IN_MEMORY.scope(std::cell::RefCell::default(), work);
             let mut work = pin!(work);

@@ -71,7 +71,7 @@ struct Buffers {
     failures: Vec<(&'static str, String)>,
     blame: Option<Box<Blame>>,
     is_private: bool,
-    #[cfg(feature = "logins")]
+    #[cfg(feature = "quotas")]
     charges: Option<Box<super::charges::Charges>>,
 }
 
@@ -87,7 +87,7 @@ impl Input {
         buffers.route = None;
         buffers.blame = None;
         buffers.is_private = false;
-        #[cfg(feature = "logins")]
+        #[cfg(feature = "quotas")]
         drop(buffers.charges.take());
         buffers.target.push_str(target);
         Self(Some(buffers))
@@ -283,7 +283,7 @@ pub(crate) fn mark_private() {
 }
 
 /// Runs `work` on the current request's charges of quotas.
-#[cfg(feature = "logins")]
+#[cfg(feature = "quotas")]
 pub(super) fn with_charges(work: impl FnOnce(&mut super::charges::Charges)) {
     keep(|buffers| work(buffers.charges.get_or_insert_default()));
 }

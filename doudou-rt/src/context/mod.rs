@@ -3,7 +3,7 @@
 
 pub(crate) mod blame;
 pub(crate) mod bookmark;
-#[cfg(feature = "logins")]
+#[cfg(feature = "quotas")]
 pub(crate) mod charges;
 pub(crate) mod forwarded;
 #[cfg_attr(not(all(feature = "client", feature = "jobs")), allow(dead_code))]

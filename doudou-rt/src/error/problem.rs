@@ -177,7 +177,7 @@ impl Problem {
         if let Some(detail) = self.detail.as_ref().filter(|_| self.status.is_server_error()) {
             crate::context::blame::error(detail);
         }
-        #[cfg(feature = "logins")]
+        #[cfg(feature = "quotas")]
         if self.status == StatusCode::TOO_MANY_REQUESTS {
             crate::context::charges::refund();
         }

@@ -70,6 +70,9 @@
     doc = "| [`otel()`] (feature `otel`): a span of every request, for OpenTelemetry | |"
 )]
 //!
+//! These rate limits count in one process. `Quota` (feature `quotas`) counts in the database, for
+//! all replicas together.
+//!
 //! The last layer that is added sees a request first:
 //!
 //! ```no_run
@@ -131,7 +134,9 @@ mod cors;
 mod decompression;
 #[cfg(feature = "otel")]
 mod otel;
-pub(crate) mod rate;
+#[cfg(feature = "quotas")]
+mod quota;
+mod rate;
 mod timeout;
 
 pub use answer::Answer;
@@ -146,6 +151,8 @@ pub use cors::{CorsLayer, OriginError, cors};
 pub use decompression::{Decompression, DecompressionLayer, decompression};
 #[cfg(feature = "otel")]
 pub use otel::{Otel, OtelLayer, Traced, TracedBody, otel};
+#[cfg(feature = "quotas")]
+pub use quota::{PerApiKey, Quota};
 pub use rate::{
     Rate, RateLimit, RateLimitLayer, rate_limit, rate_limit_per, rate_limit_per_client,
 };

@@ -8,9 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::sessions::owners::Marks;
 use super::sessions::{Sessions, invalid};
-use super::table::{New, Row};
 use crate::db::{self, Db, Keyed};
 use crate::{Error, Result, Route};
+use crate::login_table::{New, Row};
+
+
 
 pub(super) const KIND: &str = "api-key";
 

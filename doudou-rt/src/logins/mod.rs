@@ -3,19 +3,19 @@
 //! [`Passwords`] hashes and verifies passwords, with brute-force protection. [`Sessions`] issues
 //! and verifies session tokens, single-use tokens and API keys. Both keep their state in the table
 //! `doudou_logins`, so all replicas share it. The manual's guide to accounts and authentication has
-//! a complete example. [`Quota`] keeps rate limits per user, API key or tenant in the same table.
+//! a complete example.
 
 mod api_keys;
 mod browser;
 mod hashing;
 mod passwords;
-mod quota;
 mod sessions;
 mod single_use;
-mod table;
 mod throttle;
 
 pub use api_keys::ApiKey;
 pub use passwords::Passwords;
-pub use quota::{PerApiKey, Quota};
 pub use sessions::{Sessions, Tokens};
+
+#[doc(no_inline)]
+pub use crate::layer::{PerApiKey, Quota};

@@ -7,13 +7,15 @@ use argon2::Params;
 use doudou_jobs::Store;
 
 use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
-use super::table::{Table, digest};
 use super::throttle::{self, Client, Throttle};
 use crate::config::notice;
 use crate::config::origin::is_trusted;
 use crate::db::{self, Assign, Column, Condition, Db, Field, Read};
 use crate::idempotency::lasting::Lasting;
 use crate::{ConfigError, Context, Error, Problem, Result, Settings};
+use crate::login_table::{Table, digest};
+
+
 
 /// Maximum length of a new password, in characters.
 const LONGEST: usize = 1024;

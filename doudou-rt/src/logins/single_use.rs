@@ -6,10 +6,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::sessions::{Sessions, invalid};
-use super::table::{New, Row, Table, digest};
 use super::throttle::too_many;
 use crate::Result;
 use crate::db::{Db, Keyed};
+use crate::login_table::{New, Row, Table, digest};
+
+
 
 pub(super) const KIND: &str = "single-use";
 

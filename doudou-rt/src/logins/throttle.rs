@@ -11,11 +11,13 @@ use http::HeaderMap;
 use http::header::RETRY_AFTER;
 use ipnet::IpNet;
 
-use super::table::{Table, digest};
 use crate::db;
 use crate::error::Message;
 use crate::idempotency::lasting::Lasting;
 use crate::{Context, Problem, Result};
+use crate::login_table::{Table, digest};
+
+
 
 /// Time for which an address is known to an account after a login.
 const KNOWN_FOR: Duration = Duration::from_hours(90 * 24);

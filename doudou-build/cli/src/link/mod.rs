@@ -59,7 +59,7 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     let library = dependency.map_or_else(|| name.replace('-', "_"), Dependency::identifier);
     let source = OtherPackage::read(caller.folder());
     let has_feature = |name| source.as_ref().is_some_and(|package| package.has_feature(name));
-    let has_jobs = ["jobs", "logins", "topics"].into_iter().any(has_feature);
+    let has_jobs = ["jobs", "logins", "quotas", "topics"].into_iter().any(has_feature);
     let client = Callee {
         client: format!("{library}::{service}Client"),
         field: identifier(&service.to_snake_case()),

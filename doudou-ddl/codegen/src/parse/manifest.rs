@@ -57,11 +57,12 @@ pub fn has_jobs(domain: &Path) -> bool {
     has_feature(domain, "jobs") || has_logins(domain) || has_topics(domain)
 }
 
-/// Whether the package of a domain enables doudou-rt's feature `logins`, which includes `jobs`.
+/// Whether the package of a domain enables doudou-rt's feature `logins` or `quotas`. They share a
+/// table, and include `jobs`.
 #[doc(hidden)]
 #[must_use]
 pub fn has_logins(domain: &Path) -> bool {
-    has_feature(domain, "logins")
+    has_feature(domain, "logins") || has_feature(domain, "quotas")
 }
 
 /// Whether the package of a domain enables doudou-rt's feature `topics`, which includes `jobs`.

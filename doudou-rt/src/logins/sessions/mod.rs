@@ -25,7 +25,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::hashing::stamp;
-use super::table::{New, Row, Table, digest, new_secret};
 use super::{api_keys, single_use};
 use crate::config::origin;
 use crate::config::process::USES_SESSIONS;
@@ -37,6 +36,9 @@ use crate::{
     Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Scheme,
     Settings,
 };
+use crate::login_table::{New, Row, Table, digest, new_secret};
+
+
 
 const SESSION: &str = "session";
 const ACCESS: &str = "access";

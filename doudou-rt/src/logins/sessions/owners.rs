@@ -15,7 +15,9 @@ use serde::de::DeserializeOwned;
 use super::{Identify, Sessions};
 use crate::db::{Db, Keyed};
 use crate::logins::hashing::stamp;
-use crate::logins::table::digest;
+use crate::login_table::digest;
+
+
 
 /// The marks of a row, by the names of their columns.
 pub(in crate::logins) type Marks = BTreeMap<String, String>;

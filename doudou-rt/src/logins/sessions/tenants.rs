@@ -15,7 +15,9 @@ use super::{Sessions, invalid};
 use crate::Result;
 use crate::db::{self, Db, Keyed};
 use crate::logins::api_keys;
-use crate::logins::table::{New, Row, digest};
+use crate::login_table::{New, Row, digest};
+
+
 
 const KIND: &str = "tenant";
 

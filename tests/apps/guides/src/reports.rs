@@ -1,7 +1,8 @@
 use std::time::Duration;
 
-use doudou_rt::logins::{Quota, Sessions};
-use doudou_rt::{Authenticate, Context, Result, Service, db::Db, layer::Rate};
+use doudou_rt::layer::{Quota, Rate};
+use doudou_rt::logins::Sessions;
+use doudou_rt::{Authenticate, Context, Result, Service, db::Db};
 
 use crate::domain::Account;
 

@@ -43,6 +43,12 @@ fn a_service_links_its_drivers_and_no_generator() {
 }
 
 #[test]
+fn quotas_need_no_password_hashing() {
+    let hashes = |features| linked(features).iter().any(|(name, _)| name == "argon2");
+    assert_eq!(["db-sqlite,quotas", "db-sqlite,logins"].map(hashes), [false, true]);
+}
+
+#[test]
 fn no_published_crate_pins_a_third_party_crate() {
     let output = Command::new(option_env!("CARGO").unwrap_or("cargo"))
         .args(["metadata", "--no-deps", "--offline", "--format-version=1"])

@@ -14,7 +14,9 @@ use tokio::time::{Instant, timeout};
 use super::lock;
 use super::share::{Grant, Order};
 use crate::db::{self, Db};
-use crate::logins::table::Table;
+use crate::login_table::Table;
+
+
 
 pub(super) const KIND: &str = "quota";
 

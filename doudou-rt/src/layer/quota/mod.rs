@@ -16,13 +16,15 @@ use tokio::time::{Instant, sleep, timeout};
 use self::buckets::{Buckets, PATIENCE};
 use self::ledger::{Placed, Progress};
 use self::share::Share;
-use super::table::digest;
 use crate::context::charges;
 use crate::db::Db;
 use crate::layer::rate::{Rate, refusal};
 use crate::service::admission::RECHECK;
 use crate::service::auth::authorize;
 use crate::{Authenticate, Caller, Credentials, KeyPlace, Result, Scheme};
+use crate::login_table::digest;
+
+
 
 /// Number of keys in one generation of [`Entries`].
 const GENERATION: usize = 25_000;
@@ -37,7 +39,7 @@ const REFUND_DELAY: Duration = Duration::from_millis(200);
 /// crowd them out.
 ///
 /// ```
-/// use doudou_rt::{Authenticate, db::Db, layer::Rate, logins::Quota};
+/// use doudou_rt::{Authenticate, db::Db, layer::Quota, layer::Rate};
 ///
 /// fn limited(db: &Db, users: impl Authenticate<Principal = u64>) -> impl Authenticate {
 ///     let quota = Quota::new(db, "user", Rate::per_minute(600).burst(100));

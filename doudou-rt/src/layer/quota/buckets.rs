@@ -10,7 +10,9 @@ use super::ledger::{GRACE, KIND, Ledger, Placed};
 use super::lock;
 use super::share::Grant;
 use crate::db::Db;
-use crate::logins::table::digest;
+use crate::login_table::digest;
+
+
 
 /// Number of timeouts after which requests stop waiting for a slow database. After only one, a
 /// brief delay would let each replica admit a whole burst.
@@ -131,7 +133,7 @@ impl Buckets {
         if health.warned_at.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
             health.warned_at = Some(now);
             drop(health);
-            tracing::warn!(
+            tracing::warn!(target: "doudou_rt::logins::quota::buckets",
                 "the quota `{}` applies to each replica separately until the table doudou_logins \
                  is available: {reason}",
                 self.name

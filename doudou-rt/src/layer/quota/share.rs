@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::layer::Rate;
 
 const MILLISECOND: i128 = 1_000_000;
-const FOREVER: i128 = crate::logins::table::FOREVER as i128;
+const FOREVER: i128 = crate::login_table::FOREVER as i128;
 
 /// Minimum capacity of a shared bucket. A smaller one would need a write for each request.
 const MIN_CAPACITY: i128 = 250 * MILLISECOND;

@@ -2,6 +2,7 @@
 //!
 //! Rows are written by their ids, and one at a time except by quotas, so that no two statements
 //! can deadlock. Times are milliseconds since 1970 on the database's clock.
+#![cfg_attr(not(feature = "logins"), allow(dead_code, reason = "quotas use only a part"))]
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -9,16 +10,15 @@ use std::time::Duration;
 use doudou_jobs::Store;
 use sha2::{Digest, Sha256};
 
-use crate::Result;
 use crate::db::{self, Db};
 
 const TABLE: &str = "doudou_logins";
 const COLUMNS: &str = "(id, kind, holder, parent, account, detail, created_at, expires_at)";
 
 /// The longest lifetime, about 1,000 years. Adding it to a time can't overflow.
-pub(super) const FOREVER: i64 = 32_000_000_000_000;
+pub(crate) const FOREVER: i64 = 32_000_000_000_000;
 
-pub(super) fn millis(time: Duration) -> i64 {
+pub(crate) fn millis(time: Duration) -> i64 {
     time.as_millis().try_into().unwrap_or(FOREVER).min(FOREVER)
 }
 
@@ -32,14 +32,15 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 /// Returns 256 bits from the system's random source.
-pub(super) fn new_secret() -> Result<String> {
+#[cfg(feature = "logins")]
+pub(crate) fn new_secret() -> crate::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).map_err(|error| error.to_string())?;
     Ok(hex(&bytes))
 }
 
 /// Returns the SHA-256 digest of a list of texts. Databases hold it, so it must never change.
-pub(super) fn digest(parts: &[&str]) -> String {
+pub(crate) fn digest(parts: &[&str]) -> String {
     let mut hasher = Sha256::new();
     for part in parts {
         hasher.update((part.len() as u64).to_be_bytes());
@@ -57,35 +58,35 @@ fn padded<T: Clone>(mut items: Vec<T>) -> Vec<T> {
 }
 
 /// The id of a row, the milliseconds to add to its lifetime, and the longest lifetime before that.
-pub(super) type Extension<'a> = (&'a str, i64, Duration);
+pub(crate) type Extension<'a> = (&'a str, i64, Duration);
 
 /// A row to insert.
 #[derive(Default)]
-pub(super) struct New<'a> {
-    pub(super) id: &'a str,
-    pub(super) kind: &'a str,
+pub(crate) struct New<'a> {
+    pub(crate) id: &'a str,
+    pub(crate) kind: &'a str,
     /// The digest by which the rows of an account are found.
-    pub(super) holder: &'a str,
+    pub(crate) holder: &'a str,
     /// The id of a row without which this one is invalid.
-    pub(super) parent: &'a str,
+    pub(crate) parent: &'a str,
     /// The key of the account, as JSON.
-    pub(super) account: &'a str,
-    pub(super) detail: &'a str,
-    pub(super) lifetime: Duration,
+    pub(crate) account: &'a str,
+    pub(crate) detail: &'a str,
+    pub(crate) lifetime: Duration,
 }
 
 /// A row that has not expired.
-pub(super) struct Row {
-    pub(super) id: String,
-    pub(super) parent: String,
-    pub(super) account: String,
-    pub(super) detail: String,
-    pub(super) age: Duration,
-    pub(super) remaining: Duration,
+pub(crate) struct Row {
+    pub(crate) id: String,
+    pub(crate) parent: String,
+    pub(crate) account: String,
+    pub(crate) detail: String,
+    pub(crate) age: Duration,
+    pub(crate) remaining: Duration,
 }
 
 #[derive(Clone)]
-pub(super) struct Table(pub(super) Db);
+pub(crate) struct Table(pub(crate) Db);
 
 impl Table {
     /// Returns SQL for the name of the table and for the current time.
@@ -95,7 +96,7 @@ impl Table {
     }
 
     /// Inserts a row. Also deletes expired rows in the background, at most once a minute.
-    pub(super) async fn insert(&self, new: New<'_>) -> db::Result<()> {
+    pub(crate) async fn insert(&self, new: New<'_>) -> db::Result<()> {
         let (table, now) = self.sql();
         let sql =
             format!("INSERT INTO {table} {COLUMNS} VALUES (?, ?, ?, ?, ?, ?, {now}, {now} + ?)");
@@ -108,15 +109,15 @@ impl Table {
         Ok(())
     }
 
-    pub(super) async fn find(&self, id: &str) -> db::Result<Option<Row>> {
+    pub(crate) async fn find(&self, id: &str) -> db::Result<Option<Row>> {
         Ok(self.find_all(&[id]).await?.pop())
     }
 
-    pub(super) async fn find_all(&self, ids: &[&str]) -> db::Result<Vec<Row>> {
+    pub(crate) async fn find_all(&self, ids: &[&str]) -> db::Result<Vec<Row>> {
         self.select(&format!("own.id IN ({})", vec!["?"; ids.len()].join(", ")), ids).await
     }
 
-    pub(super) async fn list(&self, holder: &str, kind: &str) -> db::Result<Vec<Row>> {
+    pub(crate) async fn list(&self, holder: &str, kind: &str) -> db::Result<Vec<Row>> {
         self.select("own.holder = ? AND own.kind = ?", &[holder, kind]).await
     }
 
@@ -140,7 +141,7 @@ impl Table {
     }
 
     /// Replaces the detail and the lifetime of a row, if its detail is `old`.
-    pub(super) async fn swap(
+    pub(crate) async fn swap(
         &self,
         id: &str,
         old: &str,
@@ -155,13 +156,13 @@ impl Table {
     }
 
     /// Replaces the detail of a row, if it is `old`.
-    pub(super) async fn rewrite(&self, id: &str, old: &str, new: &str) -> db::Result<()> {
+    pub(crate) async fn rewrite(&self, id: &str, old: &str, new: &str) -> db::Result<()> {
         let sql = format!("UPDATE {} SET detail = ? WHERE id = ? AND detail = ?", self.sql().0);
         self.0.internal().execute(&sql, (new, id, old)).await.map(drop)
     }
 
     /// Returns the remaining lifetimes of the existing rows. That of an expired one is zero.
-    pub(super) async fn remaining(
+    pub(crate) async fn remaining(
         &self,
         ids: impl Iterator<Item = &str>,
     ) -> db::Result<HashMap<String, Duration>> {
@@ -174,7 +175,7 @@ impl Table {
     }
 
     /// Inserts rows that have only a lifetime, all or none.
-    pub(super) async fn insert_all(&self, kind: &str, rows: &[Extension<'_>]) -> db::Result<()> {
+    pub(crate) async fn insert_all(&self, kind: &str, rows: &[Extension<'_>]) -> db::Result<()> {
         let (table, now) = self.sql();
         let row = format!("(?, '{kind}', '', '', '', '', {now}, {now} + ?)");
         let sql =
@@ -186,7 +187,7 @@ impl Table {
     }
 
     /// Extends all rows, or none if one is missing or has too long a lifetime.
-    pub(super) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
+    pub(crate) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
         let (store, all) = (Store::of(&self.0), padded(rows.to_vec()));
         // The product makes PostgreSQL take the argument for a number of 64 bits.
         let by_id = format!("CASE id{} END", " WHEN ? THEN 0 * expires_at + ?".repeat(all.len()));
@@ -211,7 +212,7 @@ impl Table {
     }
 
     /// Adds to the remaining lifetime of a row, if that is at most `most`.
-    pub(super) async fn extend_if(
+    pub(crate) async fn extend_if(
         &self,
         id: &str,
         time: Duration,
@@ -226,7 +227,7 @@ impl Table {
     }
 
     /// Adds to the remaining lifetime of a row, and creates a missing one.
-    pub(super) async fn extend(&self, id: &str, kind: &str, time: Duration) -> db::Result<()> {
+    pub(crate) async fn extend(&self, id: &str, kind: &str, time: Duration) -> db::Result<()> {
         while !self.extend_if(id, time, Duration::MAX).await? {
             match self.insert(New { id, kind, lifetime: time, ..New::default() }).await {
                 // Another request is inserting the same row.
@@ -238,7 +239,7 @@ impl Table {
     }
 
     /// Returns whether this call has deleted the row.
-    pub(super) async fn delete(&self, id: &str) -> db::Result<bool> {
+    pub(crate) async fn delete(&self, id: &str) -> db::Result<bool> {
         let (table, _) = self.sql();
         Ok(self.0.internal().execute(&format!("DELETE FROM {table} WHERE id = ?"), (id,)).await?
             > 0)

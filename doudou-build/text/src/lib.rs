@@ -13,11 +13,13 @@ pub mod dotenv;
 pub mod encoding;
 pub mod escape;
 pub mod log;
+mod once;
 pub mod secret;
 mod similar;
 mod units;
 pub mod windows;
 pub mod yaml;
 
+pub use once::is_first;
 pub use similar::{closest, is_alike};
 pub use units::{binary_unit, parse_duration, parse_size};

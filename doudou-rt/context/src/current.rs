@@ -80,15 +80,7 @@ impl Current {
 
     /// Runs `work` with this context, and restores the previous one even on panic.
     pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        struct Swapped<'a>(&'a mut Current);
-        impl Drop for Swapped<'_> {
-            fn drop(&mut self) {
-                self.0.swap();
-            }
-        }
-        self.swap();
-        let _swapped = Swapped(self);
-        work()
+        crate::swap::during(self, Self::swap, work)
     }
 
     /// Returns the current context with the deadline from `headers`, if they have one.

@@ -11,6 +11,7 @@ pub mod deadline;
 pub mod overload;
 mod random;
 pub mod recording;
+mod swap;
 mod task;
 mod trace;
 

@@ -1,6 +1,6 @@
 //! The payload of a generated job: a JSON object with a member per argument.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
@@ -28,10 +28,8 @@ struct Unread(Mutex<Vec<String>>);
 
 impl Drop for Unread {
     fn drop(&mut self) {
-        static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
         for argument in self.0.get_mut().unwrap_or_else(PoisonError::into_inner) {
-            let mut reported = REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
-            if reported.len() < MOST_REPORTED && reported.insert(argument.clone()) {
+            if doudou_text::is_first(module_path!(), argument, MOST_REPORTED) {
                 tracing::warn!(
                     argument = argument.as_str(),
                     "the job's method lacks a stored argument, so its value is ignored; deploy a \

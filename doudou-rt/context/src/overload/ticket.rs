@@ -197,15 +197,7 @@ impl Ticket {
 
     /// Runs `work` with this ticket, and restores the previous one even on panic.
     pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        struct Swapped<'a>(&'a mut Ticket);
-        impl Drop for Swapped<'_> {
-            fn drop(&mut self) {
-                self.0.swap();
-            }
-        }
-        self.swap();
-        let _swapped = Swapped(self);
-        work()
+        crate::swap::during(self, Self::swap, work)
     }
 
     /// Records that the request starts a task, and returns the task's ticket. A request may start

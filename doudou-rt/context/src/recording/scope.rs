@@ -49,15 +49,7 @@ impl Scope {
     /// Runs `work` in this scope, and restores the previous one even on panic.
     #[inline]
     pub fn during<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        struct Swapped<'a>(&'a mut Scope);
-        impl Drop for Swapped<'_> {
-            fn drop(&mut self) {
-                self.0.swap();
-            }
-        }
-        self.swap();
-        let _swapped = Swapped(self);
-        work()
+        crate::swap::during(self, Self::swap, work)
     }
 
     #[inline]

@@ -1,7 +1,6 @@
 //! The warning about filters that no index serves.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
 use sea_query::BinOper;
 
@@ -11,7 +10,6 @@ use crate::table::Shape;
 
 /// Warns, once for each set of columns, of a filter that an index could serve but none does.
 pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
-    static WARNED: Mutex<BTreeSet<(&str, BTreeSet<&str>)>> = Mutex::new(BTreeSet::new());
     let mut columns = BTreeSet::new();
     if !options.warn_unindexed
         || rows.shape.table().is_view
@@ -21,7 +19,7 @@ pub(super) fn warn_if_unindexed(options: &Options, rows: &Rows) {
         return;
     }
     let table = rows.shape.name();
-    if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert((table, columns.clone())) {
+    if doudou_text::is_first(module_path!(), &format!("{table} {columns:?}"), 1000) {
         doudou_text::log!(
             WARN,
             table,

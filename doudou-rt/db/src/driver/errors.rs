@@ -78,12 +78,10 @@ pub(crate) fn duplicate(shape: Option<&'static Shape>, table: &str, name: &str) 
 }
 
 /// Logs a warning about the calling code, once for each of the first 1,000 texts.
-pub fn warn_once(text: String) {
-    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let mut warned = WARNED.lock().unwrap_or_else(PoisonError::into_inner);
-    if warned.len() < 1000 && !warned.contains(&text) {
+pub fn warn_once(text: impl AsRef<str>) {
+    let text = text.as_ref();
+    if doudou_text::is_first(module_path!(), text, 1000) {
         doudou_text::log!(WARN, "{text}");
-        warned.insert(text);
     }
 }
 

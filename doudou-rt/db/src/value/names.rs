@@ -1,7 +1,5 @@
 //! Matches the columns of raw SQL with the fields of a table, by name.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
 use crate::error::{Error, Result};
 
@@ -78,13 +76,11 @@ impl Placement {
 /// Returns whether listed columns, some without a field's name, can be read by position. Warns once
 /// for each such field.
 fn is_in_order(fields: &[&'static str], names: &[String]) -> bool {
-    static WARNED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut unnamed = fields.iter().zip(names).filter(|(field, name)| !same(field, name));
     if unnamed.clone().any(|(_, name)| fields.iter().any(|field| same(field, name))) {
         return false;
     }
-    let mut warned = WARNED.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((field, name)) = unnamed.find(|(field, _)| warned.insert(field)) {
+    if let Some((field, name)) = unnamed.find(|(field, _)| doudou_text::is_first(module_path!(), field, 1000)) {
         doudou_text::log!(
             WARN,
             "the result column `{name}` is read as `{field}`; write `AS {field}`"

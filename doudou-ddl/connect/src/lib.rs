@@ -16,6 +16,7 @@ pub mod postgres;
 #[cfg(feature = "network")]
 mod relay;
 mod replicas;
+pub mod settings;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 mod target;

@@ -1,7 +1,6 @@
 //! The list of read replicas in a variable.
 
 use std::fmt;
-use std::str::FromStr;
 
 use crate::{Error, Target};
 
@@ -9,21 +8,7 @@ use crate::{Error, Target};
 #[derive(Debug, Clone, Default)]
 pub struct Replicas(Vec<Target>);
 
-impl FromStr for Replicas {
-    type Err = Error;
-
-    /// Parses the value of `DB_BACKFILL_REPLICAS`.
-    fn from_str(text: &str) -> Result<Self, Error> {
-        Self::parse(text).map_err(Self::backfill_error)
-    }
-}
-
 impl Replicas {
-    /// Blames `DB_BACKFILL_REPLICAS` for an error.
-    pub fn backfill_error(error: impl fmt::Display) -> Error {
-        Error::Options(format!("DB_BACKFILL_REPLICAS: {error}"))
-    }
-
     /// Returns the parsed URLs.
     pub fn targets(&self) -> &[Target] {
         &self.0

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
+use doudou_connect::settings::BACKFILL_REPLICAS;
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
@@ -170,7 +171,7 @@ pub(crate) async fn compare(
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
-    release.replicas = session.variables.replicas()?;
+    release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
         if let Some(wrapper) = wrapper {

@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 
+use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
 use doudou_connect::Target;
 use doudou_schema::connection::{Connection, Waits};
 
@@ -63,7 +64,7 @@ impl<'a> Session<'a> {
         work: impl AsyncFnOnce(&mut Connection) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let mut connection = Connection::open(self.database()?, waits).await?;
-        connection.allow_unsafe_topology(self.variables.allows_unsafe_topology()?);
+        connection.allow_unsafe_topology(self.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?);
         warn(connection.take_warnings());
         if let Some(server) = connection.server() {
             self.detail(&format!("the server is {server}"));

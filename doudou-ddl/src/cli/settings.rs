@@ -5,7 +5,8 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
-use doudou_connect::{Error, Replicas, Target, TlsFlags, Variable};
+use doudou_connect::settings::Setting;
+use doudou_connect::{Error, Target, TlsFlags, Variable};
 use doudou_text::dotenv::{self, Files};
 
 use super::arguments::Common;
@@ -88,19 +89,10 @@ impl Variables {
         Some(self.get("DB_PREFIX").ok()??.value)
     }
 
-    /// Returns the replicas in `DB_BACKFILL_REPLICAS`.
-    pub(crate) fn replicas(&self) -> Result<Replicas, Error> {
-        self.get("DB_BACKFILL_REPLICAS")?.map(|urls| urls.value).unwrap_or_default().parse()
-    }
-
-    /// Returns the value of `DB_ALLOW_UNSAFE_TOPOLOGY`.
-    pub(crate) fn allows_unsafe_topology(&self) -> Result<bool, Error> {
-        const NAME: &str = "DB_ALLOW_UNSAFE_TOPOLOGY";
-        match self.get(NAME)?.map(|it| it.value.trim().to_lowercase()).as_deref() {
-            None | Some("false" | "0" | "no" | "off") => Ok(false),
-            Some("true" | "1" | "yes" | "on") => Ok(true),
-            Some(other) => Err(Error::Options(format!("{NAME} is `{other}`; use true or false"))),
-        }
+    /// Parses a variable of the ORM, or else its default.
+    pub(crate) fn setting<T>(&self, setting: &Setting<T>) -> Result<T, Error> {
+        let value = self.get(setting.about.name)?.map(|variable| variable.value);
+        setting.read(&|_| value.clone())
     }
 
     fn in_environment(&self, name: &str) -> bool {

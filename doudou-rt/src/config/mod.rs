@@ -17,7 +17,7 @@ mod setting;
 #[cfg(test)]
 mod tests;
 mod unknown;
-mod variables;
+pub(crate) mod variables;
 
 use std::env::{self, VarError};
 use std::fmt;
@@ -249,79 +249,6 @@ pub struct Config {
     /// Once a server has started with this field, [`Download::save`](crate::Download::save) uses it
     /// unless the variable is set. Default: unset.
     pub output: PathBuf,
-}
-
-impl Default for Config {
-    fn default() -> Self {
-        Self {
-            env: String::new(),
-            mode: Mode::Mono,
-            service_name: String::new(),
-            banner: true,
-            banner_text: "doudou".to_owned(),
-            log_level: Level::INFO,
-            log_format: LogFormat::Text,
-            log_path: PathBuf::new(),
-            log_redact: doudou_text::secret::NAMES.map(str::to_owned).to_vec(),
-            log_bodies: 0.0,
-            access_log: false,
-            host: String::new(),
-            port: 6060,
-            route_root_path: RootPath::default(),
-            trusted_proxies: Vec::new(),
-            tls_cert: PathBuf::new(),
-            tls_key: PathBuf::new(),
-            ready_timeout: Duration::from_millis(900),
-            shutdown_delay: Duration::ZERO,
-            grace_timeout: Duration::from_secs(15),
-            read_timeout: Duration::from_secs(15),
-            write_timeout: Duration::from_secs(15),
-            idle_timeout: Duration::from_secs(60),
-            body_limit: 10 << 20,
-            header_limit: 64 << 10,
-            max_connections: 0,
-            manage_enable: false,
-            manage_user: String::new(),
-            manage_pass: Secret::default(),
-            manage_port: None,
-            metrics_buckets: prometheus::DEFAULT_BUCKETS.to_vec(),
-            weight: 1,
-            mem_seed: Vec::new(),
-            mem_name: String::new(),
-            mem_host: String::new(),
-            mem_port: 0,
-            mem_cluster: String::new(),
-            mem_secret_key: Secret::default(),
-            mem_cidrs_allowed: Vec::new(),
-            mem_zone: String::new(),
-            mem_weight: None,
-            mem_weight_interval: Duration::ZERO,
-            mem_on_conflict: OnConflict::Fail,
-            mem_join_wait: Duration::ZERO,
-            mem_drain: Duration::from_secs(1),
-            mem_profile: MemProfile::Lan,
-            mem_dead_timeout: Duration::from_secs(30),
-            mem_sync_interval: Duration::from_secs(5),
-            mem_reclaim_timeout: Duration::from_secs(3),
-            mem_probe_interval: None,
-            mem_probe_timeout: None,
-            mem_suspicion_mult: None,
-            mem_retransmit_mult: 4,
-            mem_gossip_nodes: None,
-            mem_gossip_interval: None,
-            mem_indirect_checks: 3,
-            mem_tcp_timeout: None,
-            mem_udp_buffer: 1232,
-            mem_max_members: 10_000,
-            mem_snapshot: PathBuf::new(),
-            mem_log_disable: false,
-            etcd_endpoints: Vec::new(),
-            etcd_user: String::new(),
-            etcd_pass: Secret::default(),
-            etcd_lease: Duration::from_secs(5),
-            output: PathBuf::new(),
-        }
-    }
 }
 
 impl fmt::Debug for Config {

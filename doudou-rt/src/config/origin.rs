@@ -2,6 +2,7 @@
 
 use http::{HeaderValue, Uri};
 
+use super::variables::{CORS_CREDENTIALS, CORS_ORIGINS};
 use super::{ConfigError, Overrides, WrongValue, parse};
 
 /// The value of `GDD_CORS_ORIGINS`.
@@ -13,11 +14,11 @@ pub(crate) enum Origins {
 
 /// Reads `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`; `None` if no origin is set.
 pub(crate) fn settings(overrides: &Overrides) -> Result<Option<(Origins, bool)>, ConfigError> {
-    let origins = overrides.parsed("GDD_CORS_ORIGINS", origins)?;
-    let credentials = overrides.parsed("GDD_CORS_CREDENTIALS", parse::switch)?.unwrap_or(false);
+    let origins = overrides.read(&CORS_ORIGINS)?;
+    let credentials = overrides.read(&CORS_CREDENTIALS)?;
     if credentials && !matches!(origins, Some(Origins::Listed(_))) {
         return Err(ConfigError::Values(vec![WrongValue {
-            name: "GDD_CORS_CREDENTIALS",
+            name: CORS_CREDENTIALS.name,
             value: "on".to_owned(),
             accepts: "`off` unless GDD_CORS_ORIGINS lists the origins by name",
         }]));

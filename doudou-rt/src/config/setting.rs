@@ -84,13 +84,13 @@ pub(crate) fn all_settings(of_server: &[Setting]) -> Vec<Setting> {
 fn of_database() -> impl Iterator<Item = Setting> {
     use doudou_db::__private::settings::{Source, settings};
 
-    settings().iter().map(|it| Setting {
-        name: it.name,
-        accepts: it.accepts.into(),
-        default: it.default,
-        doc: it.doc,
-        value: Some(it.value.clone()),
-        origin: match it.source {
+    settings().iter().map(|setting| Setting {
+        name: setting.about.name,
+        accepts: setting.about.accepts.into(),
+        default: setting.about.default,
+        doc: setting.about.doc,
+        value: Some(setting.value.clone()),
+        origin: match setting.source {
             Source::Default => Origin::Default,
             Source::Environment => Origin::Environment,
             Source::File => Origin::File,

@@ -1,8 +1,9 @@
-//! The table of variables, from which parsing, documentation and error messages are derived. To
-//! change a default, change it here and in `Config::default`.
+//! The table of variables, from which parsing, documentation, error messages and defaults are
+//! derived.
 
 use std::fmt::Debug;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use super::setting::Show;
 use super::{Config, origin, parse, process};
@@ -36,6 +37,11 @@ pub struct Variable {
 type Field = fn(&Config) -> (&'static str, &dyn Debug);
 
 impl Variable {
+    const fn new(name: &'static str, accepts: &'static str, default: &'static str, doc: &'static str) -> Self {
+        let (is_secret, empty_is_a_value) = (false, false);
+        Self { name, accepts, default, doc, is_secret, empty_is_a_value, set: |_, _| None, show: |_| None, field: None }
+    }
+
     /// Removes the whitespace around a value. Free text, such as a password, loses only line ends,
     /// which a secret made from a file often has. A blank value is empty.
     pub(super) fn trim<'a>(&self, value: &'a str) -> &'a str {
@@ -65,40 +71,53 @@ const SIZE: &str = "a size like `10MiB`: a whole number of B, KiB, MiB, GiB, kB,
 const FOLDER: &str = "a folder";
 const NAMES: &str = "names like `password,token`, with no empty item";
 
-macro_rules! variable {
-    ($name:literal, $accepts:expr, $default:literal, $field:ident = $parse:expr, $doc:literal) => {
-        Variable {
-            name: $name,
-            accepts: $accepts,
-            default: $default,
-            doc: $doc,
-            is_secret: false,
-            empty_is_a_value: false,
-            set: |config, value| {
-                config.$field = $parse(value)?;
-                Some(())
-            },
-            show: |config| config.$field.show(),
-            field: Some(|config| (stringify!($field), &config.$field)),
-        }
-    };
+/// A variable without a field in [`Config`]. It is read where it is used, for a server through
+/// [`Overrides`](super::Overrides).
+pub(crate) struct Fieldless<T> {
+    pub(crate) name: &'static str,
+    pub(super) default: &'static str,
+    pub(super) parse: fn(&str) -> Option<T>,
 }
 
-/// A variable that is validated here and read where it is used, for a server through
-/// [`Overrides`](super::Overrides). A new field would break the programs that list all fields of
-/// [`Config`].
-macro_rules! fieldless {
-    ($name:literal, $accepts:expr, $default:literal, $parse:expr, $doc:literal) => {
-        Variable {
-            name: $name,
-            accepts: $accepts,
-            default: $default,
-            doc: $doc,
-            is_secret: false,
-            empty_is_a_value: false,
-            set: |_, value| $parse(value).map(|_| ()),
-            show: |_| process::non_empty($name).or_else(|| text($default)),
-            field: None,
+/// Declares the variables, and derives [`VARIABLES`] and the default of [`Config`].
+///
+/// An entry in parentheses has a field. One in brackets becomes a [`Fieldless`] constant. A new
+/// variable must be of that kind, because a new field would break the programs that list all fields.
+macro_rules! variables {
+    ($(
+        ($name:literal, $accepts:expr, $default:literal, $field:ident = $parse:expr, $doc:literal
+            $(, $key:ident: $value:expr)?),
+        $([$own_name:literal, $own_accepts:expr, $own_default:literal,
+            $constant:ident: $type:ty = $own_parse:expr, $own_doc:literal],)*
+    )*) => {
+        $($(pub(crate) const $constant: Fieldless<$type> =
+            Fieldless { name: $own_name, default: $own_default, parse: $own_parse };)*)*
+
+        /// Every `GDD_*` variable that the runtime reads, in the order of the documentation.
+        pub const VARIABLES: &[Variable] = &[$(
+            Variable {
+                $($key: $value,)?
+                ..Variable {
+                    set: |config, value| {
+                        config.$field = $parse(value)?;
+                        Some(())
+                    },
+                    show: |config| config.$field.show(),
+                    field: Some(|config| (stringify!($field), &config.$field)),
+                    ..Variable::new($name, $accepts, $default, $doc)
+                }
+            },
+            $(Variable {
+                set: |_, value| ($constant.parse)(value).map(drop),
+                show: |_| process::non_empty($own_name).or_else(|| text($own_default)),
+                ..Variable::new($own_name, $own_accepts, $own_default, $own_doc)
+            },)*
+        )*];
+
+        impl Default for Config {
+            fn default() -> Self {
+                Self { $($field: $parse($default).expect("the default is valid"),)* }
+            }
         }
     };
 }
@@ -111,170 +130,168 @@ fn path(value: &str) -> Option<PathBuf> {
     Some(value.into())
 }
 
-/// Every `GDD_*` variable that the runtime reads, in the order of the documentation.
-#[rustfmt::skip]
-pub const VARIABLES: &[Variable] = &[
-    variable!("GDD_ENV", "a name of ASCII letters, digits, `-` and `_`", "", env = parse::profile,
+variables! {
+    ("GDD_ENV", "a name of ASCII letters, digits, `-` and `_`", "", env = parse::profile,
         "profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too"),
-    variable!("GDD_MODE", "`mono` or `micro`", "mono", mode = parse::mode,
+    ("GDD_MODE", "`mono` or `micro`", "mono", mode = parse::mode,
         "`mono` runs standalone, `micro` joins a cluster"),
-    variable!("GDD_SERVICE_NAME", LABEL, "", service_name = text,
+    ("GDD_SERVICE_NAME", LABEL, "", service_name = text,
         "service name advertised to the cluster; empty uses the names of the served traits"),
-    variable!("GDD_BANNER", SWITCH, "on", banner = parse::switch,
+    ("GDD_BANNER", SWITCH, "on", banner = parse::switch,
         "prints a banner and the routes at startup (on by default, unlike go-doudou)"),
-    variable!("GDD_BANNER_TEXT", TEXT, "doudou", banner_text = text,
+    ("GDD_BANNER_TEXT", TEXT, "doudou", banner_text = text,
         "text of the banner; printed plainly if it has characters other than ASCII letters, digits, spaces and `-._`"),
-    Variable { show: |config| if config.is_log_disabled() { text("disabled") } else { config.log_level.show() },
-    ..variable!("GDD_LOG_LEVEL", "`error`, `warn`, `info`, `debug`, `trace` or `disabled`", "info", log_level = parse::level,
-        "minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG` overrides it") },
-    variable!("GDD_LOG_FORMAT", "`text` or `json`", "text", log_format = parse::log_format,
+    ("GDD_LOG_LEVEL", "`error`, `warn`, `info`, `debug`, `trace` or `disabled`", "info", log_level = parse::level,
+        "minimum level that is logged; `panic` and `fatal` mean `error`; `RUST_LOG` overrides it",
+        show: |config| if config.is_log_disabled() { text("disabled") } else { config.log_level.show() }),
+    ("GDD_LOG_FORMAT", "`text` or `json`", "text", log_format = parse::log_format,
         "format of log lines"),
-    variable!("GDD_LOG_PATH", FOLDER, "", log_path = path,
+    ("GDD_LOG_PATH", FOLDER, "", log_path = path,
         "directory for `app.log`, a copy of the log; created if missing; empty writes no file"),
-    variable!("GDD_LOG_REDACT", NAMES, "authorization,cookie,set-cookie,proxy-authorization,x-api-key,password,token,secret,access_token,refresh_token,id_token,client_secret,api_key,passwd,passphrase,private_key", log_redact = parse::names,
+    ("GDD_LOG_REDACT", NAMES, "authorization,cookie,set-cookie,proxy-authorization,x-api-key,password,token,secret,access_token,refresh_token,id_token,client_secret,api_key,passwd,passphrase,private_key", log_redact = parse::names,
         "names of headers, parameters and body fields whose values are hidden in logs; a value replaces the default list, with a warning if it omits one of those names; credentials declared with `#[security]` are always hidden"),
-    variable!("GDD_LOG_BODIES", "a fraction from 0 to 1", "0", log_bodies = parse::share,
+    ("GDD_LOG_BODIES", "a fraction from 0 to 1", "0", log_bodies = parse::share,
         "fraction of requests whose bodies are logged at level debug, up to 4 KiB each"),
-    variable!("GDD_ACCESS_LOG", SWITCH, "off", access_log = parse::switch,
+    ("GDD_ACCESS_LOG", SWITCH, "off", access_log = parse::switch,
         "logs one line per request at level info, with route, status, duration and size"),
-    variable!("GDD_HOST", "a host name or an address", "", host = text,
+    ("GDD_HOST", "a host name or an address", "", host = text,
         "address to listen on; empty means all interfaces"),
-    Variable { empty_is_a_value: true,
-    ..variable!("GDD_PORT", "a port from 0 to 65535, or empty for a free one", "6060", port = parse::port,
-        "port to listen on; 0 or an empty value picks a free port and logs it") },
-    variable!("GDD_ROUTE_ROOT_PATH", root::ACCEPTS, "", route_root_path = |value: &str| value.parse().ok(),
+    ("GDD_PORT", "a port from 0 to 65535, or empty for a free one", "6060", port = parse::port,
+        "port to listen on; 0 or an empty value picks a free port and logs it",
+        empty_is_a_value: true),
+    ("GDD_ROUTE_ROOT_PATH", root::ACCEPTS, "", route_root_path = |value: &str| value.parse().ok(),
         "prefix of all paths, including `/go-doudou/`; with `/api`, the route `/users` is served at `/api/users`"),
-    variable!("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
+    ("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
         "proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted"),
-    fieldless!("GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", origin::origins,
-        "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"),
-    fieldless!("GDD_CORS_CREDENTIALS", SWITCH, "off", parse::switch,
-        "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"),
-    fieldless!("GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", |value| parse::optional(value, parse::public_url),
-        "public URL of the tools; lets MCP clients sign in at `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`"),
-    fieldless!("GDD_MCP_LIMIT", "a size of at least `1KiB` in whole units, like `4MiB`", "1MiB", parse::message_size,
-        "maximum size of an MCP message, and of the result of a tool"),
-    variable!("GDD_TLS_CERT", "a file", "", tls_cert = path,
+    ["GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", CORS_ORIGINS: Option<origin::Origins> = |value| parse::optional(value, origin::origins),
+        "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"],
+    ["GDD_CORS_CREDENTIALS", SWITCH, "off", CORS_CREDENTIALS: bool = parse::switch,
+        "lets the origins listed in `GDD_CORS_ORIGINS` send cookies; a token in a header works without it"],
+    ["GDD_MCP_URL", "a URL like `https://shop.example.org/mcp`, without a query", "", MCP_URL: Option<http::Uri> = |value| parse::optional(value, parse::public_url),
+        "public URL of the tools; lets MCP clients sign in at `JWT_PROVIDER`, and must be in `JWT_AUDIENCE`"],
+    ["GDD_MCP_LIMIT", "a size of at least `1KiB` in whole units, like `4MiB`", "1MiB", MCP_LIMIT: u64 = parse::message_size,
+        "maximum size of an MCP message, and of the result of a tool"],
+    ("GDD_TLS_CERT", "a file", "", tls_cert = path,
         "PEM file with the certificate chain; enables HTTPS together with `GDD_TLS_KEY`; SIGHUP reloads both"),
-    variable!("GDD_TLS_KEY", "a file", "", tls_key = path,
+    ("GDD_TLS_KEY", "a file", "", tls_key = path,
         "PEM file with the private key of the first certificate"),
-    variable!("GDD_READY_TIMEOUT", "a duration above 0 like `900ms` or `2s`", "900ms", ready_timeout = parse::positive_duration,
+    ("GDD_READY_TIMEOUT", "a duration above 0 like `900ms` or `2s`", "900ms", ready_timeout = parse::positive_duration,
         "timeout of each readiness check; the default is below the 1 s probe timeout of Kubernetes"),
-    variable!("GDD_SHUTDOWN_DELAY", DURATION, "0s", shutdown_delay = parse::duration,
+    ("GDD_SHUTDOWN_DELAY", DURATION, "0s", shutdown_delay = parse::duration,
         "time during which a stopping server fails readiness but still accepts connections"),
-    variable!("GDD_GRACE_TIMEOUT", DURATION, "15s", grace_timeout = parse::duration,
+    ("GDD_GRACE_TIMEOUT", DURATION, "15s", grace_timeout = parse::duration,
         "maximum time for open requests and running jobs to finish at shutdown; 0 does not wait"),
-    fieldless!("GDD_JOB_LEASE", "a duration from `1s` to `24h`", "30s", parse::lease,
-        "time after which the running jobs of a silent process are taken over"),
-    variable!("GDD_READ_TIMEOUT", DURATION, "15s", read_timeout = parse::duration,
+    ["GDD_JOB_LEASE", "a duration from `1s` to `24h`", "30s", JOB_LEASE: Duration = parse::lease,
+        "time after which the running jobs of a silent process are taken over"],
+    ("GDD_READ_TIMEOUT", DURATION, "15s", read_timeout = parse::duration,
         "maximum time for a request head, and maximum pause in its body; 0 disables it"),
-    variable!("GDD_WRITE_TIMEOUT", DURATION, "15s", write_timeout = parse::duration,
+    ("GDD_WRITE_TIMEOUT", DURATION, "15s", write_timeout = parse::duration,
         "maximum time in which a client reads nothing of a response; 0 disables it"),
-    variable!("GDD_IDLE_TIMEOUT", DURATION, "60s", idle_timeout = parse::duration,
+    ("GDD_IDLE_TIMEOUT", DURATION, "60s", idle_timeout = parse::duration,
         "maximum idle time before a connection is closed; 0 disables it"),
-    variable!("GDD_BODY_LIMIT", SIZE, "10MiB", body_limit = parse::size,
+    ("GDD_BODY_LIMIT", SIZE, "10MiB", body_limit = parse::size,
         "maximum size of a request body, in bytes"),
-    variable!("GDD_HEADER_LIMIT", "a size of at least `8KiB` and below `4GiB` in whole units, like `64KiB`", "64KiB", header_limit = parse::header_size,
+    ("GDD_HEADER_LIMIT", "a size of at least `8KiB` and below `4GiB` in whole units, like `64KiB`", "64KiB", header_limit = parse::header_size,
         "maximum size of a request head, in bytes; more than 100 HTTP/1 headers need a value above the default"),
-    variable!("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
+    ("GDD_MAX_CONNECTIONS", NUMBER, "0", max_connections = |value: &str| value.parse().ok(),
         "maximum number of open connections; further ones wait in the backlog; 0 is unlimited"),
-    fieldless!("GDD_HTTP2_STREAMS", POSITIVE, "4096", parse::count,
-        "maximum number of open requests and streams on one HTTP/2 connection; further ones wait in the client"),
-    fieldless!("GDD_LOAD_SHEDDING", SWITCH, "off", parse::switch,
-        "refuses the excess of a lasting overload with a 503; new projects have it on"),
-    variable!("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
+    ["GDD_HTTP2_STREAMS", POSITIVE, "4096", HTTP2_STREAMS: u32 = parse::count,
+        "maximum number of open requests and streams on one HTTP/2 connection; further ones wait in the client"],
+    ["GDD_LOAD_SHEDDING", SWITCH, "off", LOAD_SHEDDING: bool = parse::switch,
+        "refuses the excess of a lasting overload with a 503; new projects have it on"],
+    ("GDD_MANAGE_ENABLE", SWITCH, "off", manage_enable = parse::switch,
         "serves the management pages and metrics under `/go-doudou/`"),
-    fieldless!("GDD_HEALTH_ENABLE", SWITCH, "on", parse::switch,
-        "serves the health checks under `/go-doudou/health/`, with or without the management pages"),
-    variable!("GDD_MANAGE_USER", TEXT, "", manage_user = text,
+    ["GDD_HEALTH_ENABLE", SWITCH, "on", HEALTH_ENABLE: bool = parse::switch,
+        "serves the health checks under `/go-doudou/health/`, with or without the management pages"],
+    ("GDD_MANAGE_USER", TEXT, "", manage_user = text,
         "user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`"),
-    Variable { is_secret: true,
-    ..variable!("GDD_MANAGE_PASS", TEXT, "", manage_pass = |value: &str| Some(value.into()),
-        "password for `/go-doudou/`; without one, only requests from this machine are served") },
-    variable!("GDD_MANAGE_PORT", "a port from 0 to 65535", "", manage_port = |value: &str| parse::optional(value, |port| port.parse().ok()),
+    ("GDD_MANAGE_PASS", TEXT, "", manage_pass = |value: &str| Some(value.into()),
+        "password for `/go-doudou/`; without one, only requests from this machine are served",
+        is_secret: true),
+    ("GDD_MANAGE_PORT", "a port from 0 to 65535", "", manage_port = |value: &str| parse::optional(value, |port| port.parse().ok()),
         "separate port for `/go-doudou/`; 0 picks a free port and logs it; unset uses the service's port"),
-    variable!("GDD_METRICS_BUCKETS", "increasing numbers of seconds above 0, like `0.01,0.1,1`", "0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10", metrics_buckets = parse::buckets,
+    ("GDD_METRICS_BUCKETS", "increasing numbers of seconds above 0, like `0.01,0.1,1`", "0.005,0.01,0.025,0.05,0.1,0.25,0.5,1,2.5,5,10", metrics_buckets = parse::buckets,
         "upper bounds of the response time histogram, in seconds"),
-    fieldless!("GDD_RECORD", "`on`, `off` or `auto`", "auto", parse::switch_or_auto,
-        "records the last requests and jobs for `/go-doudou/requests`; `auto` is on in development with `GDD_MANAGE_ENABLE=on`"),
-    fieldless!("GDD_RECORD_LIMIT", "a size of at least `1MiB` in whole units, like `64MiB`", "8MiB", parse::record_limit,
-        "memory for recorded requests and jobs"),
-    variable!("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
+    ["GDD_RECORD", "`on`, `off` or `auto`", "auto", RECORD: Option<bool> = parse::switch_or_auto,
+        "records the last requests and jobs for `/go-doudou/requests`; `auto` is on in development with `GDD_MANAGE_ENABLE=on`"],
+    ["GDD_RECORD_LIMIT", "a size of at least `1MiB` in whole units, like `64MiB`", "8MiB", RECORD_LIMIT: usize = parse::record_limit,
+        "memory for recorded requests and jobs"],
+    ("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
         "load balancing weight of this node; with 0 it gets requests only as a fallback, unless `GDD_MEM_WEIGHT_INTERVAL` is set"),
-    variable!("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`, with no empty item", "", mem_seed = parse::seeds,
+    ("GDD_MEM_SEED", "hosts like `node-1,node-2:56199,[::1]:56199`, with no empty item", "", mem_seed = parse::seeds,
         "nodes to contact in order to join the cluster, on port 56199 by default; with none, this node waits to be contacted"),
-    variable!("GDD_MEM_NAME", "a text of at most 63 bytes without control characters", "", mem_name = parse::node_name,
+    ("GDD_MEM_NAME", "a text of at most 63 bytes without control characters", "", mem_name = parse::node_name,
         "unique name of this node; empty uses the host name"),
-    variable!("GDD_MEM_HOST", "an IP address, an ASCII host name or a domain suffix like `.nodes.svc`, without a port", "", mem_host = parse::host,
+    ("GDD_MEM_HOST", "an IP address, an ASCII host name or a domain suffix like `.nodes.svc`, without a port", "", mem_host = parse::host,
         "address advertised to nodes and clients; a suffix is appended to the host name, and names are resolved every minute; empty uses the listening address, or else the one that leads to the seeds"),
-    variable!("GDD_MEM_PORT", "a port from 0 to 65535", "0", mem_port = parse::port,
+    ("GDD_MEM_PORT", "a port from 0 to 65535", "0", mem_port = parse::port,
         "UDP and TCP port for gossip; 0 or an empty value picks a free port, preferring 56199 where peers expect it"),
-    variable!("GDD_MEM_CLUSTER", LABEL, "", mem_cluster = parse::label,
+    ("GDD_MEM_CLUSTER", LABEL, "", mem_cluster = parse::label,
         "cluster name; packets from other clusters are dropped"),
-    Variable { is_secret: true,
-    ..variable!("GDD_MEM_SECRET_KEY", "32 bytes in base64, as `openssl rand -base64 32` makes them; several keys have commas between them", "",
+    ("GDD_MEM_SECRET_KEY", "32 bytes in base64, as `openssl rand -base64 32` makes them; several keys have commas between them", "",
         mem_secret_key = |value: &str| parse::secret_keys(value).map(|_| value.into()),
-        "gossip encryption keys; the first encrypts and all decrypt, so keys can be rotated node by node; empty disables encryption") },
-    variable!("GDD_MEM_CIDRS_ALLOWED", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", mem_cidrs_allowed = parse::networks,
+        "gossip encryption keys; the first encrypts and all decrypt, so keys can be rotated node by node; empty disables encryption",
+        is_secret: true),
+    ("GDD_MEM_CIDRS_ALLOWED", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", mem_cidrs_allowed = parse::networks,
         "networks from which gossip is accepted; empty allows all"),
-    variable!("GDD_MEM_ZONE", LABEL, "", mem_zone = parse::label,
+    ("GDD_MEM_ZONE", LABEL, "", mem_zone = parse::label,
         "zone of this node, for clients that prefer their own zone"),
-    variable!("GDD_MEM_WEIGHT", NUMBER, "", mem_weight = |value: &str| parse::optional(value, |weight| weight.parse().ok()),
+    ("GDD_MEM_WEIGHT", NUMBER, "", mem_weight = |value: &str| parse::optional(value, |weight| weight.parse().ok()),
         "older name of `GDD_WEIGHT`; takes precedence if both are set"),
-    variable!("GDD_MEM_WEIGHT_INTERVAL", MILLIS, "0s", mem_weight_interval = parse::millis,
+    ("GDD_MEM_WEIGHT_INTERVAL", MILLIS, "0s", mem_weight_interval = parse::millis,
         "interval at which a node with weight 0 derives a weight of 1 to 100 from its load; 0 disables it"),
-    variable!("GDD_MEM_ON_CONFLICT", "`fail` or `suffix`", "fail", mem_on_conflict = parse::on_conflict,
+    ("GDD_MEM_ON_CONFLICT", "`fail` or `suffix`", "fail", mem_on_conflict = parse::on_conflict,
         "action if the node name is taken: `fail` keeps retrying, `suffix` appends a suffix"),
-    variable!("GDD_MEM_JOIN_WAIT", DURATION, "0s", mem_join_wait = parse::duration,
+    ("GDD_MEM_JOIN_WAIT", DURATION, "0s", mem_join_wait = parse::duration,
         "maximum time for which readiness fails while the node has not joined another node"),
-    variable!("GDD_MEM_DRAIN", DURATION, "1s", mem_drain = parse::duration,
+    ("GDD_MEM_DRAIN", DURATION, "1s", mem_drain = parse::duration,
         "time during which a stopping node keeps serving after announcing that it drains; a longer `GDD_SHUTDOWN_DELAY` extends it"),
-    variable!("GDD_MEM_PROFILE", "`lan` or `wan`", "lan", mem_profile = parse::mem_profile,
+    ("GDD_MEM_PROFILE", "`lan` or `wan`", "lan", mem_profile = parse::mem_profile,
         "preset for the timings that are not set; `wan` has go-doudou's, which give a silent node at least 30 s to recover instead of 4 s"),
-    variable!("GDD_MEM_DEAD_TIMEOUT", DURATION, "30s", mem_dead_timeout = parse::duration,
+    ("GDD_MEM_DEAD_TIMEOUT", DURATION, "30s", mem_dead_timeout = parse::duration,
         "time for which a dead node stays listed"),
-    variable!("GDD_MEM_SYNC_INTERVAL", DURATION, "5s", mem_sync_interval = parse::duration,
+    ("GDD_MEM_SYNC_INTERVAL", DURATION, "5s", mem_sync_interval = parse::duration,
         "interval of the full state sync between nodes; 0 disables it"),
-    variable!("GDD_MEM_RECLAIM_TIMEOUT", DURATION, "3s", mem_reclaim_timeout = parse::duration,
+    ("GDD_MEM_RECLAIM_TIMEOUT", DURATION, "3s", mem_reclaim_timeout = parse::duration,
         "time to wait for a reply from the holder of this node's name before taking it over; 0 waits until the holder is declared dead"),
-    variable!("GDD_MEM_PROBE_INTERVAL", POSITIVE_DURATION, "", mem_probe_interval = |value: &str| parse::optional(value, parse::positive_duration),
+    ("GDD_MEM_PROBE_INTERVAL", POSITIVE_DURATION, "", mem_probe_interval = |value: &str| parse::optional(value, parse::positive_duration),
         "interval between failure detection probes; `lan` 1s, `wan` 5s"),
-    variable!("GDD_MEM_PROBE_TIMEOUT", POSITIVE_DURATION, "", mem_probe_timeout = |value: &str| parse::optional(value, parse::positive_duration),
+    ("GDD_MEM_PROBE_TIMEOUT", POSITIVE_DURATION, "", mem_probe_timeout = |value: &str| parse::optional(value, parse::positive_duration),
         "timeout of a direct probe, after which other nodes probe the target indirectly; `lan` 500ms, `wan` 3s"),
-    variable!("GDD_MEM_SUSPICION_MULT", POSITIVE, "", mem_suspicion_mult = |value: &str| parse::optional(value, parse::count),
+    ("GDD_MEM_SUSPICION_MULT", POSITIVE, "", mem_suspicion_mult = |value: &str| parse::optional(value, parse::count),
         "suspicion multiplier: among n nodes, a node is declared dead multiplier × max(1, log10 n) probe intervals after an unanswered probe; `lan` 4, `wan` 6"),
-    variable!("GDD_MEM_RETRANSMIT_MULT", POSITIVE, "4", mem_retransmit_mult = parse::count,
+    ("GDD_MEM_RETRANSMIT_MULT", POSITIVE, "4", mem_retransmit_mult = parse::count,
         "retransmit multiplier: among n nodes, an update is sent multiplier × ⌈log10(5(n − 1))⌉ times"),
-    variable!("GDD_MEM_GOSSIP_NODES", POSITIVE, "", mem_gossip_nodes = |value: &str| parse::optional(value, parse::count),
+    ("GDD_MEM_GOSSIP_NODES", POSITIVE, "", mem_gossip_nodes = |value: &str| parse::optional(value, parse::count),
         "number of nodes contacted per gossip round; `lan` 3, `wan` 4"),
-    variable!("GDD_MEM_GOSSIP_INTERVAL", POSITIVE_MILLIS, "", mem_gossip_interval = |value: &str| parse::optional(value, parse::positive_millis),
+    ("GDD_MEM_GOSSIP_INTERVAL", POSITIVE_MILLIS, "", mem_gossip_interval = |value: &str| parse::optional(value, parse::positive_millis),
         "interval between gossip rounds; `lan` 200ms, `wan` 500ms"),
-    variable!("GDD_MEM_INDIRECT_CHECKS", POSITIVE, "3", mem_indirect_checks = parse::count,
+    ("GDD_MEM_INDIRECT_CHECKS", POSITIVE, "3", mem_indirect_checks = parse::count,
         "number of nodes that probe a target indirectly after a direct probe fails"),
-    variable!("GDD_MEM_TCP_TIMEOUT", POSITIVE_DURATION, "", mem_tcp_timeout = |value: &str| parse::optional(value, parse::positive_duration),
+    ("GDD_MEM_TCP_TIMEOUT", POSITIVE_DURATION, "", mem_tcp_timeout = |value: &str| parse::optional(value, parse::positive_duration),
         "timeout of a TCP exchange between nodes; `lan` 10s, `wan` 30s"),
-    variable!("GDD_MEM_UDP_BUFFER", "a size from 1200 to 65507 bytes", "1232", mem_udp_buffer = parse::datagram_size,
+    ("GDD_MEM_UDP_BUFFER", "a size from 1200 to 65507 bytes", "1232", mem_udp_buffer = parse::datagram_size,
         "maximum datagram size in bytes, the same on all nodes; the default fits the minimum IPv6 MTU"),
-    variable!("GDD_MEM_MAX_MEMBERS", POSITIVE, "10000", mem_max_members = parse::count,
+    ("GDD_MEM_MAX_MEMBERS", POSITIVE, "10000", mem_max_members = parse::count,
         "maximum number of members; further ones are rejected"),
-    variable!("GDD_MEM_SNAPSHOT", "a file", "", mem_snapshot = path,
+    ("GDD_MEM_SNAPSHOT", "a file", "", mem_snapshot = path,
         "file that stores the known members, which serve as additional seeds after a restart"),
-    variable!("GDD_MEM_LOG_DISABLE", SWITCH, "off", mem_log_disable = parse::switch,
+    ("GDD_MEM_LOG_DISABLE", SWITCH, "off", mem_log_disable = parse::switch,
         "limits the cluster's log to warnings and errors"),
-    variable!("GDD_ETCD_ENDPOINTS", "addresses like `etcd-0:2379,https://etcd-1:2379`, with no empty item", "", etcd_endpoints = parse::items,
+    ("GDD_ETCD_ENDPOINTS", "addresses like `etcd-0:2379,https://etcd-1:2379`, with no empty item", "", etcd_endpoints = parse::items,
         "etcd endpoints for `Etcd::from_config`, on port 2379 by default"),
-    variable!("GDD_ETCD_USER", TEXT, "", etcd_user = text,
+    ("GDD_ETCD_USER", TEXT, "", etcd_user = text,
         "etcd user name"),
-    Variable { is_secret: true,
-    ..variable!("GDD_ETCD_PASS", TEXT, "", etcd_pass = |value: &str| Some(value.into()),
-        "etcd password") },
-    variable!("GDD_ETCD_LEASE", POSITIVE_DURATION, "5s", etcd_lease = parse::positive_duration,
+    ("GDD_ETCD_PASS", TEXT, "", etcd_pass = |value: &str| Some(value.into()),
+        "etcd password",
+        is_secret: true),
+    ("GDD_ETCD_LEASE", POSITIVE_DURATION, "5s", etcd_lease = parse::positive_duration,
         "time to live of a node's registration in etcd, in whole seconds"),
-    fieldless!("GDD_ETCD_FORMAT", "`doudou` or `go-doudou`", "doudou", parse::is_go_doudou,
-        "layout of the keys and values in etcd; `go-doudou` shares them with go-doudou 2"),
-    variable!("GDD_OUTPUT", FOLDER, "", output = path,
+    ["GDD_ETCD_FORMAT", "`doudou` or `go-doudou`", "doudou", ETCD_FORMAT: bool = parse::is_go_doudou,
+        "layout of the keys and values in etcd; `go-doudou` shares them with go-doudou 2"],
+    ("GDD_OUTPUT", FOLDER, "", output = path,
         "directory in which clients save downloads; empty means the working directory"),
-];
+}
 
 /// Formats the variables as a Markdown table with aligned columns.
 pub(super) fn table() -> String {
@@ -297,90 +314,13 @@ pub(super) fn table() -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use tracing::Level;
-
-    use super::super::{LogFormat, MemProfile, Mode};
     use super::*;
-    use doudou_cluster::OnConflict;
 
     #[test]
-    fn every_field_has_a_variable_with_the_same_default() {
-        // No field has its default here; the literal names them all.
-        let other = Duration::from_secs(1);
-        let mut config = Config {
-            env: "x".to_owned(),
-            mode: Mode::Micro,
-            service_name: "x".to_owned(),
-            banner: false,
-            banner_text: "x".to_owned(),
-            log_level: Level::TRACE,
-            log_format: LogFormat::Json,
-            log_path: "x".into(),
-            log_redact: vec!["x".to_owned()],
-            log_bodies: 0.5,
-            access_log: true,
-            host: "x".to_owned(),
-            port: 1,
-            route_root_path: "/x".parse().unwrap(),
-            trusted_proxies: vec!["::1".parse().unwrap()],
-            tls_cert: "x".into(),
-            tls_key: "x".into(),
-            ready_timeout: other,
-            shutdown_delay: other,
-            grace_timeout: other,
-            read_timeout: other,
-            write_timeout: other,
-            idle_timeout: other,
-            body_limit: 1,
-            header_limit: 1,
-            max_connections: 1,
-            manage_enable: true,
-            manage_user: "x".to_owned(),
-            manage_pass: "x".into(),
-            manage_port: Some(1),
-            metrics_buckets: vec![1.0],
-            weight: 2,
-            mem_seed: vec!["x".to_owned()],
-            mem_name: "x".to_owned(),
-            mem_host: "x".to_owned(),
-            mem_port: 1,
-            mem_cluster: "x".to_owned(),
-            mem_secret_key: "x".into(),
-            mem_cidrs_allowed: vec!["::1".parse().unwrap()],
-            mem_zone: "x".to_owned(),
-            mem_weight: Some(2),
-            mem_weight_interval: other,
-            mem_on_conflict: OnConflict::Suffix,
-            mem_join_wait: other,
-            mem_drain: Duration::from_secs(2),
-            mem_profile: MemProfile::Wan,
-            mem_dead_timeout: other,
-            mem_sync_interval: other,
-            mem_reclaim_timeout: other,
-            mem_probe_interval: Some(other),
-            mem_probe_timeout: Some(other),
-            mem_suspicion_mult: Some(1),
-            mem_retransmit_mult: 1,
-            mem_gossip_nodes: Some(1),
-            mem_gossip_interval: Some(other),
-            mem_indirect_checks: 1,
-            mem_tcp_timeout: Some(other),
-            mem_udp_buffer: 1,
-            mem_max_members: 1,
-            mem_snapshot: "x".into(),
-            mem_log_disable: true,
-            etcd_endpoints: vec!["x".to_owned()],
-            etcd_user: "x".to_owned(),
-            etcd_pass: "x".into(),
-            etcd_lease: other,
-            output: "x".into(),
-        };
-        for variable in VARIABLES {
-            assert!((variable.set)(&mut config, variable.default).is_some(), "{}", variable.name);
-        }
-        assert_eq!(config, Config::default());
+    fn every_default_is_valid() {
+        let mut config = Config::default();
+        assert!(VARIABLES.iter().all(|variable| (variable.set)(&mut config, variable.default).is_some()));
+        assert_eq!(config.log_redact, doudou_text::secret::NAMES);
     }
 
     #[test]

@@ -161,7 +161,7 @@ impl Manage {
             watch: None,
             metrics,
             health,
-            serves_health: overrides.health_enabled().unwrap_or(true),
+            serves_health: overrides.read(&config::variables::HEALTH_ENABLE).unwrap_or(true),
             #[cfg(feature = "jobs")]
             queues: Vec::new(),
         }

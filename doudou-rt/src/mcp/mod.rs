@@ -25,6 +25,7 @@ pub(crate) use message::{Call, Message};
 
 use crate::codec::Rejection;
 use crate::config::Overrides;
+use crate::config::variables::{MCP_LIMIT, MCP_URL};
 use crate::config::origin::{self, Origins};
 use crate::path::RootPath;
 use crate::service::Router;
@@ -95,8 +96,8 @@ impl Endpoint {
             schemas: schemas.collect(),
             tools,
             origins: origin::settings(overrides)?.map(|(origins, _)| origins),
-            sign_in: SignIn::new(overrides.mcp_url()?)?,
-            limit: overrides.mcp_limit()?,
+            sign_in: SignIn::new(overrides.read(&MCP_URL)?)?,
+            limit: overrides.read(&MCP_LIMIT)?,
         }))
     }
 

@@ -33,6 +33,7 @@ use super::worker::ticks::Ticks;
 use super::{Options, ServeError, Stack, worker};
 use crate::Config;
 use crate::config::Overrides;
+use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING};
 use crate::manage::{self, Endpoints};
 use crate::recording::Records;
 use crate::service::BoxFuture;
@@ -131,8 +132,8 @@ impl Listening {
         let tools = crate::mcp::Endpoint::new(&services.router.tools, &overrides)?;
         let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
-        let sheds_load = overrides.sheds_load()?;
-        let http2_streams = overrides.http2_streams()?;
+        let sheds_load = overrides.read(&LOAD_SHEDDING)?;
+        let http2_streams = overrides.read(&HTTP2_STREAMS)?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -142,12 +143,12 @@ impl Listening {
             has_checks: !checks.is_empty(),
             has_tools: services.tool_route().is_some(),
             has_fallback: fallback.is_some(),
-            serves_health: overrides.health_enabled()? && (config.manage_enable || !has_own_health),
+            serves_health: overrides.read(&HEALTH_ENABLE)? && (config.manage_enable || !has_own_health),
         };
         #[cfg(feature = "grpc")]
         let rpcs = crate::grpc::endpoint::Endpoint::new(
             &services.router.rpcs,
-            overrides.health_enabled()?,
+            overrides.read(&HEALTH_ENABLE)?,
             config.body_limit,
         )
         .map_err(ServeError::Grpc)?;

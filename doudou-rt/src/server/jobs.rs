@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use super::ServeError;
 use crate::Config;
 use crate::config::Overrides;
+use crate::config::variables::{JOB_LEASE};
 use crate::context::secrets::SecretNames;
 use crate::jobs::Queue;
 
@@ -37,7 +38,7 @@ impl Jobs {
         overrides: &Overrides,
     ) -> Result<(), ServeError> {
         for (mut worker, db) in std::mem::take(&mut self.added) {
-            if let Some(lease) = overrides.job_lease()? {
+            if let Some(lease) = overrides.given(&JOB_LEASE)? {
                 worker = worker.lease(lease);
             }
             let names = Arc::new(SecretNames::new(&config.log_redact, &[]));

@@ -43,7 +43,7 @@ use stack::fallback::Fallback;
 use stack::handler::Handler;
 
 pub use crate::body::Incoming;
-use crate::config::Overrides;
+use crate::config::{Overrides, variables};
 use crate::layer::Defaults;
 use crate::manage::Check;
 use crate::registry::Registry;
@@ -286,7 +286,7 @@ impl<S> Server<S> {
     #[must_use]
     pub fn cors_origins(mut self, origins: impl IntoIterator<Item: Into<String>>) -> Self {
         let origins: Vec<String> = origins.into_iter().map(Into::into).collect();
-        self.options.overrides.set("GDD_CORS_ORIGINS", origins.join(","));
+        self.options.overrides.set(&variables::CORS_ORIGINS, origins.join(","));
         self
     }
 
@@ -296,7 +296,7 @@ impl<S> Server<S> {
     /// name.
     #[must_use]
     pub fn cors_credentials(mut self, allow: bool) -> Self {
-        self.options.overrides.set_switch("GDD_CORS_CREDENTIALS", allow);
+        self.options.overrides.set_switch(&variables::CORS_CREDENTIALS, allow);
         self
     }
 
@@ -308,7 +308,7 @@ impl<S> Server<S> {
     #[cfg(feature = "mcp")]
     #[must_use]
     pub fn mcp_url(mut self, url: impl Into<String>) -> Self {
-        self.options.overrides.set("GDD_MCP_URL", url.into());
+        self.options.overrides.set(&variables::MCP_URL, url.into());
         self
     }
 
@@ -318,7 +318,7 @@ impl<S> Server<S> {
     #[cfg(feature = "mcp")]
     #[must_use]
     pub fn mcp_limit(mut self, bytes: usize) -> Self {
-        self.options.overrides.set("GDD_MCP_LIMIT", bytes.to_string());
+        self.options.overrides.set(&variables::MCP_LIMIT, bytes.to_string());
         self
     }
 
@@ -326,7 +326,7 @@ impl<S> Server<S> {
     /// `GDD_HEALTH_ENABLE`.
     #[must_use]
     pub fn health_checks(mut self, serve: bool) -> Self {
-        self.options.overrides.set_switch("GDD_HEALTH_ENABLE", serve);
+        self.options.overrides.set_switch(&variables::HEALTH_ENABLE, serve);
         self
     }
 
@@ -336,7 +336,7 @@ impl<S> Server<S> {
     /// With 0, startup fails with [`ServeError::Config`].
     #[must_use]
     pub fn http2_streams(mut self, count: u32) -> Self {
-        self.options.overrides.set("GDD_HTTP2_STREAMS", count.to_string());
+        self.options.overrides.set(&variables::HTTP2_STREAMS, count.to_string());
         self
     }
 
@@ -344,7 +344,7 @@ impl<S> Server<S> {
     /// sustained [overload](crate::overload). Overrides `GDD_LOAD_SHEDDING`. Default: off.
     #[must_use]
     pub fn load_shedding(mut self, shed: bool) -> Self {
-        self.options.overrides.set_switch("GDD_LOAD_SHEDDING", shed);
+        self.options.overrides.set_switch(&variables::LOAD_SHEDDING, shed);
         self
     }
 
@@ -366,7 +366,7 @@ impl<S> Server<S> {
     /// Overrides `GDD_RECORD`.
     #[must_use]
     pub fn record(mut self, record: bool) -> Self {
-        self.options.overrides.set_switch("GDD_RECORD", record);
+        self.options.overrides.set_switch(&variables::RECORD, record);
         self
     }
 
@@ -375,7 +375,7 @@ impl<S> Server<S> {
     /// With less than 1 MiB, startup fails with [`ServeError::Config`].
     #[must_use]
     pub fn record_limit(mut self, bytes: usize) -> Self {
-        self.options.overrides.set("GDD_RECORD_LIMIT", bytes.to_string());
+        self.options.overrides.set(&variables::RECORD_LIMIT, bytes.to_string());
         self
     }
 

@@ -50,35 +50,6 @@ const FOR_DEVELOPMENT: [&str; 10] = [
 const OWN: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
 
-/// The variables of the ORM.
-const DATABASE: [&str; 25] = [
-    "DATABASE_URL",
-    "DB_ALLOW_UNSAFE_TOPOLOGY",
-    "DB_BACKFILL_REPLICAS",
-    "DB_BLOCKING_ROWS",
-    "DB_CHARSET",
-    "DB_FINISH_RENAMES",
-    "DB_HOST",
-    "DB_KEEPALIVES",
-    "DB_PASSWD",
-    "DB_PIPELINE",
-    "DB_POOL_SIZE",
-    "DB_PORT",
-    "DB_PREFIX",
-    "DB_REPLICAS",
-    "DB_REPLICA_MAX_LAG",
-    "DB_ROLLBACK_WINDOW",
-    "DB_SCHEMA",
-    "DB_SHARE_READS",
-    "DB_SLOW_MS",
-    "DB_SYNC",
-    "DB_TENANT_ROLE",
-    "DB_TEST_URL",
-    "DB_TIMEOUT_MS",
-    "DB_USER",
-    "DB_WAIT_MS",
-];
-
 pub(super) type Entries = BTreeMap<String, Entry>;
 
 /// The settings of one service in one profile.
@@ -289,7 +260,7 @@ fn check_expansions(
 
 /// Warns of a name that is nearly one of ours, and of any unknown `GDD_*`.
 fn misspelling(name: &str, entry: &Entry) -> Option<String> {
-    let known = || VARIABLES.iter().map(|variable| variable.name).chain(OWN).chain(DATABASE);
+    let known = || VARIABLES.iter().map(|variable| variable.name).chain(OWN).chain(doudou_connect::settings::names());
     let upper = name.to_ascii_uppercase();
     let is_near = |it: &&str| upper.starts_with("GDD_") || it.len().abs_diff(name.len()) <= 1;
     let meant = doudou_text::closest(&upper, known()).filter(is_near);

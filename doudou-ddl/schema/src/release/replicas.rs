@@ -6,6 +6,7 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use doudou_connect::settings::BACKFILL_REPLICAS;
 use doudou_connect::{Replicas, Target};
 
 use super::backfill::REPORT;
@@ -21,10 +22,11 @@ const ROW: &str = "'doudou_backfill'";
 
 /// Fails unless each replica can be reached.
 pub(super) async fn check(replicas: &Replicas) -> Result<(), Error> {
+    let invalid = |error| Error::Options(format!("{}: {error}", BACKFILL_REPLICAS.about.name));
     for target in replicas.targets() {
         Box::pin(Connection::open(target, Waits::default()))
             .await
-            .map_err(Replicas::backfill_error)?
+            .map_err(invalid)?
             .close()
             .await?;
     }

@@ -3,25 +3,16 @@
 pub(crate) mod settings;
 
 use std::fmt;
-use std::num::NonZeroU32;
-use std::ops::RangeInclusive;
-use std::str::FromStr;
 use std::time::Duration;
 
+use doudou_connect::settings::{self as declared, Values, WINDOWS};
 use doudou_connect::{Replicas, Variable};
 use doudou_text::dotenv::is_development;
-use doudou_text::parse_duration;
 
 use crate::error::{Error, Result};
 use settings::{Setting, Source, describe};
 
 pub(crate) use doudou_connect::Target;
-
-/// The limits of [`Options::rollback_window`].
-const WINDOWS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24 * 365);
-
-/// The limits of `DB_REPLICA_MAX_LAG`. The cookie of a bookmark lasts as long as the upper one.
-const LAGS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_mins(5);
 
 /// The action of `Db::sync` when the tables differ from the structs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -135,34 +126,48 @@ impl Options {
     }
 
     pub(crate) fn defaults(target: Target, development: bool) -> Self {
-        Self {
+        Self::with_values(target, development, &|_| None)
+            .expect("the defaults are valid")
+        .with_sources(|name| if name == "DATABASE_URL" { Source::Program } else { Source::Default })
+    }
+
+    fn with_values(target: Target, development: bool, values: Values<'_>) -> Result<Self, doudou_connect::Error> {
+        let millis = |millis: u32| Duration::from_millis(millis.into());
+        // Options that no variables describe still follow the `DB_PIPELINE=false` of the process.
+        let pipeline = declared::PIPELINE.read(values)?
+            && (values(declared::PIPELINE.about.name).is_some()
+                || declared::PIPELINE.read(&|name| std::env::var(name).ok()).unwrap_or(true));
+        Ok(Self {
             target,
-            prefix: String::new(),
-            pool_size: 10,
-            wait: Duration::from_secs(30),
-            timeout: None,
-            keepalives: false,
-            pipeline: cfg!(feature = "pipeline")
-                && !matches!(pipeline(&|name| std::env::var(name).ok()), Ok(Some(false))),
-            share_reads: false,
-            slow: Duration::from_secs(1),
-            sync: if development { SyncMode::Apply } else { SyncMode::Check },
+            prefix: declared::PREFIX.read(values)?,
+            pool_size: declared::POOL_SIZE.read(values)?.get(),
+            wait: millis(declared::WAIT_MS.read(values)?.get()),
+            timeout: Some(millis(declared::TIMEOUT_MS.read(values)?)).filter(|time| !time.is_zero()),
+            keepalives: declared::KEEPALIVES.read(values)?,
+            pipeline,
+            share_reads: declared::SHARE_READS.read(values)?,
+            slow: millis(declared::SLOW_MS.read(values)?),
+            sync: match declared::SYNC.read(values)? {
+                None if development => SyncMode::Apply,
+                Some(declared::SyncMode::Apply) => SyncMode::Apply,
+                Some(declared::SyncMode::Check) | None => SyncMode::Check,
+                Some(declared::SyncMode::Off) => SyncMode::Off,
+            },
             is_sync_unset: false,
-            rollback_window: Duration::from_hours(24),
-            finish_renames: false,
-            blocking_rows: 100_000,
-            backfill_replicas: Replicas::default(),
-            replicas: Replicas::default(),
-            replica_max_lag: Duration::from_secs(10),
+            rollback_window: declared::ROLLBACK_WINDOW.read(values)?,
+            finish_renames: declared::FINISH_RENAMES.read(values)?,
+            blocking_rows: declared::BLOCKING_ROWS.read(values)?,
+            backfill_replicas: declared::BACKFILL_REPLICAS.read(values)?,
+            replicas: declared::REPLICAS.read(values)?,
+            replica_max_lag: declared::REPLICA_MAX_LAG.read(values)?,
             replica_tick: Duration::from_millis(250),
             is_replica: false,
-            tenant_role: None,
-            allow_unsafe_topology: false,
+            tenant_role: Some(declared::TENANT_ROLE.read(values)?).filter(|role| !role.is_empty()),
+            allow_unsafe_topology: declared::ALLOW_UNSAFE_TOPOLOGY.read(values)?,
             is_development: development,
             warn_unindexed: development,
             as_read: Vec::new(),
-        }
-        .with_sources(|name| if name == "DATABASE_URL" { Source::Program } else { Source::Default })
+        })
     }
 
     fn with_sources(self, source: impl Fn(&str) -> Source) -> Self {
@@ -180,7 +185,7 @@ impl Options {
     /// Like [`from_env`](Self::from_env), for options that no code will change.
     pub(crate) fn only_from_env() -> Result<Self> {
         let lookup = crate::env::load()?;
-        let options = Self { is_sync_unset: lookup("DB_SYNC").is_none(), ..Self::read(&lookup)? };
+        let options = Self { is_sync_unset: lookup(declared::SYNC.about.name).is_none(), ..Self::read(&lookup)? };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 
@@ -199,50 +204,8 @@ impl Options {
         warn(chosen.warnings.into_iter().chain(chosen.doubt));
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = is_development(&get("GDD_ENV").unwrap_or_default());
-        let base = Self::defaults(chosen.target, development);
-        let millis = |millis: u32| Duration::from_millis(millis.into());
-        Ok(Self {
-            prefix: get("DB_PREFIX").unwrap_or_default(),
-            pool_size: number(get, "DB_POOL_SIZE")?.map_or(base.pool_size, NonZeroU32::get),
-            wait: number(get, "DB_WAIT_MS")?.map(NonZeroU32::get).map_or(base.wait, millis),
-            timeout: number(get, "DB_TIMEOUT_MS")?.filter(|limit| *limit > 0).map(millis),
-            keepalives: switch(get, "DB_KEEPALIVES")?,
-            pipeline: pipeline(get)?.unwrap_or(base.pipeline),
-            share_reads: switch(get, "DB_SHARE_READS")?,
-            slow: number(get, "DB_SLOW_MS")?.map_or(base.slow, millis),
-            sync: match get("DB_SYNC").map(|mode| mode.trim().to_lowercase()).as_deref() {
-                None => base.sync,
-                Some("apply") => SyncMode::Apply,
-                Some("check") => SyncMode::Check,
-                Some("off") => SyncMode::Off,
-                Some(other) => {
-                    return Err(Error::Config(format!(
-                        "DB_SYNC is `{other}`; use apply, check or off"
-                    )));
-                }
-            },
-            rollback_window: time(
-                get,
-                "DB_ROLLBACK_WINDOW",
-                &WINDOWS,
-                "1s to 8760h, such as 30m or 72h",
-            )?
-            .unwrap_or(base.rollback_window),
-            finish_renames: switch(get, "DB_FINISH_RENAMES")?,
-            blocking_rows: number(get, "DB_BLOCKING_ROWS")?.unwrap_or(base.blocking_rows),
-            backfill_replicas: get("DB_BACKFILL_REPLICAS")
-                .unwrap_or_default()
-                .parse()
-                .map_err(invalid)?,
-            replicas: Replicas::parse(&get("DB_REPLICAS").unwrap_or_default())
-                .map_err(|error| invalid(format!("DB_REPLICAS: {error}")))?,
-            replica_max_lag: time(get, "DB_REPLICA_MAX_LAG", &LAGS, "1s to 5m, such as 30s")?
-                .unwrap_or(base.replica_max_lag),
-            tenant_role: get("DB_TENANT_ROLE"),
-            allow_unsafe_topology: switch(get, "DB_ALLOW_UNSAFE_TOPOLOGY")?,
-            ..base
-        }
-        .with_sources(|name| source(&lookup, name)))
+        let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
+        Ok(options.with_sources(|name| source(&lookup, name)))
     }
 
     /// Returns the rollback window, within its limits.
@@ -265,38 +228,5 @@ fn invalid(error: impl fmt::Display) -> Error {
 fn warn(warnings: impl IntoIterator<Item = String>) {
     for warning in warnings {
         doudou_text::log!(WARN, "{warning}");
-    }
-}
-
-fn number<N: FromStr>(get: impl Fn(&str) -> Option<String>, name: &str) -> Result<Option<N>> {
-    let Some(text) = get(name) else { return Ok(None) };
-    let invalid =
-        |_| Error::Config(format!("{name} is `{text}`; expected a positive whole number"));
-    text.trim().parse().map(Some).map_err(invalid)
-}
-
-/// Reads a duration within `limits`, which `expected` puts in words.
-fn time(
-    get: &impl Fn(&str) -> Option<String>,
-    name: &str,
-    limits: &RangeInclusive<Duration>,
-    expected: &str,
-) -> Result<Option<Duration>> {
-    let Some(text) = get(name) else { return Ok(None) };
-    let time = parse_duration(text.trim()).filter(|time| limits.contains(time));
-    time.map(Some)
-        .ok_or_else(|| invalid(format!("{name} is `{text}`; expected a time from {expected}")))
-}
-
-fn pipeline(get: &impl Fn(&str) -> Option<String>) -> Result<Option<bool>> {
-    get("DB_PIPELINE").map(|_| switch(get, "DB_PIPELINE")).transpose()
-}
-
-/// Reads a variable that is `true` or `false`. An unset one is `false`.
-fn switch(get: &impl Fn(&str) -> Option<String>, name: &str) -> Result<bool> {
-    match get(name).map(|word| word.trim().to_lowercase()).as_deref() {
-        None | Some("false" | "0" | "no" | "off") => Ok(false),
-        Some("true" | "1" | "yes" | "on") => Ok(true),
-        Some(other) => Err(Error::Config(format!("{name} is `{other}`; use true or false"))),
     }
 }

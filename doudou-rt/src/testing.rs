@@ -39,13 +39,14 @@
 //! # }
 //! ```
 
+use std::future::poll_fn;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::pin::pin;
+
 use http::header::{CONTENT_LENGTH, HOST, HeaderValue};
 use http::uri::{PathAndQuery, Uri};
 use http::{HeaderMap, Method, Request};
 use http_body::Body as _;
-use std::future::poll_fn;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::pin::pin;
 
 use crate::client::Client;
 use crate::context::Current;
@@ -163,10 +164,11 @@ fn set_length(length: Option<u64>, headers: &mut HeaderMap) {
 
 #[cfg(test)]
 mod tests {
+    use http::StatusCode;
+
     use super::*;
     use crate::client::ClientError;
     use crate::{Description, Error, Problem, Route};
-    use http::StatusCode;
 
     /// Echoes properties of the request.
     #[derive(Clone)]

@@ -12,7 +12,8 @@ pub fn is_first(topic: &str, subject: &str, most: usize) -> bool {
     let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
     // A repetition allocates nothing.
     let is_due = |subjects: &BTreeSet<_>| subjects.len() < most && !subjects.contains(subject);
-    seen.get(topic).is_none_or(is_due) && seen.entry(topic.into()).or_default().insert(subject.into())
+    seen.get(topic).is_none_or(is_due)
+        && seen.entry(topic.into()).or_default().insert(subject.into())
 }
 
 #[cfg(test)]
@@ -21,7 +22,10 @@ mod tests {
 
     #[test]
     fn each_topic_has_a_limit_of_its_own() {
-        assert_eq!(["a", "a", "b", "c"].map(|name| is_first("one", name, 2)), [true, false, true, false]);
+        assert_eq!(
+            ["a", "a", "b", "c"].map(|name| is_first("one", name, 2)),
+            [true, false, true, false]
+        );
         assert!(is_first("other", "c", 2));
     }
 }

@@ -8,7 +8,8 @@ use std::time::Duration;
 use crate::{Error, Replicas};
 
 /// The limits of `DB_ROLLBACK_WINDOW`.
-pub const WINDOWS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(24 * 365);
+pub const WINDOWS: RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_hours(24 * 365);
 
 /// The limits of `DB_REPLICA_MAX_LAG`. The cookie of a bookmark lasts as long as the upper one.
 const LAGS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_mins(5);

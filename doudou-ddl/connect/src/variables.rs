@@ -13,7 +13,8 @@ use crate::Error;
 use crate::target::EXAMPLES;
 
 /// The variables that describe a server without a URL.
-pub(crate) const PARTS: [&str; 6] = ["DB_HOST", "DB_PORT", "DB_USER", "DB_PASSWD", "DB_SCHEMA", "DB_CHARSET"];
+pub(crate) const PARTS: [&str; 6] =
+    ["DB_HOST", "DB_PORT", "DB_USER", "DB_PASSWD", "DB_SCHEMA", "DB_CHARSET"];
 /// The variables that are needed without a URL.
 const REQUIRED: [&str; 3] = ["DB_HOST", "DB_USER", "DB_SCHEMA"];
 /// The port without a URL.

@@ -216,7 +216,7 @@ pub(crate) struct Sync {
     /// Don't ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// Allow dropping tables and columns, including their data, and handmade indexes and constraints.
+    /// Allow dropping tables and columns, including their data, and unmanaged indexes and constraints.
     ///
     /// With names, only those may be dropped: --allow-drop=book.author,book.title_idx,review.
     #[arg(long, value_name = "NAMES", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
@@ -346,7 +346,7 @@ fn size(text: &str) -> Result<u64, &'static str> {
 /// Options for comparing structs and tables.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Compare {
-    /// Drop the tables with the prefix that no struct declares; on SQLite, also handwritten
+    /// Drop the tables with the prefix that no struct declares; on SQLite, also unmanaged
     /// constraints and indexes.
     #[arg(long)]
     pub(crate) prune: bool,

@@ -2,8 +2,8 @@
 
 use std::cell::OnceCell;
 
-use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
 use doudou_connect::Target;
+use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
 use doudou_schema::connection::{Connection, Waits};
 
 use super::arguments::Common;

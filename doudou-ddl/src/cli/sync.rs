@@ -8,7 +8,7 @@ use std::time::Duration;
 use doudou_schema::connection::Connection;
 use doudou_schema::plan::rendered::Plan;
 use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Report};
-use doudou_schema::release::{Locking, Pass, Release, Turn, Verdict, records};
+use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, records};
 
 use super::arguments::{Compare, Sync};
 use super::compare::{Compared, Purpose, compare, failure};
@@ -183,10 +183,13 @@ async fn apply(
     let mut watch = Watch::new(Interrupt::listen(), quiet);
     let has_work = !pass.survey.has_only_statements();
     let applied = async {
-        let mut turn = Turn::new(if lock { Locking::Within(options.wait) } else { Locking::Never });
+        let mut migration_lock =
+            MigrationLock::new(if lock { Locking::Within(options.wait) } else { Locking::Never });
         // Versions may have started since the plan was shown.
-        let pass = release.confirm(connection, &mut turn, pass, &options.allow, &mut watch).await?;
-        release.run(connection, &turn, pass, options, &mut watch).await
+        let pass = release
+            .confirm(connection, &mut migration_lock, pass, &options.allow, &mut watch)
+            .await?;
+        release.run(connection, &migration_lock, pass, options, &mut watch).await
     }
     .await;
     let skipped = watch.finish(applied.as_ref().map_or(&[], |(report, _)| &report.not_tried));

@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use doudou_cluster::OnConflict;
 use doudou_text::secret::{NAMES, is_among};
 use tracing::Level;
 
@@ -15,7 +16,6 @@ use super::{
     parse,
 };
 use crate::path::RootPath;
-use doudou_cluster::OnConflict;
 
 /// A variable with its effective value.
 #[derive(Debug, Clone)]

@@ -37,9 +37,24 @@ pub struct Variable {
 type Field = fn(&Config) -> (&'static str, &dyn Debug);
 
 impl Variable {
-    const fn new(name: &'static str, accepts: &'static str, default: &'static str, doc: &'static str) -> Self {
+    const fn new(
+        name: &'static str,
+        accepts: &'static str,
+        default: &'static str,
+        doc: &'static str,
+    ) -> Self {
         let (is_secret, empty_is_a_value) = (false, false);
-        Self { name, accepts, default, doc, is_secret, empty_is_a_value, set: |_, _| None, show: |_| None, field: None }
+        Self {
+            name,
+            accepts,
+            default,
+            doc,
+            is_secret,
+            empty_is_a_value,
+            set: |_, _| None,
+            show: |_| None,
+            field: None,
+        }
     }
 
     /// Removes the whitespace around a value. Free text, such as a password, loses only line ends,
@@ -319,7 +334,11 @@ mod tests {
     #[test]
     fn every_default_is_valid() {
         let mut config = Config::default();
-        assert!(VARIABLES.iter().all(|variable| (variable.set)(&mut config, variable.default).is_some()));
+        assert!(
+            VARIABLES
+                .iter()
+                .all(|variable| (variable.set)(&mut config, variable.default).is_some())
+        );
         assert_eq!(config.log_redact, doudou_text::secret::NAMES);
     }
 

@@ -1,9 +1,8 @@
 //! Problem details for HTTP APIs (RFC 9457).
 
-use super::message::Attached;
-use super::{Chain, envelope};
-use crate::context::{Current, input};
-use crate::{Body, Response};
+use std::borrow::Cow;
+use std::fmt;
+
 use doudou_context::overload::{Resource, Ticket};
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{Response as HttpResponse, StatusCode};
@@ -11,8 +10,11 @@ use serde::de::DeserializeOwned;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
-use std::borrow::Cow;
-use std::fmt;
+
+use super::message::Attached;
+use super::{Chain, envelope};
+use crate::context::{Current, input};
+use crate::{Body, Response};
 
 /// The default problem type, which adds no meaning to the status.
 const BLANK: &str = "about:blank";
@@ -297,8 +299,9 @@ pub trait ProblemType: Sized {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use http_body_util::BodyExt;
+
+    use super::*;
 
     #[test]
     fn a_problem_survives_the_wire() {

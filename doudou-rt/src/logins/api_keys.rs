@@ -9,10 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::sessions::owners::Marks;
 use super::sessions::{Sessions, invalid};
 use crate::db::{self, Db, Keyed};
-use crate::{Error, Result, Route};
 use crate::login_table::{New, Row};
-
-
+use crate::{Error, Result, Route};
 
 pub(super) const KIND: &str = "api-key";
 

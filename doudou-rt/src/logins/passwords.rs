@@ -12,10 +12,8 @@ use crate::config::notice;
 use crate::config::origin::is_trusted;
 use crate::db::{self, Assign, Column, Condition, Db, Field, Read};
 use crate::idempotency::lasting::Lasting;
-use crate::{ConfigError, Context, Error, Problem, Result, Settings};
 use crate::login_table::{Table, digest};
-
-
+use crate::{ConfigError, Context, Error, Problem, Result, Settings};
 
 /// Maximum length of a new password, in characters.
 const LONGEST: usize = 1024;

@@ -11,8 +11,6 @@ use crate::Result;
 use crate::db::{Db, Keyed};
 use crate::login_table::{New, Row, Table, digest};
 
-
-
 pub(super) const KIND: &str = "single-use";
 
 /// Maximum number of tokens per account and purpose within `WINDOW`, which bounds the mails.

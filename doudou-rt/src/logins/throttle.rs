@@ -14,10 +14,8 @@ use ipnet::IpNet;
 use crate::db;
 use crate::error::Message;
 use crate::idempotency::lasting::Lasting;
-use crate::{Context, Problem, Result};
 use crate::login_table::{Table, digest};
-
-
+use crate::{Context, Problem, Result};
 
 /// Time for which an address is known to an account after a login.
 const KNOWN_FOR: Duration = Duration::from_hours(90 * 24);

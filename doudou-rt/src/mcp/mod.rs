@@ -25,8 +25,8 @@ pub(crate) use message::{Call, Message};
 
 use crate::codec::Rejection;
 use crate::config::Overrides;
-use crate::config::variables::{MCP_LIMIT, MCP_URL};
 use crate::config::origin::{self, Origins};
+use crate::config::variables::{MCP_LIMIT, MCP_URL};
 use crate::path::RootPath;
 use crate::service::Router;
 use crate::{ConfigError, Route};

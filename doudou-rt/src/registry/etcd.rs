@@ -83,7 +83,9 @@ impl Etcd {
     pub fn from_config(config: &Config) -> Result<Self, EtcdError> {
         USES_ETCD.store(true, Relaxed);
         let etcd = discover::Etcd::from_variable("GDD_ETCD_ENDPOINTS", &config.etcd_endpoints)?;
-        let format = non_empty(crate::config::variables::ETCD_FORMAT.name).map(|text| text.parse()).transpose()?;
+        let format = non_empty(crate::config::variables::ETCD_FORMAT.name)
+            .map(|text| text.parse())
+            .transpose()?;
         let etcd = Self(etcd).with_lease(config.etcd_lease).with_format(format.unwrap_or_default());
         Ok(match config.etcd_user.as_str() {
             "" => etcd,

@@ -143,7 +143,8 @@ impl Listening {
             has_checks: !checks.is_empty(),
             has_tools: services.tool_route().is_some(),
             has_fallback: fallback.is_some(),
-            serves_health: overrides.read(&HEALTH_ENABLE)? && (config.manage_enable || !has_own_health),
+            serves_health: overrides.read(&HEALTH_ENABLE)?
+                && (config.manage_enable || !has_own_health),
         };
         #[cfg(feature = "grpc")]
         let rpcs = crate::grpc::endpoint::Endpoint::new(

@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use super::ServeError;
 use crate::Config;
 use crate::config::Overrides;
-use crate::config::variables::{JOB_LEASE};
+use crate::config::variables::JOB_LEASE;
 use crate::context::secrets::SecretNames;
 use crate::jobs::Queue;
 

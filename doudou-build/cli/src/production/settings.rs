@@ -260,7 +260,13 @@ fn check_expansions(
 
 /// Warns of a name that is nearly one of ours, and of any unknown `GDD_*`.
 fn misspelling(name: &str, entry: &Entry) -> Option<String> {
-    let known = || VARIABLES.iter().map(|variable| variable.name).chain(OWN).chain(doudou_connect::settings::names());
+    let known = || {
+        VARIABLES
+            .iter()
+            .map(|variable| variable.name)
+            .chain(OWN)
+            .chain(doudou_connect::settings::names())
+    };
     let upper = name.to_ascii_uppercase();
     let is_near = |it: &&str| upper.starts_with("GDD_") || it.len().abs_diff(name.len()) <= 1;
     let meant = doudou_text::closest(&upper, known()).filter(is_near);

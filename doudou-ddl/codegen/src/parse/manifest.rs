@@ -6,10 +6,10 @@ use doudou_build::Diagnostic;
 use doudou_build::syntax::{
     self, Modules, dependency_features, dependency_names, package_settings,
 };
-
-use super::files::package_of;
 use doudou_model::Kind;
 use doudou_model::mysql::model::Mapping;
+
+use super::files::package_of;
 
 const WIDE_COLUMNS: &str = "wide-columns";
 const DISTRIBUTE_TENANTS: &str = "distribute-tenants";

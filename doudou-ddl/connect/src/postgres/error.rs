@@ -28,7 +28,7 @@ const POOLER_IS_WAITING: [&str; 7] = [
 
 /// Classification of a failed login by whether a retry may succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outlook {
+pub enum Retryability {
     /// A permanent failure: the connection settings or the account are wrong, so retrying won't
     /// help.
     Lasting,
@@ -38,7 +38,7 @@ pub enum Outlook {
     Full,
 }
 
-impl Outlook {
+impl Retryability {
     pub(super) fn of(error: &sqlx::Error) -> Self {
         let is_away =
             ["57P01", "57P02", "57P03", relay::FAILURE_STATE].map(|it| has_state(error, it));
@@ -132,7 +132,7 @@ pub(super) fn of_login(error: &sqlx::Error, options: &Options) -> String {
         Some(PROTOCOL_VIOLATION) if text.contains("startup parameter") => {
             format!("{text}: {}", set_on_role(options, "name", "value"))
         }
-        Some(PROTOCOL_VIOLATION) if Outlook::of(error) == Outlook::Lasting => {
+        Some(PROTOCOL_VIOLATION) if Retryability::of(error) == Retryability::Lasting => {
             format!("{text}; check the password, and the pooler's lists of databases and users")
         }
         _ => text,

@@ -23,7 +23,7 @@ mod tls;
 
 #[cfg(feature = "pipeline")]
 pub use cancel::CancelRequest;
-pub use error::{Outlook, describe};
+pub use error::{Retryability, describe};
 pub use login::Driver;
 pub use options::Options;
 #[cfg(feature = "pipeline")]

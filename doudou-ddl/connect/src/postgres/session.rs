@@ -5,7 +5,7 @@ use doudou_model::postgres::names::{identifier, string};
 use sqlx::postgres::PgConnection;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 
-use super::error::Outlook;
+use super::error::Retryability;
 use super::options::{Host, Options, Wanted};
 use super::{balancer, error, login, syntax};
 use crate::Error;
@@ -82,14 +82,14 @@ pub async fn open(options: &Options) -> Result<Opened, Error> {
 /// Connects like [`open`], but its error also tells the caller whether a retry may succeed.
 ///
 /// # Errors
-/// Fails with the cause for each host, and the most hopeful [`Outlook`] among the hosts.
-pub async fn attempt(options: &Options) -> Result<Opened, (String, Outlook)> {
+/// Fails with the cause for each host, and the most hopeful [`Retryability`] among the hosts.
+pub async fn attempt(options: &Options) -> Result<Opened, (String, Retryability)> {
     let candidate = |host: &Host| Candidate { options: options.clone(), host: host.clone() };
     let hosts = Vec::from_iter(options.hosts.iter().map(candidate));
     let (opened, rank) = Box::pin(topology::choose(&hosts)).await.map_err(|failures| {
-        let best = failures.iter().map(|(_, (_, outlook))| *outlook).max();
+        let best = failures.iter().map(|(_, (_, retryability))| *retryability).max();
         let causes = failures.into_iter().map(|(it, (cause, _))| (it.host.to_string(), cause));
-        (topology::list_causes(&Vec::from_iter(causes)), best.unwrap_or(Outlook::Lasting))
+        (topology::list_causes(&Vec::from_iter(causes)), best.unwrap_or(Retryability::Lasting))
     })?;
     Ok(Opened { rank, ..opened })
 }
@@ -102,7 +102,7 @@ struct Candidate {
 
 impl topology::Host for Candidate {
     type Connection = Opened;
-    type Failure = (String, Outlook);
+    type Failure = (String, Retryability);
 
     fn key(&self) -> String {
         format!("{:?}", self.host)
@@ -127,7 +127,7 @@ impl topology::Host for Candidate {
     }
 
     fn unfit(&self, cause: &str) -> Self::Failure {
-        (cause.to_owned(), Outlook::Passing)
+        (cause.to_owned(), Retryability::Passing)
     }
 }
 
@@ -154,9 +154,9 @@ pub async fn rank(connection: &mut PgConnection, options: &Options) -> Option<Ra
     judge(options, row.try_get(0).ok()?, row.try_get(1).ok()?).ok()
 }
 
-async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Outlook)> {
-    let failed = |error| (error::of_login(&error, options), Outlook::of(&error));
-    let lasting = |cause| (cause, Outlook::Lasting);
+async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Retryability)> {
+    let failed = |error| (error::of_login(&error, options), Retryability::of(&error));
+    let lasting = |cause| (cause, Retryability::Lasting);
     let mut warnings = Vec::new();
     let (mut connection, driver, shared_socket) =
         login::log_in(options, host, &mut warnings).await.map_err(failed)?;

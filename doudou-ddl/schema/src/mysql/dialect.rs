@@ -208,7 +208,7 @@ impl Dialect for MySql {
         })
     }
 
-    fn attachments(&self, table: &TableName, next_name: &str) -> String {
+    fn unmanaged_objects(&self, table: &TableName, next_name: &str) -> String {
         let table = sql::string(&table.name);
         let next_name = sql::string(next_name);
         // The parts of the catalogue differ in their collations.

@@ -44,7 +44,7 @@ pub struct Options {
     /// The only statements that may run, if a saved plan is applied.
     pub(crate) reviewed_sql: Option<BTreeSet<String>>,
     /// The tables that a saved plan leaves alone. They are declared as they exist, but a planner may
-    /// still want to convert their handwritten columns.
+    /// still want to convert their unmanaged columns.
     pub(crate) untouched_tables: BTreeSet<String>,
 }
 

@@ -214,7 +214,7 @@ impl Dialect for Postgres {
     }
 
     /// In `tgtype`, 3 stands for `BEFORE … FOR EACH ROW`, and 20 for `INSERT OR UPDATE`.
-    fn attachments(&self, table: &TableName, next_name: &str) -> String {
+    fn unmanaged_objects(&self, table: &TableName, next_name: &str) -> String {
         format!(
             r"SELECT DISTINCT 'trigger', tgname::text,
                 CASE WHEN tgtype & 3 <> 3 OR tgtype & 20 = 0 THEN 'after'

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::bridge::{adds_tenant, table_of_tenants};
 use super::expression::{is_constant, mentions};
-use super::rule::{Rule};
+use super::rule::Rule;
 use super::usage::zero;
 use super::{Mode, Release, Survey, Verdict};
 use crate::declared::{Column, DefaultValue, IndexKind, Table};

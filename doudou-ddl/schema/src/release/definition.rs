@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::rule::{Rule};
+use super::rule::Rule;
 use crate::declared::{
     Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
     IndexPart, Nulls, Table, TableName, Type,

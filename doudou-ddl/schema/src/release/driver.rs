@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use super::facts::Facts;
 use super::history::Entry;
-use super::link::Action;
+use super::transition::Action;
 use super::{Learned, Mode, Pass, Recording, Release, Role, store};
 use crate::Connection;
 use crate::connection::Guard;
@@ -49,13 +49,13 @@ pub enum Locking {
 /// The migration lock, which lets one sync run at a time. It is acquired only when needed, and then
 /// held until this value is dropped.
 #[derive(Debug)]
-pub struct Turn {
+pub struct MigrationLock {
     locking: Locking,
     /// The lock's guard, once acquired. The mutex exists only to make this type `Sync`.
     guard: Option<Mutex<Guard>>,
 }
 
-impl Turn {
+impl MigrationLock {
     /// Creates the handle without acquiring the lock yet.
     #[must_use]
     pub fn new(locking: Locking) -> Self {
@@ -102,7 +102,7 @@ impl Release {
     pub async fn enrol(
         &mut self,
         connection: &mut Connection,
-        turn: &mut Turn,
+        migration_lock: &mut MigrationLock,
         progress: &mut dyn Progress,
     ) -> Result<(), Error> {
         self.learned = Learned::default();
@@ -120,9 +120,9 @@ impl Release {
                 .iter()
                 .any(|other| self.is_protected(other) && other.has_structs_of(&self.version));
             if !has_twin {
-                turn.take(connection, progress).await?;
-            } else if turn.is_wanted() {
-                turn.guard = connection.lock(BRIEFLY).await.ok().map(Mutex::new);
+                migration_lock.take(connection, progress).await?;
+            } else if migration_lock.is_wanted() {
+                migration_lock.guard = connection.lock(BRIEFLY).await.ok().map(Mutex::new);
             }
         }
         if let Err(error) = store::prepare(connection, true).await {
@@ -147,12 +147,12 @@ impl Release {
     pub async fn prepare(
         &mut self,
         connection: &mut Connection,
-        turn: &mut Turn,
+        migration_lock: &mut MigrationLock,
         allow: &[Allow],
         progress: &mut dyn Progress,
     ) -> Result<Pass, Error> {
         let pass = self.plan(connection, allow).await?;
-        self.confirm(connection, turn, pass, allow, progress).await
+        self.confirm(connection, migration_lock, pass, allow, progress).await
     }
 
     /// Takes a pass that was planned without the migration lock. If it has work to do, acquires the
@@ -163,7 +163,7 @@ impl Release {
     pub async fn confirm(
         &mut self,
         connection: &mut Connection,
-        turn: &mut Turn,
+        migration_lock: &mut MigrationLock,
         pass: Pass,
         allow: &[Allow],
         progress: &mut dyn Progress,
@@ -173,10 +173,10 @@ impl Release {
         // If there are no records and the work is a single plan, applying that plan takes the lock
         // on its own connection. Taking it here would need a second connection.
         let is_single = !pass.survey.has_records() && pass.survey.has_only_statements();
-        if !has_work || is_single || !turn.is_wanted() {
+        if !has_work || is_single || !migration_lock.is_wanted() {
             return Ok(pass);
         }
-        turn.take(connection, progress).await?;
+        migration_lock.take(connection, progress).await?;
         self.plan(connection, allow).await
     }
 
@@ -191,7 +191,7 @@ impl Release {
     pub async fn run(
         &mut self,
         connection: &mut Connection,
-        turn: &Turn,
+        migration_lock: &MigrationLock,
         mut pass: Pass,
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
@@ -222,8 +222,8 @@ impl Release {
             if number == 0 {
                 self.record(connection, &pass.survey).await?;
             }
-            if !turn.is_wanted() {
-                move_links(connection, &pass.survey.facts).await?;
+            if !migration_lock.is_wanted() {
+                move_transitions(connection, &pass.survey.facts).await?;
             }
             if pass.is_empty() {
                 if number == 0 {
@@ -237,8 +237,9 @@ impl Release {
                 progress.warned(&caution);
             }
 
-            store_links(connection, &pass).await?;
-            let part = self.run_statements(connection, turn, &pass, apply, progress).await?;
+            store_transitions(connection, &pass).await?;
+            let part =
+                self.run_statements(connection, migration_lock, &pass, apply, progress).await?;
             report = Report { done: [report.done, part.done].concat(), ..part };
             self.learned.has_changed = true;
             if report.failed.is_none() && !report.interrupted {
@@ -303,7 +304,7 @@ impl Release {
     async fn run_statements(
         &self,
         connection: &mut Connection,
-        turn: &Turn,
+        migration_lock: &MigrationLock,
         pass: &Pass,
         given: &ApplyOptions,
         progress: &mut dyn Progress,
@@ -343,7 +344,7 @@ impl Release {
             ));
         }
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
-        let lock = if turn.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
+        let lock = if migration_lock.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
         let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
         entry.end_plan(connection, &report).await;
         report.inspect(|report| progress.applied(report))
@@ -381,7 +382,9 @@ impl Release {
                     Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
                         .await;
                 if let (Ok(true), Action::Fill(_)) = (&confirmed, &task.action) {
-                    self.learned.filled.insert((task.table.name.clone(), task.link.target.clone()));
+                    self.learned
+                        .filled
+                        .insert((task.table.name.clone(), task.transition.target.clone()));
                 }
                 result = result.and_then(|is_complete| Ok(confirmed? && is_complete));
             }
@@ -393,25 +396,30 @@ impl Release {
     }
 }
 
-/// Records the links (triggers, views and backfills) that a pass begins, before its statements run.
+/// Records the transitions (triggers, views and backfills) that a pass begins, before its statements run.
 ///
 /// After a crash, a new column without such a record would be mistaken for one that is already
 /// backfilled.
-async fn store_links(connection: &mut Connection, pass: &Pass) -> Result<(), Error> {
+async fn store_transitions(connection: &mut Connection, pass: &Pass) -> Result<(), Error> {
     for task in &pass.survey.bridge.tasks {
-        if !pass.survey.facts.records.has_link(&task.link) {
+        if !pass.survey.facts.records.has_transition(&task.transition) {
             store::prepare(connection, false).await?;
-            store::add_link(connection, &task.link).await?;
+            store::add_transition(connection, &task.transition).await?;
         }
     }
     Ok(())
 }
 
-/// Updates the link records of renamed tables to the new table names, because later versions'
+/// Updates the transition records of renamed tables to the new table names, because later versions'
 /// structs may no longer mention the old names.
-async fn move_links(connection: &mut Connection, facts: &Facts) -> Result<(), Error> {
-    for link in facts.records.links.iter().filter(|link| facts.moved.contains(&link.number)) {
-        store::update_link(connection, link).await?;
+async fn move_transitions(connection: &mut Connection, facts: &Facts) -> Result<(), Error> {
+    for transition in facts
+        .records
+        .transitions
+        .iter()
+        .filter(|transition| facts.moved.contains(&transition.number))
+    {
+        store::update_transition(connection, transition).await?;
     }
     Ok(())
 }

@@ -102,7 +102,8 @@ pub(super) fn copies_rows(code: &str, table: &str) -> bool {
             Some(has_star && same_name(&source[path_length(source) - 1].name()?, table))
         };
         let mut queries = outer.split(|token| token.is("SELECT"));
-        let is_test = nested[..start].iter().any(|(depth, token)| *depth < level && token.is("EXISTS"));
+        let is_test =
+            nested[..start].iter().any(|(depth, token)| *depth < level && token.is("EXISTS"));
         Some(!is_test && queries.any(|query| takes_all(query) == Some(true)))
     };
     [code, &code.replace('\'', " ")].iter().any(|code| {

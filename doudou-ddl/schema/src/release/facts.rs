@@ -7,12 +7,12 @@
 use std::collections::{BTreeSet, HashMap};
 use std::mem::discriminant;
 
-use super::attachment::{self, Attachment};
 use super::bridge::{self, Role, without_history};
-use super::link::{Link, Stage};
+use super::expression::mentions;
 use super::meaning::{self, Aspect};
-use super::expression::{mentions};
 use super::store::{self, Records};
+use super::transition::{Stage, Transition};
+use super::unmanaged_objects::{self, UnmanagedObject};
 use super::usage::{former_name, former_names};
 use super::{Mode, Release};
 use crate::capacity::Capacity;
@@ -36,14 +36,14 @@ pub(super) struct Facts {
     pub(super) wanted: Vec<Table>,
     /// The existing tables that match a struct, and those that are to be dropped.
     pub(super) actual: Vec<Table>,
-    /// The numbers of the links whose stored record still has a former name of their table. The
+    /// The numbers of the transitions whose stored record still has a former name of their table. The
     /// copies in `records` already have the current name.
     pub(super) moved: BTreeSet<u32>,
-    /// The links whose trigger or view is missing or broken, by link number.
+    /// The transitions whose trigger or view is missing or broken, by transition number.
     pub(super) faults: HashMap<u32, Health>,
     /// The unmanaged triggers, views and other objects of each table that may be renamed, lose or
     /// gain a column, or get a doudou trigger.
-    pub(super) attachments: HashMap<TableName, Vec<Attachment>>,
+    pub(super) unmanaged_objects: HashMap<TableName, Vec<UnmanagedObject>>,
     /// Whether reading the tables was skipped because there is nothing to decide. Only the records
     /// were read then.
     pub(super) is_shallow: bool,
@@ -58,7 +58,7 @@ impl Facts {
             actual: Vec::new(),
             moved: BTreeSet::new(),
             faults: HashMap::new(),
-            attachments: HashMap::new(),
+            unmanaged_objects: HashMap::new(),
             is_shallow: false,
         }
     }
@@ -114,17 +114,21 @@ impl Facts {
             || searches.any(|index| index.parts.len() > 1 && index.columns().any(|it| it == name))
     }
 
-    /// Returns the links (doudou's triggers and views) of the existing table `actual`, whose struct
+    /// Returns the transitions (doudou's triggers and views) of the existing table `actual`, whose struct
     /// is `own`.
     ///
-    /// That includes links recorded under a former name of the table, unless another table now has
+    /// That includes transitions recorded under a former name of the table, unless another table now has
     /// that name.
-    pub(super) fn links_of(&self, own: &Table, actual: &Table) -> Vec<&Link> {
+    pub(super) fn transitions_of(&self, own: &Table, actual: &Table) -> Vec<&Transition> {
         let name = |table: &Table| table.full_name().to_string();
         let mut names = Vec::from_iter(former_names(own).chain([name(own)]));
         names.retain(|former| self.actual.iter().all(|table| name(table) != *former));
         names.push(name(actual));
-        self.records.links.iter().filter(|link| names.contains(&link.table)).collect()
+        self.records
+            .transitions
+            .iter()
+            .filter(|transition| names.contains(&transition.table))
+            .collect()
     }
 }
 
@@ -145,22 +149,32 @@ impl Release {
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
-            let links = Vec::from_iter(facts.links_of(own, actual).into_iter().cloned());
+            let transitions =
+                Vec::from_iter(facts.transitions_of(own, actual).into_iter().cloned());
             if may_concern_others(own, actual) {
-                let alias = links.iter().find(|link| link.is_alias());
-                let next_name = alias.map_or(&own.name, |link| &link.target);
-                let mut found = attachment::read(connection, &name, next_name).await?;
+                let alias = transitions.iter().find(|transition| transition.is_alias());
+                let next_name = alias.map_or(&own.name, |transition| &transition.target);
+                let mut found = unmanaged_objects::read(connection, &name, next_name).await?;
                 found.retain(|object| !(self.ignores_mentions && object.is_code()));
-                facts.attachments.insert(name.clone(), found);
+                facts.unmanaged_objects.insert(name.clone(), found);
             }
-            for link in links.iter().filter(|link| link.stage == Stage::Open) {
-                let health = health(connection, link, &name).await?;
-                facts.faults.extend((health != Health::Sound).then_some((link.number, health)));
+            for transition in
+                transitions.iter().filter(|transition| transition.stage == Stage::Open)
+            {
+                let health = health(connection, transition, &name).await?;
+                facts
+                    .faults
+                    .extend((health != Health::Sound).then_some((transition.number, health)));
             }
-            for link in facts.records.links.iter_mut().filter(|link| links.contains(link)) {
-                if !link.is_alias() && link.table != name.to_string() {
-                    link.table = name.to_string();
-                    facts.moved.insert(link.number);
+            for transition in facts
+                .records
+                .transitions
+                .iter_mut()
+                .filter(|transition| transitions.contains(transition))
+            {
+                if !transition.is_alias() && transition.table != name.to_string() {
+                    transition.table = name.to_string();
+                    facts.moved.insert(transition.number);
                 }
             }
         }
@@ -220,20 +234,20 @@ fn may_concern_others(own: &Table, actual: &Table) -> bool {
         || filled.any(|column| actual.column(&column.name).is_none_or(|column| column.nullable))
 }
 
-/// Checks in the database whether a link's trigger or view exists and works.
+/// Checks in the database whether a transition's trigger or view exists and works.
 async fn health(
     connection: &mut Connection,
-    link: &Link,
+    transition: &Transition,
     table: &TableName,
 ) -> Result<Health, Error> {
     let dialect = connection.dialect();
-    let doing = format!("checking the trigger or view for `{table}`.`{}`", link.target);
+    let doing = format!("checking the trigger or view for `{table}`.`{}`", transition.target);
     let mut probes = Vec::new();
-    let query = if link.is_alias() {
-        dialect.working_view(table, &TableName { name: link.target.clone(), ..table.clone() })
+    let query = if transition.is_alias() {
+        dialect.working_view(table, &TableName { name: transition.target.clone(), ..table.clone() })
     } else {
-        probes = dialect.trigger_probes(&link.name(), table, &link.target);
-        dialect.working_trigger(&link.name(), table)
+        probes = dialect.trigger_probes(&transition.name(), table, &transition.target);
+        dialect.working_trigger(&transition.name(), table)
     };
     if !connection.query(&doing, &query).await?.is_empty() {
         return Ok(Health::Sound);

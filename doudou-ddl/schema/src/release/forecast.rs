@@ -1,8 +1,8 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
 use super::bridge::without_history;
-use super::link::Action;
 use super::operations::Operation;
+use super::transition::Action;
 use super::{Pass, Release};
 use crate::Connection;
 use crate::declared::Table;
@@ -57,11 +57,14 @@ impl Release {
             facts.faults.clear();
             for (task, table) in bridge.due_tasks() {
                 statements.extend(task.statements(dialect, table));
-                facts.records.links.retain(|link| link.number != task.link.number);
-                if let Some(Operation::Store(link)) = task.operations(dialect, table).pop() {
-                    facts.records.links.push(link);
+                facts
+                    .records
+                    .transitions
+                    .retain(|transition| transition.number != task.transition.number);
+                if let Some(Operation::Store(transition)) = task.operations(dialect, table).pop() {
+                    facts.records.transitions.push(transition);
                 }
-                let target = task.link.target.clone();
+                let target = task.transition.target.clone();
                 match task.action {
                     Action::Fill(_) => {
                         _ = release.learned.filled.insert((table.name.clone(), target));

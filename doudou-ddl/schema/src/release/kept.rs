@@ -1,7 +1,7 @@
 //! Keeps columns that no struct declares, by planning as if one did.
 
 use super::Release;
-use super::rule::{Rule};
+use super::rule::Rule;
 use super::usage::former_name;
 use crate::Connection;
 use crate::plan::Error;

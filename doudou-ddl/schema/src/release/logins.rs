@@ -3,10 +3,10 @@
 //! Only the program knows which table has its accounts, so each table counts.
 
 use super::rule_text::RuleKind;
-use crate::declared::IndexKind;
 use super::unmanaged::{TableStatements, describe};
 use super::{Pass, Release, Role};
 use crate::capacity::Capacity;
+use crate::declared::IndexKind;
 use crate::declared::names::{LOGINS, same_name};
 use crate::declared::{Table, TableName};
 use crate::plan::{Change, Edit, Error, Object};
@@ -37,7 +37,8 @@ pub(super) async fn review(
     let moves_tenant = |own: &Table| {
         let tenant = &own.tenant().filter(|_| own.distributes_tenants)?.name;
         let used = facts.records.versions.iter().rev().find_map(|version| version.table(own))?;
-        let key = used.rules.iter().find(|rule| rule.kind == RuleKind::Index(IndexKind::Primary))?;
+        let key =
+            used.rules.iter().find(|rule| rule.kind == RuleKind::Index(IndexKind::Primary))?;
         Some(key.uses(tenant) != own.key_columns().any(|name| name == tenant))
     };
     let mut changed = Vec::from_iter(facts.wanted.iter().filter(|own| {

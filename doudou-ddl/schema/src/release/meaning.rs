@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use super::rule::{Rule};
+use super::rule::Rule;
 use crate::declared::{
     Action, Auto, Check, Column, DefaultValue, ForeignKey, Index, IndexPart, Table,
 };

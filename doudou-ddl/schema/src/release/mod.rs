@@ -11,7 +11,7 @@
 //! - *Sync*: one migration run, by a service at startup or by *the command*, `doudou ddl sync`.
 //! - *Struct*, *field*: a table or column as the Rust code declares it (`own` or `wanted` in this
 //!   module). `actual` is the table or column that exists in the database.
-//! - *Records*: the tables `doudou_versions` and `doudou_steps`, which store versions, links and
+//! - *Records*: the tables `doudou_versions` and `doudou_steps`, which store versions, transitions and
 //!   finished steps.
 //! - *Running version*: one whose last heartbeat is within the *rollback window*. It either runs,
 //!   or a rollback may start it again.
@@ -23,7 +23,7 @@
 //!   from old ones, and `down` computes an old column from new ones.
 //! - *Step*: a data migration in the program's own code, which runs once.
 //! - *Rule*: an index or a constraint.
-//! - *Unmanaged object* (`Attachment`): a trigger, view, routine, policy or grant that doudou
+//! - *Unmanaged object* (`UnmanagedObject`): a trigger, view, routine, policy or grant that doudou
 //!   didn't create.
 //! - *Pass*: one round of reading the database, planning statements and running them.
 //!
@@ -44,7 +44,7 @@
 //! Version 2 renames the indexed column `price` to `cents`, while version 1 still runs.
 //!
 //! ```text
-//! pass  schema change                 work on the link             stage afterwards
+//! pass  schema change                 work on the transition             stage afterwards
 //!
 //! Version 2 starts (expand):
 //! 1     add `cents` as nullable       create the trigger that      Open
@@ -58,11 +58,10 @@
 //! 3     none                          check that both are equal    Closing
 //! 4     make `cents` NOT NULL,        remove the trigger           Closed
 //!       make `price` nullable
-//! 5     drop `price`                  delete the link's record
+//! 5     drop `price`                  delete the transition's record
 //! ```
 
 mod adoption;
-mod attachment;
 mod backfill;
 mod bridge;
 mod compare;
@@ -72,10 +71,8 @@ mod driver;
 mod expression;
 mod facts;
 mod forecast;
-mod handmade;
 pub mod history;
 mod kept;
-mod link;
 mod logins;
 mod meaning;
 mod operations;
@@ -91,7 +88,10 @@ mod sources;
 mod store;
 mod survey;
 mod tasks;
+mod transition;
 mod unmanaged;
+mod unmanaged_drops;
+mod unmanaged_objects;
 mod usage;
 mod version;
 
@@ -102,7 +102,7 @@ pub use bridge::Role;
 pub(crate) use bridge::choose_former_names;
 pub use compare::compare;
 pub use difference::{Difference, Refusal, Verdict};
-pub use driver::{Locking, Turn};
+pub use driver::{Locking, MigrationLock};
 pub use forecast::Forecast;
 pub use pass::Pass;
 pub use saved::{SavedPlan, Snapshot};

@@ -2,12 +2,12 @@
 //! and a plan displays it.
 
 use super::backfill::Backfill;
-use super::link::{Action, Link, Stage, Task};
+use super::transition::{Action, Stage, Task, Transition};
 use crate::declared::{Column, Table, TableName, Type};
 use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
 use crate::dialect::{Dialect, Health};
 
-/// One step of a task. A task's last operation always updates or deletes the record of its link.
+/// One step of a task. A task's last operation always updates or deletes the record of its transition.
 pub(super) enum Operation {
     Run(String),
     /// Replaces a trigger that is in use, which must keep all writers out meanwhile.
@@ -23,7 +23,7 @@ pub(super) enum Operation {
         query: String,
         doing: String,
     },
-    Store(Link),
+    Store(Transition),
     Forget,
 }
 
@@ -38,8 +38,8 @@ impl Task {
     pub(super) fn operations(&self, dialect: &dyn Dialect, table: &Table) -> Vec<Operation> {
         use Operation::{Forget, Run};
         let writer = Writer { task: self, dialect, table };
-        let view = self.beside(&self.link.target);
-        let spare = self.beside(&self.link.name());
+        let view = self.beside(&self.transition.target);
+        let spare = self.beside(&self.transition.name());
         let drop_view = |view| Run(format!("DROP VIEW IF EXISTS {}", dialect.table(view)));
         match &self.action {
             Action::Copy => writer.copy(),
@@ -62,20 +62,23 @@ impl Task {
                 Run(dialect.replace_alias(&self.table, &view, &spare)),
                 writer.stage(Stage::Closed),
             ],
-            // Mark the link as unfilled before its trigger is removed. If the version with the
+            // Mark the transition as unfilled before its trigger is removed. If the version with the
             // rename is deployed again, it must then repeat the backfill.
             Action::Abandon => {
-                let proof = (self.link.stage == Stage::Open && self.link.twin().is_some())
-                    .then(|| writer.expect_equal());
+                let proof = (self.transition.stage == Stage::Open
+                    && self.transition.twin().is_some())
+                .then(|| writer.expect_equal());
                 let steps =
                     [writer.stage(Stage::Filling), writer.remove(), writer.stage(Stage::Abandoned)];
                 proof.into_iter().chain(steps).collect()
             }
             Action::Close => vec![writer.expect_equal(), writer.stage(Stage::Closing)],
             Action::Detach => vec![writer.remove(), writer.stage(Stage::Closed)],
-            Action::Forget if self.link.is_alias() => vec![drop_view(&spare), Forget],
+            Action::Forget if self.transition.is_alias() => vec![drop_view(&spare), Forget],
             Action::DropAlias => vec![drop_view(&view), Forget],
-            Action::Forget if self.link.has_trigger && self.link.stage != Stage::Closed => {
+            Action::Forget
+                if self.transition.has_trigger && self.transition.stage != Stage::Closed =>
+            {
                 vec![writer.remove(), Forget]
             }
             Action::Forget => vec![Forget],
@@ -127,15 +130,15 @@ impl Task {
 
     /// Returns the name of the attribute that `formula` comes from: `fill` or `down`.
     pub(super) fn attribute(&self, formula: &Formula) -> &'static str {
-        if formula.column == self.link.target { "fill" } else { "down" }
+        if formula.column == self.transition.target { "fill" } else { "down" }
     }
 
     /// Returns the SQL condition for the rows to backfill: all rows for a new column, and otherwise
     /// those in which the column is `NULL`.
     pub(super) fn unfilled(&self, dialect: &dyn Dialect) -> String {
-        match self.link.fills_new_column() {
+        match self.transition.fills_new_column() {
             true => "1 = 1".to_owned(),
-            false => format!("{} IS NULL", dialect.identifier(&self.link.target)),
+            false => format!("{} IS NULL", dialect.identifier(&self.transition.target)),
         }
     }
 }
@@ -152,7 +155,7 @@ impl Writer<'_> {
         let mut operations = vec![
             self.stage(Stage::Filling),
             self.create(Source::Twin(self.twin()), false),
-            update(&self.task.link.target, &old, self.twins_differ()),
+            update(&self.task.transition.target, &old, self.twins_differ()),
             self.expect_equal(),
         ];
         operations.extend(self.after_fill());
@@ -162,11 +165,11 @@ impl Writer<'_> {
 
     fn fill(&self, filling: &Filling) -> Vec<Operation> {
         let Self { task, dialect, .. } = *self;
-        let Link { target, has_trigger, .. } = &task.link;
+        let Transition { target, has_trigger, .. } = &task.transition;
         let column = dialect.identifier(target);
         let value = filling.value.enclosed();
         let mut condition = format!("{column} IS NULL");
-        if task.link.fills_new_column() {
+        if task.transition.fills_new_column() {
             // No version has written to a new column yet, so it is safe to overwrite differing
             // values that an earlier backfill attempt has left.
             condition +=
@@ -194,7 +197,7 @@ impl Writer<'_> {
         if is_required {
             // No version writes `NULL` here. If one of the two columns is `NULL`, the trigger
             // missed a write, and the other column has the right value.
-            catch_up.push(update(&self.task.link.target, &old, format!("{new} IS NULL")));
+            catch_up.push(update(&self.task.transition.target, &old, format!("{new} IS NULL")));
             catch_up.push(update(self.twin(), &new, format!("{old} IS NULL")));
         }
         catch_up.push(self.expect_equal());
@@ -209,7 +212,7 @@ impl Writer<'_> {
             update(&formula.column, &formula.enclosed(), is_missing)
         }));
         catch_up.extend(self.expect_way_back(filling));
-        let is_corrected = health == Health::Sound && !self.task.link.is_suspect;
+        let is_corrected = health == Health::Sound && !self.task.transition.is_suspect;
         let mut operations = self.trials(filling, if is_corrected { "1 = 1" } else { "1 = 0" });
         operations.extend(self.repair(health, Source::Fill(filling), catch_up));
         operations
@@ -217,7 +220,7 @@ impl Writer<'_> {
 
     /// Returns the operations that recreate a trigger.
     ///
-    /// If writes may have bypassed the trigger, the link is marked as suspect until the `catch_up`
+    /// If writes may have bypassed the trigger, the transition is marked as suspect until the `catch_up`
     /// operations, which repair and verify the rows, have succeeded.
     fn repair(
         &self,
@@ -225,10 +228,10 @@ impl Writer<'_> {
         source: Source<'_>,
         catch_up: Vec<Operation>,
     ) -> Vec<Operation> {
-        let link = &self.task.link;
-        let is_suspect = link.is_suspect || health == Health::Lost;
+        let transition = &self.task.transition;
+        let is_suspect = transition.is_suspect || health == Health::Lost;
         let mut operations = Vec::from_iter(
-            is_suspect.then(|| Operation::Store(Link { is_suspect, ..link.clone() })),
+            is_suspect.then(|| Operation::Store(Transition { is_suspect, ..transition.clone() })),
         );
         operations.push(self.create(source, health != Health::Lost));
         operations.extend(catch_up.into_iter().filter(|_| is_suspect));
@@ -260,7 +263,7 @@ impl Writer<'_> {
         self.dialect.disagrees(
             &new,
             &old,
-            self.table.column(&self.task.link.target).is_some_and(Column::is_text),
+            self.table.column(&self.task.transition.target).is_some_and(Column::is_text),
         )
     }
 
@@ -274,34 +277,34 @@ impl Writer<'_> {
             "`{}` and `{old}` disagree in some rows, because some writes bypassed their trigger \
              or another trigger changes one of them; correct the wrong column in each row of \
              `SELECT * {}`, and run again",
-            self.task.link.target,
+            self.task.transition.target,
             rows.replace('\n', " ")
         );
         Operation::ExpectNone { query: format!("SELECT 1 {rows} LIMIT 1"), problem }
     }
 
     fn twin(&self) -> &str {
-        self.task.link.twin().unwrap_or_default()
+        self.task.transition.twin().unwrap_or_default()
     }
 
     /// Returns the quoted new and old name of a renamed column.
     fn twins(&self) -> [String; 2] {
-        [&self.task.link.target, self.twin()].map(|name| self.dialect.identifier(name))
+        [&self.task.transition.target, self.twin()].map(|name| self.dialect.identifier(name))
     }
 
     fn stage(&self, stage: Stage) -> Operation {
-        Operation::Store(Link { stage, is_suspect: false, ..self.task.link.clone() })
+        Operation::Store(Transition { stage, is_suspect: false, ..self.task.transition.clone() })
     }
 
     fn create(&self, source: Source<'_>, replaces: bool) -> Operation {
-        let Task { table, link, .. } = self.task;
+        let Task { table, transition, .. } = self.task;
         let key = self.table.key_columns().collect();
         let operation = if replaces { Operation::ReplaceTrigger } else { Operation::Run };
         operation(self.dialect.create(&Trigger {
-            name: link.name(),
+            name: transition.name(),
             table,
             key,
-            column: &link.target,
+            column: &transition.target,
             source,
             replaces,
             precedes: self.task.precedes.as_deref(),
@@ -309,12 +312,12 @@ impl Writer<'_> {
     }
 
     fn remove(&self) -> Operation {
-        Operation::Run(self.dialect.remove(&self.task.link.name(), &self.task.table))
+        Operation::Run(self.dialect.remove(&self.task.transition.name(), &self.task.table))
     }
 
     fn after_fill(&self) -> Option<Operation> {
-        let Task { table, link, .. } = self.task;
-        self.dialect.after_fill(table, &link.target, link.twin()).map(Operation::Run)
+        let Task { table, transition, .. } = self.task;
+        self.dialect.after_fill(table, &transition.target, transition.twin()).map(Operation::Run)
     }
 }
 

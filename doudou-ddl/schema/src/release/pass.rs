@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use super::bridge::{Bridge, Role};
 use super::difference::{Unreadable, Verdict};
 use super::facts::Facts;
-use super::link::Action;
-use super::rule::{Rule};
+use super::rule::Rule;
 use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
+use super::transition::Action;
 use super::unmanaged::TableStatements;
-use super::{Mode, Release, handmade, logins};
+use super::{Mode, Release, logins, unmanaged_drops};
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
@@ -109,7 +109,7 @@ impl Release {
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
             self.permit_drops(&mut pass);
             let subjects = TableStatements::all(&pass);
-            Box::pin(handmade::review(self, connection, &mut pass, &subjects)).await?;
+            Box::pin(unmanaged_drops::review(self, connection, &mut pass, &subjects)).await?;
             Box::pin(logins::review(self, connection, &mut pass, &subjects)).await?;
             // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {

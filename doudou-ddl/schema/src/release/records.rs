@@ -154,7 +154,7 @@ pub async fn create(connection: &mut Connection) -> Result<(), Error> {
 }
 
 /// Like [`create`], and records what the structs of `version` declare, so that a later sync knows
-/// those objects from handmade ones.
+/// those objects from unmanaged ones.
 ///
 /// # Errors
 /// As [`create`].

@@ -1,10 +1,10 @@
 //! Tests a backfill's SQL expressions before its column is added, so that errors are found while
 //! the table is still unchanged.
 
-use super::link::Task;
+use super::expression::mentions;
 use super::operations::Operation;
-use super::expression::{mentions};
 use super::survey::Survey;
+use super::transition::Task;
 use crate::capacity::Capacity;
 use crate::declared::{Table, Type};
 use crate::dialect::Dialect;
@@ -26,7 +26,8 @@ impl Rehearsal<'_> {
         let Self { task, dialect, actual, .. } = *self;
         let Filling { value, down, .. } = &filling.strict(dialect);
         let mut operations = Vec::from_iter(down.iter().filter_map(|old| self.compile(old)));
-        let finds_rows = task.link.fills_new_column() || actual.column(&value.column).is_some();
+        let finds_rows =
+            task.transition.fills_new_column() || actual.column(&value.column).is_some();
         if finds_rows
             && !self.reads_unfinished_table()
             && value.inputs.iter().all(|input| self.has_values(input))
@@ -79,16 +80,16 @@ impl Rehearsal<'_> {
                 || bridge
                     .tasks
                     .iter()
-                    .any(|other| self.task.reads(&other.table, &other.link.target)))
+                    .any(|other| self.task.reads(&other.table, &other.transition.target)))
     }
 
     /// Whether the column `input`, which the `fill` reads, already exists and isn't waiting for
     /// another task to backfill it.
     fn has_values(&self, input: &str) -> bool {
-        let Task { table, link, .. } = self.task;
+        let Task { table, transition, .. } = self.task;
         let mut tasks = self.survey.bridge.tasks.iter().filter(|task| task.table == *table);
         self.actual.column(input).is_some()
-            && (input == link.target || !tasks.any(|task| task.link.writes(input)))
+            && (input == transition.target || !tasks.any(|task| task.transition.writes(input)))
     }
 
     /// Returns a query that makes the database check a formula's syntax, names and types without

@@ -1,4 +1,4 @@
-//! Classifies a change by what it takes away, for the review of handmade objects.
+//! Classifies a change by what it takes away, for the review of unmanaged objects.
 //!
 //! The matches have no `_` arm, so a new kind of change doesn't compile until it is classified here.
 

@@ -139,4 +139,3 @@ pub(super) fn remove_column(table: &mut Table, column: &str) {
     let before = table.clone();
     Rule::all(&before).filter(|rule| rule.uses(column)).for_each(|rule| rule.remove_from(table));
 }
-

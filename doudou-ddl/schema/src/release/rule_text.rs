@@ -60,11 +60,11 @@ impl From<String> for RuleText {
         let (words, rest) = text.split_once(" (").unwrap_or(("", &text));
         let kind = KINDS.iter().find(|(_, own)| *own == words);
         let kind = kind.map_or(RuleKind::Unknown, |(kind, _)| *kind);
-        let (body, tail) = match kind.joint().and_then(|word| rest.split_once(&format!(") {word} ")))
-        {
-            Some((body, tail)) => (body, Some(tail.to_owned())),
-            None => (rest.strip_suffix(')').unwrap_or(rest), None),
-        };
+        let (body, tail) =
+            match kind.joint().and_then(|word| rest.split_once(&format!(") {word} "))) {
+                Some((body, tail)) => (body, Some(tail.to_owned())),
+                None => (rest.strip_suffix(')').unwrap_or(rest), None),
+            };
         Self { kind, body: body.to_owned(), tail, text }
     }
 }

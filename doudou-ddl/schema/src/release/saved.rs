@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::definition::definition;
-use super::handmade::is_helper;
+use super::unmanaged_drops::is_helper;
 use super::usage::former_names;
 use super::{Forecast, Pass, Release, fingerprint, history};
 use crate::Connection;

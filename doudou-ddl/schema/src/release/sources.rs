@@ -4,10 +4,10 @@
 //! Only recorded versions get a trigger. If another program changes a source after the backfill has
 //! passed that row, the write would be lost with the source. So the rows are compared first.
 
-use super::link::{Action, Task};
+use super::expression::{is_volatile, mentions};
 use super::operations::disagrees;
 use super::pass::count;
-use super::expression::{is_volatile, mentions};
+use super::transition::{Action, Task};
 use super::{Pass, Release, Role, store};
 use crate::Connection;
 use crate::declared::names::same_name;
@@ -56,7 +56,8 @@ impl Release {
             let change = Change::new(Object::Column(name), Edit::Drop(String::new()));
             allow.contains(&Allow::Drop) || self.allows_drop(&task.table.to_string(), &change)
         });
-        let Some(source) = dropped.filter(|_| self.role == Role::Command && !task.link.has_trigger)
+        let Some(source) =
+            dropped.filter(|_| self.role == Role::Command && !task.transition.has_trigger)
         else {
             return Ok(true);
         };
@@ -70,14 +71,17 @@ impl Release {
                         .is_none_or(|sql| mentions(sql, "varchar") || mentions(sql, "text"))
         });
         let mut missed = 0;
-        if is_exact && !is_volatile(&value.sql) && !allow.contains(&Allow::DataLoss) && !progress.interrupted()
+        if is_exact
+            && !is_volatile(&value.sql)
+            && !allow.contains(&Allow::DataLoss)
+            && !progress.interrupted()
         {
             missed = count_differing(connection, table, value).await?;
         }
         if missed == 0 && !progress.interrupted() {
             return Ok(true);
         }
-        store::add_link(connection, &task.link).await?;
+        store::add_transition(connection, &task.transition).await?;
         if missed == 0 {
             return Ok(false);
         }

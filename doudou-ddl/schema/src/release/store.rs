@@ -1,4 +1,4 @@
-//! Reads and writes the two tables that record versions, links and finished migration steps.
+//! Reads and writes the two tables that record versions, transitions and finished migration steps.
 //!
 //! Each version's record stores the time until which it counts as running, by the database's clock.
 //! So `doudou ddl` needs no setting for the rollback window, and the hosts' clocks need not agree.
@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::link::Link;
+use super::expression::mentions;
 use super::meaning;
-use super::expression::{mentions};
+use super::transition::Transition;
 use super::usage::{TableUse, former_names};
 use super::version::{READER, UNRECORDED, Version};
 use crate::Connection;
@@ -23,8 +23,8 @@ const REMEMBERED: usize = 50;
 /// The maximum interval between two heartbeats of a running version.
 const BEAT: Duration = Duration::from_mins(1);
 
-/// The value of the column `kind` that marks a row of [`STEPS`] as a link record.
-const LINK: &str = "link";
+/// The value of the column `kind` that marks a row of [`STEPS`] as a transition record.
+const TRANSITION: &str = "link";
 
 /// The `kind` of a row with the structs of a `sync --records`. It is no version, because the first
 /// service would then overlook an unrecorded predecessor.
@@ -36,7 +36,7 @@ pub fn heartbeat_interval(window: Duration) -> Duration {
     BEAT.min(window / 3)
 }
 
-/// The migration state stored in a database: its versions, links and finished steps.
+/// The migration state stored in a database: its versions, transitions and finished steps.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Records {
     /// Whether the table of versions exists in this database.
@@ -45,7 +45,7 @@ pub(super) struct Records {
     pub(super) versions: Vec<Version>,
     /// The running versions whose records can't be parsed, because a newer doudou has written them.
     pub(super) unreadable: Vec<Version>,
-    pub(super) links: Vec<Link>,
+    pub(super) transitions: Vec<Transition>,
     /// The names of the programs' own data migration steps that have finished, each with the
     /// service that ran it. Earlier versions of doudou left the service empty.
     pub(super) steps: BTreeMap<String, String>,
@@ -55,7 +55,7 @@ pub(super) struct Records {
 
 impl Records {
     pub(super) fn is_empty(&self) -> bool {
-        !self.has_versions && self.links.is_empty()
+        !self.has_versions && self.transitions.is_empty()
     }
 
     pub(super) fn version(&self, id: &str) -> Option<&Version> {
@@ -76,7 +76,7 @@ impl Records {
 
     /// Lists the partitions of the existing table `actual` that neither the struct `own` nor any
     /// recorded version declares. Returns `None` if there are none, or if `own` isn't partitioned.
-    pub(super) fn handmade_partitions(&self, own: &Table, actual: &Table) -> Option<String> {
+    pub(super) fn unmanaged_partitions(&self, own: &Table, actual: &Table) -> Option<String> {
         let declared = own.partition_by.as_ref().filter(|clause| !clause.is_empty())?;
         let recorded =
             self.declarations(own).filter_map(|used| used.meanings.as_ref()?.get(meaning::TABLE));
@@ -99,8 +99,8 @@ impl Records {
         (!unknown.is_empty()).then(|| format!("`{}`", unknown.join("`, `")))
     }
 
-    pub(super) fn has_link(&self, link: &Link) -> bool {
-        self.links.iter().any(|stored| stored.number == link.number)
+    pub(super) fn has_transition(&self, transition: &Transition) -> bool {
+        self.transitions.iter().any(|stored| stored.number == transition.number)
     }
 }
 
@@ -167,12 +167,14 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
         for row in connection.query("reading the recorded steps", &query).await? {
             let [kind, name, state] = [0, 1, 2].map(|at| row[at].as_deref().unwrap_or_default());
             match kind {
-                LINK => records.links.push(serde_json::from_str(state).map_err(|error| {
-                    Error::Unsupported(format!(
-                        "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
+                TRANSITION => {
+                    records.transitions.push(serde_json::from_str(state).map_err(|error| {
+                        Error::Unsupported(format!(
+                            "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
                          update doudou, or let that version finish it"
-                    ))
-                })?),
+                        ))
+                    })?)
+                }
                 BASELINE => records
                     .baseline
                     .extend(serde_json::from_str::<Vec<_>>(state).unwrap_or_default()),
@@ -186,7 +188,7 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
     Ok(records)
 }
 
-/// Creates the table of links and steps and, if `with_versions` is set, the table of versions.
+/// Creates the table of transitions and steps and, if `with_versions` is set, the table of versions.
 /// Fails if the database account can't write to them.
 pub(super) async fn prepare(connection: &mut Connection, with_versions: bool) -> Result<(), Error> {
     let (text, _) = connection.dialect().storage();
@@ -299,26 +301,37 @@ pub(super) async fn add_baseline(
     write(connection, sql).await
 }
 
-pub(super) async fn add_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {
-    let name = link.name();
-    let state = state(connection, link);
+pub(super) async fn add_transition(
+    connection: &mut Connection,
+    transition: &Transition,
+) -> Result<(), Error> {
+    let name = transition.name();
+    let state = state(connection, transition);
     write(
         connection,
-        format!("INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{LINK}', {state})"),
+        format!(
+            "INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{TRANSITION}', {state})"
+        ),
     )
     .await
 }
 
-pub(super) async fn update_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {
-    let name = link.name();
-    let state = state(connection, link);
+pub(super) async fn update_transition(
+    connection: &mut Connection,
+    transition: &Transition,
+) -> Result<(), Error> {
+    let name = transition.name();
+    let state = state(connection, transition);
     write(connection, format!("UPDATE {STEPS} SET state = {state} WHERE name = '{name}'")).await
 }
 
-pub(super) async fn remove_link(connection: &mut Connection, link: &Link) -> Result<(), Error> {
-    write(connection, format!("DELETE FROM {STEPS} WHERE name = '{}'", link.name())).await
+pub(super) async fn remove_transition(
+    connection: &mut Connection,
+    transition: &Transition,
+) -> Result<(), Error> {
+    write(connection, format!("DELETE FROM {STEPS} WHERE name = '{}'", transition.name())).await
 }
 
-fn state(connection: &Connection, link: &Link) -> String {
-    connection.dialect().string(&serde_json::to_string(link).unwrap_or_default())
+fn state(connection: &Connection, transition: &Transition) -> String {
+    connection.dialect().string(&serde_json::to_string(transition).unwrap_or_default())
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use super::bridge::{self, Bridge, Role, Situation};
 use super::difference::{Difference, Verdict};
 use super::facts::Facts;
-use super::link::Task;
 use super::meaning::Aspect;
 use super::store::Records;
+use super::transition::Task;
 use super::usage::TableUse;
 use super::version::{UNRECORDED, Version};
 use super::{Recording, Release};
@@ -248,11 +248,12 @@ impl Release {
                 change.verdict = Verdict::Left(refusal.to_string());
             }
         }
-        let numbers = records.links.iter().map(|link| link.number).max().unwrap_or(0) + 1..;
+        let numbers =
+            records.transitions.iter().map(|transition| transition.number).max().unwrap_or(0) + 1..;
         for (task, number) in
-            bridge.tasks.iter_mut().filter(|task| task.link.number == 0).zip(numbers)
+            bridge.tasks.iter_mut().filter(|task| task.transition.number == 0).zip(numbers)
         {
-            task.link.number = number;
+            task.transition.number = number;
         }
         bridge
     }

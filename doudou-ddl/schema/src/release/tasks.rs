@@ -2,10 +2,10 @@
 
 use doudou_connect::Replicas;
 
-use super::link::{Action, Task};
 use super::operations::Operation;
 use super::rehearsal::Rehearsal;
-use super::rule::{remove_column};
+use super::rule::remove_column;
+use super::transition::{Action, Task};
 use super::{Survey, store};
 use crate::Connection;
 use crate::declared::{Table, TableName};
@@ -30,10 +30,10 @@ impl Task {
         };
         let name = actual.full_name();
         self.check_rights(connection, &name).await?;
-        let target = &self.link.target;
+        let target = &self.transition.target;
         match &self.action {
             Action::Alias
-                if !survey.facts.records.has_link(&self.link)
+                if !survey.facts.records.has_transition(&self.transition)
                     && connection.exists(&self.beside(target)).await? =>
             {
                 Err(self.conflict(format!("it can't be renamed to `{target}`, which exists")))
@@ -53,7 +53,7 @@ impl Task {
                 Ok(())
             }
             Action::Close => {
-                check_drop(connection, actual, self.link.twin().unwrap_or_default()).await
+                check_drop(connection, actual, self.transition.twin().unwrap_or_default()).await
             }
             _ => Ok(()),
         }
@@ -71,7 +71,7 @@ impl Task {
                 let cause = text.split(':').next().unwrap_or_default();
                 return Err(self.conflict(format!(
                     "the `fill` of `{}` fails for some rows ({cause}); correct it or those rows",
-                    self.link.target
+                    self.transition.target
                 )));
             }
         }
@@ -87,7 +87,7 @@ impl Task {
         let rights: &[Right] = match &self.action {
             Action::Alias => &[CreateView],
             Action::Fill(filling) if !filling.down.is_empty() => &[CreateTrigger, ReplaceTrigger],
-            Action::Copy | Action::Fill(_) if self.link.has_trigger => &[CreateTrigger],
+            Action::Copy | Action::Fill(_) if self.transition.has_trigger => &[CreateTrigger],
             Action::RepairTwins { health, .. } | Action::RepairFill { health, .. } => {
                 match health {
                     Health::Lost => &[CreateTrigger],
@@ -125,7 +125,7 @@ impl Task {
             // Remove the trigger after a failed backfill, because the same error could make other
             // versions' writes fail in it.
             let _ = connection
-                .query("removing a trigger", &dialect.remove(&self.link.name(), &self.table))
+                .query("removing a trigger", &dialect.remove(&self.transition.name(), &self.table))
                 .await;
         }
         result
@@ -139,7 +139,7 @@ impl Task {
         replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
-        let subject = format!("`{}`.`{}`", self.table, self.link.target);
+        let subject = format!("`{}`.`{}`", self.table, self.transition.target);
         for operation in operations {
             if let Operation::ReplaceTrigger(_) = operation {
                 connection.admit_table_lock("replacing a trigger")?;
@@ -156,7 +156,7 @@ impl Task {
                     }
                 }
                 Operation::ExpectNone { query, problem } => {
-                    let doing = if self.link.twin().is_some() {
+                    let doing = if self.transition.twin().is_some() {
                         "comparing"
                     } else {
                         "trying the `fill` of"
@@ -166,8 +166,10 @@ impl Task {
                     }
                 }
                 Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
-                Operation::Store(link) => store::update_link(connection, &link).await?,
-                Operation::Forget => store::remove_link(connection, &self.link).await?,
+                Operation::Store(transition) => {
+                    store::update_transition(connection, &transition).await?
+                }
+                Operation::Forget => store::remove_transition(connection, &self.transition).await?,
             }
         }
         Ok(true)

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::attachment::{self, Attachment, Tie, fires};
 use super::bridge::without_history;
 use super::difference::Verdict;
 use super::facts::NO_TABLES;
-use super::link::Action;
+use super::transition::Action;
+use super::unmanaged_objects::{self, Tie, UnmanagedObject, fires};
 use super::{Pass, Release, Survey};
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
@@ -70,7 +70,7 @@ impl TableStatements {
     fn breakage<'a>(&'a self, change: &'a Change, kind: Kind) -> Option<Breaks<'a>> {
         let table = &*self.stored.name;
         let columns = || self.planned.iter().flat_map(|table| &table.columns);
-        let by_position = move |object: &Attachment| object.inserts(table).contains(&None);
+        let by_position = move |object: &UnmanagedObject| object.inserts(table).contains(&None);
         Some(match (change.object(), &change.edit) {
             _ if kind.checks_unmanaged() => return None,
             (Object::Table, Edit::Drop(_)) => {
@@ -145,7 +145,7 @@ impl TableStatements {
     }
 }
 
-type Breaks<'a> = Box<dyn Fn(&Attachment) -> bool + 'a>;
+type Breaks<'a> = Box<dyn Fn(&UnmanagedObject) -> bool + 'a>;
 
 impl Release {
     /// Adds a refusal to each planned statement that would break or fire an unmanaged object.
@@ -166,7 +166,7 @@ impl Release {
             loses_names |= risky.iter().any(|change| change.sign() != Sign::Add);
             found.push(match risky.is_empty() {
                 true => Vec::new(),
-                false => self.attachments(connection, &pass.survey, subject).await?,
+                false => self.unmanaged_objects(connection, &pass.survey, subject).await?,
             });
         }
         // A dropped table's own triggers are dropped with it, so they don't count as broken.
@@ -220,20 +220,22 @@ impl Release {
         Ok(())
     }
 
-    async fn attachments(
+    async fn unmanaged_objects(
         &self,
         connection: &mut Connection,
         Survey { facts, .. }: &Survey,
         subject: &TableStatements,
-    ) -> Result<Vec<Attachment>, Error> {
-        if let Some(known) = facts.attachments.get(&subject.stored) {
+    ) -> Result<Vec<UnmanagedObject>, Error> {
+        if let Some(known) = facts.unmanaged_objects.get(&subject.stored) {
             return Ok(known.clone());
         }
-        let mut aliases = facts.records.links.iter().filter(|link| link.is_alias());
-        let alias =
-            aliases.find(|link| link.table == subject.stored.to_string()).map(|link| &link.target);
+        let mut aliases =
+            facts.records.transitions.iter().filter(|transition| transition.is_alias());
+        let alias = aliases
+            .find(|transition| transition.table == subject.stored.to_string())
+            .map(|transition| &transition.target);
         let next_name = alias.or(subject.planned.as_ref().map(|table| &table.name));
-        let mut found = attachment::read(
+        let mut found = unmanaged_objects::read(
             connection,
             &subject.stored,
             next_name.unwrap_or(&subject.stored.name),
@@ -303,7 +305,7 @@ impl Release {
             let tables =
                 BTreeSet::from_iter(sharing.map(Table::full_name).chain([subject.stored.clone()]));
             for table in &tables {
-                let mut objects = attachment::read(connection, table, &table.name).await?;
+                let mut objects = unmanaged_objects::read(connection, table, &table.name).await?;
                 objects.retain(|object| {
                     object.tie != Tie::Row && lost.iter().any(|label| object.quotes(label))
                 });
@@ -348,7 +350,7 @@ impl Release {
             let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
                 continue;
             };
-            let (table, column) = (actual.full_name(), &task.link.target);
+            let (table, column) = (actual.full_name(), &task.transition.target);
             let triggers = self.fired(connection, &table, column).await?;
             let problem = if !triggers.is_empty() {
                 format!(
@@ -356,7 +358,7 @@ impl Release {
                     Vec::from_iter(triggers).join(" and "),
                     dialect.skip_backfill()
                 )
-            } else if task.link.is_fill()
+            } else if task.transition.is_fill()
                 && !self.ignores_mentions
                 && lacks(connection, "TRIGGER", &table.name).await
             {
@@ -364,7 +366,7 @@ impl Release {
             } else {
                 continue;
             };
-            let has_values = task.link.is_fill() && actual.column(column).is_some();
+            let has_values = task.transition.is_fill() && actual.column(column).is_some();
             let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
             let any_row =
                 format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));

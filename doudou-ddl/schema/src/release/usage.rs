@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::rule_text::RuleText;
 use super::meaning;
-use super::rule::{Rule};
+use super::rule::Rule;
+use super::rule_text::RuleText;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Column, DefaultValue, Table, TableName, Type};

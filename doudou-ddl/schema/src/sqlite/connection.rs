@@ -36,14 +36,14 @@ pub trait Lender: Send {
 
 /// A connection to one database. The methods are those of [`crate::Connection`].
 pub struct Connection {
-    link: Link,
+    handle: Handle,
     /// The present name of each table that the latest plan renames, by its new name.
     renamed: BTreeMap<String, String>,
     /// The state for which the latest plan was made.
     basis: Box<Basis>,
 }
 
-enum Link {
+enum Handle {
     Own(SqliteConnection),
     Lent(Box<dyn Lender>),
 }
@@ -79,20 +79,20 @@ fn model(tables: &[Table]) -> Result<Schema, Error> {
 impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
-        let link = Link::Own(open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
-        Ok(Self { link, renamed: BTreeMap::new(), basis: Box::default() })
+        let handle = Handle::Own(open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
+        Ok(Self { handle, renamed: BTreeMap::new(), basis: Box::default() })
     }
 
     /// Uses the connection of `lender`.
     #[must_use]
     pub fn borrow(lender: Box<dyn Lender>) -> Self {
-        Self { link: Link::Lent(lender), renamed: BTreeMap::new(), basis: Box::default() }
+        Self { handle: Handle::Lent(lender), renamed: BTreeMap::new(), basis: Box::default() }
     }
 
     pub(crate) fn driver(&mut self) -> Result<&mut SqliteConnection, Error> {
-        match &mut self.link {
-            Link::Own(connection) => Ok(connection),
-            Link::Lent(lender) => lender.lend().ok_or_else(|| failure("the connection is lost")),
+        match &mut self.handle {
+            Handle::Own(connection) => Ok(connection),
+            Handle::Lent(lender) => lender.lend().ok_or_else(|| failure("the connection is lost")),
         }
     }
 
@@ -252,9 +252,9 @@ impl Connection {
 
     /// Closing moves the write-ahead log into the file, so that a copy of the file is complete.
     pub(crate) async fn close(self) -> Result<(), Error> {
-        match self.link {
-            Link::Own(connection) => connection.close().await.map_err(failure),
-            Link::Lent(_) => Ok(()),
+        match self.handle {
+            Handle::Own(connection) => connection.close().await.map_err(failure),
+            Handle::Lent(_) => Ok(()),
         }
     }
 }

@@ -94,7 +94,7 @@ impl Dialect for Sqlite {
         )
     }
 
-    fn attachments(&self, table: &TableName, _: &str) -> String {
+    fn unmanaged_objects(&self, table: &TableName, _: &str) -> String {
         format!(
             "SELECT type, name, iif(type = 'trigger' AND tbl_name = {} COLLATE NOCASE, 'unordered', 'code'), sql \
              FROM sqlite_schema WHERE rootpage = 0 AND name NOT GLOB 'doudou_link_*' \

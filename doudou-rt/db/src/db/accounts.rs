@@ -212,7 +212,7 @@ impl Session<'_> {
                 Script { fetch: true, ..self.of_holders("SELECT DISTINCT holder", some) };
             query.text += if only_keys { " AND kind = 'api-key'" } else { "" };
             query.text += if self.shares_snapshot() { " FOR UPDATE" } else { "" };
-            let connection = self.lease.connection()?;
+            let connection = self.checkout.connection()?;
             let depth = connection.depth;
             connection.begin(None).await?;
             match connection.run_script(query).await {
@@ -262,7 +262,7 @@ impl Session<'_> {
             self.begin().await?;
             let mut script = self.of_holders("DELETE", some);
             self.spare_other_tenants(shape, &mut script);
-            self.lease.connection()?.run_script(script).await?;
+            self.checkout.connection()?.run_script(script).await?;
         }
         Ok(())
     }
@@ -311,7 +311,7 @@ impl Session<'_> {
                 for (name, old) in old {
                     let Some(new) = new.get(name).filter(|new| *new != old) else { continue };
                     let arguments = [old, new, holder].map(Bound::from).into();
-                    self.lease.connection()?.run_script(script(text.clone(), arguments)).await?;
+                    self.checkout.connection()?.run_script(script(text.clone(), arguments)).await?;
                 }
             }
         }

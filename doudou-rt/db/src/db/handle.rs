@@ -12,7 +12,7 @@ use doudou_context::overload::Ticket;
 use doudou_context::recording;
 
 use super::accounts::Accounts;
-use super::lease::{Lease, Slot};
+use super::checkout::{Checkout, Slot};
 use super::merged::Unmergeable;
 use super::session::Session;
 #[cfg(feature = "pipeline")]
@@ -246,7 +246,7 @@ impl Db {
             session = self.session("") => session,
             Ok(Some(result)) = aside => return result,
         };
-        session?.lease.connection()?.check().await
+        session?.checkout.connection()?.check().await
     }
 
     /// Closes the connection pool, after waiting for the connections that are in use.
@@ -298,20 +298,20 @@ impl Db {
         }
         let Shared { pool, options, .. } = &*self.0.shared;
         let pinned = self.0.pinned.clone().or_else(|| self.joined()?.0.pinned);
-        let (lease, depth) = if let Some((slot, depth)) = pinned {
+        let (checkout, depth) = if let Some((slot, depth)) = pinned {
             let guard = tokio::time::timeout(options.wait, slot.lock_owned()).await;
-            let mut lease = Lease::Nested(guard.map_err(|_| Error::PoolTimeout)?);
+            let mut checkout = Checkout::Nested(guard.map_err(|_| Error::PoolTimeout)?);
             // A nested transaction that was dropped has left its savepoint open.
-            lease.connection()?.roll_back(depth).await?;
-            (lease, depth)
+            checkout.connection()?.roll_back(depth).await?;
+            (checkout, depth)
         } else {
             let start = Instant::now();
             recording::begin_wait(start);
             let connection = pool.acquire(start, writes, self.tenant_id()).await;
             record_wait(start, connection.is_ok());
-            (Lease::Pooled(connection?), 0)
+            (Checkout::Pooled(connection?), 0)
         };
-        let mut session = self.0.shared.session(lease, operation, depth).await?;
+        let mut session = self.0.shared.session(checkout, operation, depth).await?;
         session.assume(self.0.view.as_ref());
         #[cfg(any(feature = "mysql", feature = "postgres"))]
         session.track_writes()?;
@@ -332,7 +332,7 @@ impl<S: Tenancy> Db<S> {
         Ticket::update(Ticket::pin_connection);
         let pinned = match db.joined() {
             Some(transaction) => transaction.0.pinned,
-            None => Some((Slot::new(Some(session.lease).into()), 0)),
+            None => Some((Slot::new(Some(session.checkout).into()), 0)),
         };
         Ok(S::typed(db.pinned_to(pinned)))
     }
@@ -341,16 +341,16 @@ impl<S: Tenancy> Db<S> {
 impl Shared {
     pub(super) async fn session(
         &self,
-        mut lease: Lease,
+        mut checkout: Checkout,
         operation: &'static str,
         depth: usize,
     ) -> Result<Session<'_>> {
-        let connection = lease.connection()?;
-        if connection.link()?.is_outdated() {
+        let connection = checkout.connection()?;
+        if connection.physical()?.is_outdated() {
             connection.refresh().await?;
         }
         Ok(Session {
-            lease,
+            checkout,
             builder: self.pool.source.builder(),
             shared: self,
             operation,

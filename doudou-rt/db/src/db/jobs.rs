@@ -76,7 +76,7 @@ impl Db {
             Box::pin(async move {
                 let affected = session.run_script(&sql, arguments, false).await?.affected;
                 if affected > 0 {
-                    session.lease.connection()?.after_commit(Box::new(committed));
+                    session.checkout.connection()?.after_commit(Box::new(committed));
                 }
                 Ok(affected)
             })

@@ -4,8 +4,8 @@ use std::any::type_name;
 use std::fmt;
 use std::marker::PhantomData;
 
+use super::checkout::Checkout;
 use super::handle::Db;
-use super::lease::Lease;
 use crate::error::{Error, Result};
 
 /// The connection of a [`Db`] as sqlx's type `C`, made by [`Db::sqlx`]. Dropping it gives it back.
@@ -21,16 +21,16 @@ impl<C: sqlx::Connection + 'static> Sqlx<'_, C> {
     pub fn connection(&mut self) -> &mut C {
         // A replica may be read between two statements, while the connection is still lent.
         self.loan.note_write();
-        self.downcast().expect("`Db::sqlx` has checked the type, and the lease keeps the state")
+        self.downcast().expect("`Db::sqlx` has checked the type, and the checkout keeps the state")
     }
 
     fn downcast(&mut self) -> Option<&mut C> {
-        self.loan.0.connection().ok()?.link().ok()?.driver().downcast_mut()
+        self.loan.0.connection().ok()?.physical().ok()?.driver().downcast_mut()
     }
 }
 
 /// Notes the writes that sqlx may have made, when the connection is given back.
-struct Loan(Lease);
+struct Loan(Checkout);
 
 impl Drop for Loan {
     fn drop(&mut self) {
@@ -93,13 +93,13 @@ impl Db {
                     .into(),
             ));
         }
-        if has_settings || session.lease.connection()?.link()?.has_settings() {
+        if has_settings || session.checkout.connection()?.physical()?.has_settings() {
             // Any statement gives the transaction the settings of its handle.
             session.run_script("SELECT 1", Vec::new(), false).await?;
         }
         let (name, mut lent) = (
             session.builder.can.name,
-            Sqlx { loan: Loan(session.lease), db: PhantomData, connection: PhantomData },
+            Sqlx { loan: Loan(session.checkout), db: PhantomData, connection: PhantomData },
         );
         if lent.downcast().is_none() {
             let asked = type_name::<C>().rsplit("::").next().unwrap_or_default();

@@ -2,20 +2,20 @@
 
 mod accounts;
 mod any_row;
+mod checkout;
 mod foreign_keys;
 mod handle;
-mod handwritten;
 mod insert;
 mod inserted_key;
 mod jobs;
 mod joined;
-mod lease;
 mod lent;
 mod merged;
 mod offboarding;
 mod page;
 mod probe;
 mod queue;
+mod raw_sql;
 mod read;
 mod relations;
 mod replica;

@@ -165,7 +165,7 @@ impl Db {
         let mut session = self.session(operation).await?;
         let query = build(&session.builder)?;
         if session.depth > 0 {
-            session.lease.connection()?.link()?.note_query(&query);
+            session.checkout.connection()?.physical()?.note_query(&query);
         }
         Ok(session.run(query, true).await?.rows)
     }

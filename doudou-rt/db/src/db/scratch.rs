@@ -24,7 +24,9 @@ impl Db {
     /// # Panics
     /// If the database cannot be created.
     pub async fn test(tables: Tables) -> Self {
-        let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))(doudou_connect::settings::TEST_URL);
+        let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))(
+            doudou_connect::settings::TEST_URL,
+        );
         Self::test_on(url.as_ref().map_or(backend::TEST_URL, |url| &url.value), tables).await
     }
 

@@ -6,8 +6,8 @@ use std::time::Instant;
 use doudou_context::recording;
 
 use super::any_row::{AnyRow, RowType};
+use super::checkout::Checkout;
 use super::handle::Shared;
-use super::lease::Lease;
 use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
@@ -16,7 +16,7 @@ use crate::sql::{Builder, Effect, Statement};
 use crate::value::Fetched;
 
 pub(super) struct Session<'a> {
-    pub(super) lease: Lease,
+    pub(super) checkout: Checkout,
     pub(super) builder: Builder,
     pub(super) shared: &'a Shared,
     pub(super) operation: &'static str,
@@ -31,9 +31,9 @@ pub(super) struct Session<'a> {
 impl Session<'_> {
     pub(super) async fn run(&mut self, mut statement: Statement, fetch: bool) -> Result<Outcome> {
         if let Some(view) = &self.builder.view {
-            let is_handwritten = self.builder.has_handwritten_query.load(Ordering::Relaxed);
-            if is_handwritten || !view.settings.is_empty() {
-                statement.settings = self.settings(is_handwritten)?;
+            let is_raw = self.builder.has_raw_query.load(Ordering::Relaxed);
+            if is_raw || !view.settings.is_empty() {
+                statement.settings = self.settings(is_raw)?;
             }
             self.shared.tenant_tables.note_use(statement.shape);
         }
@@ -41,7 +41,7 @@ impl Session<'_> {
         self.builder.can.check_size(text.as_str(), &statement.values)?;
         self.has_written = statement.effect == Effect::Lasting;
         recording::begin_statement(self.builder.can.name, text.as_str(), start);
-        let result = self.lease.connection()?.run(statement, fetch).await;
+        let result = self.checkout.connection()?.run(statement, fetch).await;
         self.record(table, text.as_str(), start, result.is_ok());
         result
     }
@@ -56,7 +56,7 @@ impl Session<'_> {
 
     /// Makes the following statements atomic until [`Self::end`], unless they are already.
     pub(super) async fn begin(&mut self) -> Result<()> {
-        let connection = self.lease.connection()?;
+        let connection = self.checkout.connection()?;
         if connection.depth == self.depth { connection.begin(None).await } else { Ok(()) }
     }
 
@@ -64,7 +64,7 @@ impl Session<'_> {
     pub(super) async fn undo_failed<T>(&mut self, result: Result<T>) -> Result<T> {
         if result.is_err() {
             // A failed rollback leaves the connection unusable; the first error explains more.
-            let _ = self.lease.connection()?.roll_back(self.depth).await;
+            let _ = self.checkout.connection()?.roll_back(self.depth).await;
         }
         result
     }
@@ -72,7 +72,7 @@ impl Session<'_> {
     /// Commits or undoes the statements since [`Self::begin`], if it was called.
     pub(super) async fn end<T>(&mut self, mut result: Result<T>) -> Result<T> {
         if result.is_ok()
-            && let Ok(connection) = self.lease.connection()
+            && let Ok(connection) = self.checkout.connection()
             && connection.depth > self.depth
             && let Err(error) = connection.commit(self.depth).await
         {
@@ -100,7 +100,7 @@ impl Session<'_> {
 
     /// Whether [`Self::begin`] was called.
     pub(super) fn can_undo(&mut self) -> bool {
-        self.lease.connection().is_ok_and(|connection| connection.depth > self.depth)
+        self.checkout.connection().is_ok_and(|connection| connection.depth > self.depth)
     }
 
     /// Makes a query see the current versions of its rows.

@@ -31,8 +31,8 @@ use sqlx::SqlStr;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
+use super::checkout::Checkout;
 use super::handle::{Db, record_wait, record_wait_until};
-use super::lease::Lease;
 use super::read::Build;
 use super::session::Session;
 use crate::driver::{Place, Pool};
@@ -340,7 +340,7 @@ impl Db {
         // Don't batch a query with a raw SQL subquery, which may have to run as the role of
         // `DB_TENANT_ROLE`.
         if statement.effect != Effect::None
-            || builder.has_handwritten_query.load(Ordering::Relaxed)
+            || builder.has_raw_query.load(Ordering::Relaxed)
             || text.as_str().len() > MAX_TEXT
         {
             return Ok(None);
@@ -376,7 +376,7 @@ impl Db {
             None => shared.pool.acquire(start, false, self.tenant_id()).await,
         };
         record_wait(start, connection.is_ok());
-        let mut session = shared.session(Lease::Pooled(connection?), operation, 0).await?;
+        let mut session = shared.session(Checkout::Pooled(connection?), operation, 0).await?;
         session.assume(self.0.view.as_ref());
         Ok(session)
     }

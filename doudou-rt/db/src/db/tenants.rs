@@ -179,7 +179,7 @@ impl Session<'_> {
     }
 
     /// Returns the settings for a statement. Only raw SQL needs the role of tenants.
-    pub(super) fn settings(&self, is_handwritten: bool) -> Result<Settings> {
+    pub(super) fn settings(&self, is_raw: bool) -> Result<Settings> {
         let Some(view) = &self.builder.view else { return Ok(Settings::new()) };
         let mut settings = view.settings.clone();
         let is_spread = |shape: &&crate::table::Shape| self.builder.is_spread(shape);
@@ -189,9 +189,7 @@ impl Session<'_> {
             ));
         }
         let options = &self.shared.options;
-        if is_handwritten
-            && let (Reach::One(_, id), Some(role)) = (&view.reach, &options.tenant_role)
-        {
+        if is_raw && let (Reach::One(_, id), Some(role)) = (&view.reach, &options.tenant_role) {
             if settings.iter().any(|(name, _)| name.eq_ignore_ascii_case("role")) {
                 return Err(Error::Config(
                     "a statement can have one role; remove DB_TENANT_ROLE or the setting `role`"

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use doudou_context::boxed;
 
+use super::checkout::Slot;
 use super::handle::{Db, OUTSIDE};
-use super::lease::Slot;
 use super::tenancy::Tenancy;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
@@ -114,8 +114,8 @@ struct Open {
 impl Open {
     /// Commits or rolls back. `retry` is set if a deadlock ended an outermost transaction.
     async fn end(self, commit: bool, retry: &mut bool) -> Result<()> {
-        let mut lease = self.slot.lock().await.take().ok_or(Error::Aborted)?;
-        let connection = lease.connection()?;
+        let mut checkout = self.slot.lock().await.take().ok_or(Error::Aborted)?;
+        let connection = checkout.connection()?;
         let result = if commit { connection.commit(self.depth).await } else { Ok(()) };
         *retry = connection.is_deadlocked() && self.depth == 0;
         // If this fails, the connection stays unusable until it is reset.
@@ -126,8 +126,8 @@ impl Open {
 
 impl Drop for Open {
     fn drop(&mut self) {
-        if let Ok(mut lease) = self.slot.try_lock() {
-            *lease = None;
+        if let Ok(mut checkout) = self.slot.try_lock() {
+            *checkout = None;
         } else if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             let slot = Arc::clone(&self.slot);
             runtime.spawn(boxed(async move { *slot.lock().await = None }));
@@ -236,7 +236,8 @@ impl Db {
     /// statement doesn't include that wait.
     #[doc(hidden)]
     pub async fn await_session(&self) -> Result<()> {
-        let lacks_session = self.session("").await?.lease.connection()?.link()?.lacks_session();
+        let lacks_session =
+            self.session("").await?.checkout.connection()?.physical()?.lacks_session();
         if lacks_session { self.internal().ping().await } else { Ok(()) }
     }
 
@@ -247,7 +248,7 @@ impl Db {
                 "set the isolation level on the outermost transaction".into(),
             ));
         }
-        session.lease.connection()?.begin(settings.isolation).await?;
-        Ok(Open { slot: Slot::new(Some(session.lease).into()), depth: session.depth })
+        session.checkout.connection()?.begin(settings.isolation).await?;
+        Ok(Open { slot: Slot::new(Some(session.checkout).into()), depth: session.depth })
     }
 }

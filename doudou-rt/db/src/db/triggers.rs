@@ -30,7 +30,7 @@ impl Session<'_> {
         let rows = [row];
         let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
         let lookup = Select::new(by_key.clone());
-        let is_inside = self.lease.connection()?.depth > 0;
+        let is_inside = self.checkout.connection()?.depth > 0;
         let was_taken = !is_inside && !self.select(&lookup).await?.is_empty();
         let may_doubt = is_inside || was_taken;
         self.begin_write(shape, RowSource::Read, may_need_undo || may_doubt).await?;
@@ -42,7 +42,7 @@ impl Session<'_> {
             return Ok(found);
         };
         // Only an older row outlasts the rollback.
-        self.lease.connection()?.roll_back(self.depth).await?;
+        self.checkout.connection()?.roll_back(self.depth).await?;
         self.begin().await?;
         if !self.select(&lookup.locked()).await?.is_empty() {
             return Err(self.lost_row(shape));
@@ -69,7 +69,7 @@ impl Session<'_> {
         self.begin().await?;
         let reported = self.run(probe, true).await;
         let reported = self.undo_failed(reported).await?;
-        self.lease.connection()?.roll_back(self.depth).await?;
+        self.checkout.connection()?.roll_back(self.depth).await?;
         let key = match reported.id {
             _ if !reported.rows.is_empty() => row_type.read_key(&reported.rows)?,
             0 => return Ok(None),
@@ -173,7 +173,7 @@ impl Session<'_> {
     }
 
     async fn last_id(&mut self, shape: &'static Shape, column: usize) -> Result<Option<i64>> {
-        let keeps_session = self.lease.connection()?.link()?.keeps_session();
+        let keeps_session = self.checkout.connection()?.physical()?.keeps_session();
         match self.builder.last_id(shape, column).filter(|_| keeps_session) {
             Some(query) => self.run(query, true).await?.rows.first(),
             None => Ok(None),

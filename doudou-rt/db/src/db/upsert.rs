@@ -25,7 +25,7 @@ pub(super) enum Update {
     /// Those of the new row.
     Given,
     /// Those of the new row. The lock on the owner of the link protects it.
-    Link,
+    PhysicalConnection,
     /// Those of the new row, except for the columns that the database maintains.
     WholeRow,
     With(Changes),
@@ -299,9 +299,9 @@ impl Session<'_> {
     /// Runs a write so that it waits for a concurrent one, and then sees the row which that left.
     pub(super) async fn contend(&mut self, write: Write<'_>) -> Result<Fetched> {
         if self.depth > 0 {
-            self.lease.connection()?.write_latest(true).await?;
+            self.checkout.connection()?.write_latest(true).await?;
             let result = self.attempt(write).await;
-            let restored = async { self.lease.connection()?.write_latest(false).await }.await;
+            let restored = async { self.checkout.connection()?.write_latest(false).await }.await;
             return result.and_then(|row| restored.map(|()| row));
         }
         let mut retries = 0;
@@ -370,7 +370,7 @@ impl Session<'_> {
         } = upsert;
         // A failed insert uses up an id and locks gaps, which blocks other keys. So look for the
         // row first, unless that read would itself take a shared lock.
-        if !is_missing && !is_partial && !self.lease.connection()?.link()?.reads_lock() {
+        if !is_missing && !is_partial && !self.checkout.connection()?.physical()?.reads_lock() {
             let rows = among.having(columns, values.clone());
             let found = self.select(&Select::new(rows)).await?;
             if !found.is_empty() {

@@ -13,7 +13,9 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::hints::{Hints, calls_nothing};
-use super::link::{Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Step};
+use super::physical::{
+    Attempt, Cancel, Damage, Failure, Outcome, PhysicalConnection, Script, Step,
+};
 use super::pool::{Place, Pool};
 use super::running::{self, Running};
 use crate::error::{Error, Result};
@@ -27,7 +29,7 @@ const CANCEL_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Connection {
     /// `None` after a statement took too long, and while a [`Running`] one has them.
-    held: Option<(Box<dyn Link>, Place)>,
+    held: Option<(Box<dyn PhysicalConnection>, Place)>,
     /// Whether the session may have state that its user can no longer undo after a timeout.
     has_state: bool,
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
@@ -101,9 +103,9 @@ fn unconfirmed(cause: &str) -> Error {
 }
 
 impl Connection {
-    pub(super) fn new(link: Box<dyn Link>, place: Place) -> Self {
+    pub(super) fn new(physical: Box<dyn PhysicalConnection>, place: Place) -> Self {
         Self {
-            held: Some((link, place)),
+            held: Some((physical, place)),
             has_state: false,
             depth: 0,
             state: State::Ready,
@@ -115,7 +117,7 @@ impl Connection {
         }
     }
 
-    pub(crate) fn link(&mut self) -> Result<&mut dyn Link> {
+    pub(crate) fn physical(&mut self) -> Result<&mut dyn PhysicalConnection> {
         let held = self.held.as_mut().filter(|_| self.state == State::Ready);
         Ok(&mut *held.ok_or(Error::Aborted)?.0)
     }
@@ -128,17 +130,17 @@ impl Connection {
     async fn attempt<T>(
         &mut self,
         writes: bool,
-        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T>,
+        work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T>,
     ) -> Result<T> {
         let held = self.held.as_mut().filter(|_| self.state == State::Ready);
-        let (link, place) = held.ok_or(Error::Aborted)?;
+        let (physical, place) = held.ok_or(Error::Aborted)?;
         self.state = State::Unknown;
         let result = match place.pool.timeout {
-            None => Ok(harmless(work(&mut **link)).await),
+            None => Ok(harmless(work(&mut **physical)).await),
             Some(limit) => {
                 let commits = writes && self.depth == 0;
-                let canceller = commits.then(|| link.canceller()).flatten();
-                let mut running = work(&mut **link);
+                let canceller = commits.then(|| physical.canceller()).flatten();
+                let mut running = work(&mut **physical);
                 let ended = timeout(limit, harmless(&mut running)).await;
                 match (ended, canceller) {
                     (Ok(result), _) => Ok(result),
@@ -147,7 +149,7 @@ impl Connection {
                     }
                     (Err(_), None) => {
                         drop(running);
-                        let is_open = commits && link.may_commit();
+                        let is_open = commits && physical.may_commit();
                         Err(if is_open { Error::Unconfirmed } else { Error::Timeout })
                     }
                 }
@@ -179,7 +181,7 @@ impl Connection {
         &mut self,
         writes: bool,
         may_cancel: bool,
-        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T> + Send + 'static,
+        work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Result<T> {
         let held = self.held.take_if(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
         self.state = State::Unknown;
@@ -191,10 +193,10 @@ impl Connection {
             Some(limit) => timeout(limit, work).await,
         };
         let running = watched.0.take().ok_or(Error::Aborted)?;
-        let Ok((link, result)) = ended else {
+        let Ok((physical, result)) = ended else {
             return Err(Box::pin(time_out(running, writes && self.depth == 0)).await);
         };
-        self.held = Some((link, running.place));
+        self.held = Some((physical, running.place));
         self.conclude(writes, result.ok_or(Error::Aborted)?)
     }
 
@@ -208,8 +210,9 @@ impl Connection {
             }
             _ => State::Ready,
         };
-        let may_commit =
-            |(link, _): &(Box<dyn Link>, Place)| writes && self.depth == 0 && link.may_commit();
+        let may_commit = |(physical, _): &(Box<dyn PhysicalConnection>, Place)| {
+            writes && self.depth == 0 && physical.may_commit()
+        };
         result.map_err(|failure| match failure.error {
             Error::Connection(cause) if self.held.as_ref().is_some_and(may_commit) => {
                 unconfirmed(&cause)
@@ -225,9 +228,9 @@ impl Connection {
         }
         let writes = statement.effect == Effect::Lasting;
         let result = if self.keeps(!writes) {
-            self.attempt_keeping(writes, true, move |link| link.run(statement, fetch)).await
+            self.attempt_keeping(writes, true, move |physical| physical.run(statement, fetch)).await
         } else {
-            self.attempt(writes, |link| link.run(statement, fetch)).await
+            self.attempt(writes, |physical| physical.run(statement, fetch)).await
         };
         if writes {
             self.note_write();
@@ -245,22 +248,22 @@ impl Connection {
         }
     }
 
-    /// See [`Link::position`].
+    /// See [`PhysicalConnection::position`].
     #[cfg(any(feature = "mysql", feature = "postgres"))]
     pub(super) async fn position(&mut self) -> Result<super::replicas::Position> {
-        self.attempt_keeping(false, true, |link| link.position()).await
+        self.attempt_keeping(false, true, |physical| physical.position()).await
     }
 
-    /// See [`Link::run_together`].
+    /// See [`PhysicalConnection::run_together`].
     #[cfg(feature = "pipeline")]
     pub(crate) async fn run_together(&mut self, reads: Vec<Statement>) -> Result<Vec<Outcome>> {
-        self.attempt_keeping(false, true, |link| link.run_together(reads)).await
+        self.attempt_keeping(false, true, |physical| physical.run_together(reads)).await
     }
 
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
-        let syntax = self.link()?.syntax();
+        let syntax = self.physical()?.syntax();
         let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text, syntax);
-        let writes = !self.is_read_only && !self.link()?.only_reads(&script.text, is_query);
+        let writes = !self.is_read_only && !self.physical()?.only_reads(&script.text, is_query);
         let needs_bookmark =
             self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text, syntax));
         self.has_state |= has_state;
@@ -270,11 +273,11 @@ impl Connection {
         // The server may have a limit of its own.
         let commits_early = self.depth == 0 && writes && commits;
         // Behind a pooler, the rest of a query whose function writes would send its commit.
-        let may_drain = is_query && (!writes || self.link()?.keeps_session());
+        let may_drain = is_query && (!writes || self.physical()?.keeps_session());
         let result = if self.keeps(may_drain) {
-            self.attempt_keeping(writes, true, |link| link.run_script(script)).await
+            self.attempt_keeping(writes, true, |physical| physical.run_script(script)).await
         } else {
-            self.attempt(writes, |link| link.run_script(script)).await
+            self.attempt(writes, |physical| physical.run_script(script)).await
         };
         if needs_bookmark {
             self.note_write();
@@ -289,15 +292,15 @@ impl Connection {
 
     pub(crate) async fn check(&mut self) -> Result<()> {
         match self.keeps(true) {
-            true => self.attempt_keeping(false, true, |link| link.check()).await,
-            false => self.attempt(false, |link| link.check()).await,
+            true => self.attempt_keeping(false, true, |physical| physical.check()).await,
+            false => self.attempt(false, |physical| physical.check()).await,
         }
     }
 
     /// Brings the builder of statements up to date.
     pub(crate) async fn refresh(&mut self) -> Result<()> {
-        if self.link()?.is_outdated() {
-            self.attempt(false, |link| link.refresh()).await
+        if self.physical()?.is_outdated() {
+            self.attempt(false, |physical| physical.refresh()).await
         } else {
             Ok(())
         }
@@ -316,15 +319,17 @@ impl Connection {
             Step::Rollback => recording::begin(Kind::Transaction, "ROLLBACK"),
             _ => None,
         };
-        let result = if let Some(link) = self.link().ok().filter(|link| link.defers(step)) {
-            let result = link.control(step).await;
+        let result = if let Some(physical) =
+            self.physical().ok().filter(|physical| physical.defers(step))
+        {
+            let result = physical.control(step).await;
             self.conclude(false, result)
         } else if self.keeps(true) {
             // A cancelled commit could succeed without its synchronous standby.
             let may_cancel = !matches!(step, Step::Commit | Step::Rollback);
-            self.attempt_keeping(false, may_cancel, move |link| link.control(step)).await
+            self.attempt_keeping(false, may_cancel, move |physical| physical.control(step)).await
         } else {
-            self.attempt(false, |link| link.control(step)).await
+            self.attempt(false, |physical| physical.control(step)).await
         };
         if depth == 0 && std::mem::take(&mut self.has_tracked_write) {
             Current::note_write();
@@ -358,7 +363,7 @@ impl Connection {
 
     /// Prepares for statements of other code. The next [`Self::roll_back`] takes it back.
     pub(crate) async fn lend(&mut self) -> Result<()> {
-        if !self.link()?.keeps_session() {
+        if !self.physical()?.keeps_session() {
             return Err(Error::Unsupported(
                 "behind a pooler, sqlx could run the statement of another client; call `Db::sqlx` \
                  inside `Db::transaction`"
@@ -368,7 +373,7 @@ impl Connection {
         if self.depth > 0 {
             self.begin(None).await?;
         }
-        self.attempt(false, |link| link.lend()).await?;
+        self.attempt(false, |physical| physical.lend()).await?;
         Ticket::update(Ticket::add_effect);
         Ticket::update(Ticket::pin_connection);
         self.is_lent = true;
@@ -380,7 +385,7 @@ impl Connection {
     async fn take_back(&mut self, depth: usize) -> Result<()> {
         if depth == 0 {
             // This may fail because no transaction is open.
-            return self.control(Step::Rollback, 0).await.or_else(|_| self.link().map(drop));
+            return self.control(Step::Rollback, 0).await.or_else(|_| self.physical().map(drop));
         }
         // The savepoint is gone if the transaction has ended.
         self.control(Step::Release(depth), depth).await.map_err(|_| Error::Aborted)
@@ -417,14 +422,14 @@ impl Connection {
     /// Returns the connection to the pool. If the database still has work or a transaction of it,
     /// a task ends these first and keeps the place in the pool until then.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
-        let ((link, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
+        let ((physical, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
         if self.state == State::Ready && self.depth == 0 && !self.is_lent {
-            place.release(link, runtime);
+            place.release(physical, runtime);
             return None;
         }
         Some(match self.state {
-            State::Unknown => runtime.spawn(boxed(running::stop(link, place))),
-            _ => runtime.spawn(boxed(running::roll_back(link, place))),
+            State::Unknown => runtime.spawn(boxed(running::stop(physical, place))),
+            _ => runtime.spawn(boxed(running::roll_back(physical, place))),
         })
     }
 }

@@ -7,7 +7,7 @@ use doudou_model::declared::names::index_name;
 use doudou_model::declared::{self, IndexKind};
 use sqlx::error::DatabaseError;
 
-use super::link::{Damage, Failure};
+use super::physical::{Damage, Failure};
 use crate::error::{Error, Index};
 use crate::table::Shape;
 

@@ -33,11 +33,13 @@ impl Hints {
         };
         // Otherwise the words in strings and comments count, which only makes a connection careful.
         let skips_text = is_plain && has_plain_strings(sql);
-        let is_text = |token: &Token<'_>| token.kind == Kind::Comment || token.text.starts_with('\'');
+        let is_text =
+            |token: &Token<'_>| token.kind == Kind::Comment || token.text.starts_with('\'');
         for token in tokens.filter(|token| !(skips_text && is_text(token))) {
             hints.is_pure &= !token.text.contains(['(', ';']);
             hints.has_state |= sql[token.start..].starts_with(":=");
-            for text in token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_') {
+            for text in token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+            {
                 let word = Token { text, ..token };
                 hints.is_query &= !word.is("INTO UPDATE DELETE NEXT");
                 hints.commits |= word.is("CALL COMMIT CONCURRENTLY");
@@ -55,7 +57,8 @@ impl Hints {
 pub(super) fn calls_nothing(sql: &str, syntax: Syntax) -> bool {
     const HARMLESS: &str = "SELECT FROM JOIN ON USING WHERE HAVING AND OR NOT IN EXISTS ALL AS UNION \
                             OVER COUNT SUM MIN MAX AVG COALESCE CAST LOWER UPPER";
-    let tokens = Vec::from_iter(with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment));
+    let tokens =
+        Vec::from_iter(with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment));
     let is_harmless = |at: usize| match &tokens[..at] {
         [.., dot, _] if dot.is(".") => false,
         [.., before] => before.kind == Kind::Symbol || before.is(HARMLESS),

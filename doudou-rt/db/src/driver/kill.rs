@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 
-use super::link::{Cancel, Link};
+use super::physical::{Cancel, PhysicalConnection};
 use super::remote::{Kill, Server, Sighting, Tenure};
 
 /// The pause that lets a short statement end by itself, and between two looks at a session.
@@ -20,7 +20,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(3);
 /// The most logins with which a session is sought and ended. They are up to a second apart.
 const ATTEMPTS: u32 = 20;
 
-/// Implements [`Link::canceller`].
+/// Implements [`PhysicalConnection::canceller`].
 pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
     Arc::new(Canceller::<S>(session.clone()))
 }
@@ -28,15 +28,16 @@ pub(crate) fn canceller<S: Server>(session: &S::Identity) -> Arc<dyn Cancel> {
 struct Canceller<S: Server>(S::Identity);
 
 impl<S: Server> Cancel for Canceller<S> {
-    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool> {
-        let link = (through as &mut dyn Any).downcast_mut().expect("a pool has one type of link");
+    fn cancel<'a>(&'a self, through: &'a mut dyn PhysicalConnection) -> BoxFuture<'a, bool> {
+        let physical =
+            (through as &mut dyn Any).downcast_mut().expect("a pool has one type of connection");
         Box::pin(async move {
-            matches!(S::kill(link, &self.0, Kill::Statement).await, Ok(Sighting::Present))
+            matches!(S::kill(physical, &self.0, Kill::Statement).await, Ok(Sighting::Present))
         })
     }
 }
 
-/// Implements [`Link::stop`] for a session whose socket was closed.
+/// Implements [`PhysicalConnection::stop`] for a session whose socket was closed.
 ///
 /// A session that waits for a lock does not notice that its client is gone. It would stay, and
 /// apply its statement later. So the connection that replaces it kills it first.
@@ -44,7 +45,7 @@ pub(crate) async fn stop<S: Server>(
     server: Arc<S>,
     session: S::Identity,
     tenure: Tenure,
-) -> Option<Box<dyn Link>> {
+) -> Option<Box<dyn PhysicalConnection>> {
     let remote = server.remote();
     let mut pause = STOP_PAUSE;
     for _ in 0..ATTEMPTS {
@@ -56,7 +57,7 @@ pub(crate) async fn stop<S: Server>(
         }
         match timeout(STOP_LIMIT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
             // After a restart or a failover, no login leads to the session's server.
-            Stop::Elsewhere(link) if !remote.has_retired(&tenure) => link.close().await,
+            Stop::Elsewhere(physical) if !remote.has_retired(&tenure) => physical.close().await,
             Stop::Done(replacement) | Stop::Elsewhere(replacement) => return Some(replacement),
             Stop::Pending => pause = Duration::from_secs(1).min(pause * 4),
             Stop::Lost => {
@@ -72,27 +73,27 @@ pub(crate) async fn stop<S: Server>(
 }
 
 enum Stop {
-    Done(Box<dyn Link>),
+    Done(Box<dyn PhysicalConnection>),
     /// The login has reached another server.
-    Elsewhere(Box<dyn Link>),
+    Elsewhere(Box<dyn PhysicalConnection>),
     /// The session is rolling back, or takes the last connection that the server allows.
     Pending,
     Lost,
 }
 
 async fn replace<S: Server>(server: &Arc<S>, session: &S::Identity) -> Stop {
-    let mut link = match server.log_in(server.remote().tenure()).await {
-        Ok(link) => Box::new(link),
+    let mut physical = match server.log_in(server.remote().tenure()).await {
+        Ok(physical) => Box::new(physical),
         Err(refusal) => return if refusal.is_full { Stop::Pending } else { Stop::Lost },
     };
     for _ in 0..20 {
-        match S::kill(&mut link, session, Kill::Session).await {
+        match S::kill(&mut physical, session, Kill::Session).await {
             Ok(Sighting::Present) => sleep(STOP_PAUSE).await,
-            Ok(Sighting::Absent) => return Stop::Done(link),
-            Ok(Sighting::Elsewhere) => return Stop::Elsewhere(link),
+            Ok(Sighting::Absent) => return Stop::Done(physical),
+            Ok(Sighting::Elsewhere) => return Stop::Elsewhere(physical),
             Err(_) => return Stop::Lost,
         }
     }
-    link.close().await;
+    physical.close().await;
     Stop::Pending
 }

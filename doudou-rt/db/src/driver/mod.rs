@@ -3,9 +3,10 @@
 mod connection;
 pub(crate) mod errors;
 mod hints;
+mod idle;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod kill;
-mod link;
+mod physical;
 mod pool;
 mod prepared;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -15,12 +16,11 @@ pub(crate) mod replicas;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod role;
 mod running;
-mod stock;
 
 pub(crate) use connection::Connection;
-pub(crate) use link::{
-    Access, Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Search, Source, Step,
-    StoredCode,
+pub(crate) use physical::{
+    Access, Attempt, Cancel, Damage, Failure, Outcome, PhysicalConnection, Script, Search, Source,
+    Step, StoredCode,
 };
 #[cfg(feature = "pipeline")]
 pub(crate) use pool::Place;

@@ -19,8 +19,8 @@ use tokio::time::timeout;
 
 use super::connection::Connection;
 use super::errors::closed;
-use super::link::{Cancel, Link, Source};
-use super::stock::{Idle, Stock};
+use super::idle::{Idle, IdleConnections};
+use super::physical::{Cancel, PhysicalConnection, Source};
 use crate::error::{Error, Result};
 use crate::options::Options;
 
@@ -69,7 +69,7 @@ pub(crate) struct Pool {
     wait: Duration,
     /// The longest time of a statement.
     pub(super) timeout: Option<Duration>,
-    stock: Arc<Stock>,
+    idle: Arc<IdleConnections>,
     /// A connection beyond the size, for cancellations and for the readiness of a full pool.
     spare: Mutex<Option<Idle>>,
     warmed: OnceCell<()>,
@@ -87,13 +87,13 @@ pub(crate) struct Place {
 
 impl Place {
     /// Keeps a connection that is outside a transaction for the next caller, or closes it.
-    pub(super) fn release(self, link: Box<dyn Link>, runtime: Handle) {
-        if link.needs_reset() {
-            runtime.spawn(self.reset(link));
+    pub(super) fn release(self, physical: Box<dyn PhysicalConnection>, runtime: Handle) {
+        if physical.needs_reset() {
+            runtime.spawn(self.reset(physical));
             return;
         }
-        if !link.is_reusable(Duration::ZERO) {
-            let closing = link.close();
+        if !physical.is_reusable(Duration::ZERO) {
+            let closing = physical.close();
             runtime.spawn(boxed(async move {
                 closing.await;
                 drop(self);
@@ -101,15 +101,15 @@ impl Place {
             return;
         }
         self.pool.start_sweeping(&runtime);
-        self.pool.stock.offer(Idle::new(link, runtime));
+        self.pool.idle.offer(Idle::new(physical, runtime));
     }
 
     /// Releases a connection after undoing its session state. If that fails, it is dropped.
-    fn reset(self, mut link: Box<dyn Link>) -> BoxFuture<'static, ()> {
+    fn reset(self, mut physical: Box<dyn PhysicalConnection>) -> BoxFuture<'static, ()> {
         let limit = if self.pool.is_remote { RESET_LIMIT } else { Duration::MAX };
         Box::pin(async move {
-            if matches!(timeout(limit, link.reset()).await, Ok(Ok(()))) {
-                self.release(link, Handle::current());
+            if matches!(timeout(limit, physical.reset()).await, Ok(Ok(()))) {
+                self.release(physical, Handle::current());
             }
         })
     }
@@ -133,7 +133,7 @@ impl Pool {
         Arc::new(Self {
             turn: source.queues_writers().then(|| Queue::new(Resource::Writer, 1)),
             is_remote: source.size().is_none(),
-            stock: Stock::new(Arc::clone(&source)),
+            idle: IdleConnections::new(Arc::clone(&source)),
             source,
             permits: Queue::new(Resource::Pool, size as usize),
             background: Arc::new(Semaphore::new(share_of(size) as usize)),
@@ -231,16 +231,16 @@ impl Pool {
 
     /// Returns the connection for a place, to a caller that has waited since `start`.
     pub(crate) async fn occupy(&self, place: Place, start: Instant) -> Result<Connection> {
-        let link = match self.stock.try_take(start) {
-            Some(link) => link,
+        let physical = match self.idle.try_take(start) {
+            Some(physical) => physical,
             None => harmless(Box::pin(self.open(self.login_limit(start)))).await?,
         };
-        Ok(Connection::new(link, place))
+        Ok(Connection::new(physical, place))
     }
 
-    async fn open(&self, limit: Duration) -> Result<Box<dyn Link>> {
+    async fn open(&self, limit: Duration) -> Result<Box<dyn PhysicalConnection>> {
         if self.is_remote {
-            let mut taking = std::pin::pin!(self.stock.take(limit));
+            let mut taking = std::pin::pin!(self.idle.take(limit));
             if let Ok(taken) = timeout(SLOW_LOGIN / 4, &mut taking).await {
                 return taken;
             }
@@ -248,7 +248,7 @@ impl Pool {
             return taking.await;
         }
         // The source's own pool keeps its connections, and needs the spent ones back.
-        self.stock.sweep();
+        self.idle.sweep();
         self.source.connect(limit, &Notify::new()).await
     }
 
@@ -258,11 +258,11 @@ impl Pool {
     }
 
     /// Takes the spare connection out of its slot, or opens it.
-    async fn take_spare(&self, slot: &mut Option<Idle>) -> Option<Box<dyn Link>> {
+    async fn take_spare(&self, slot: &mut Option<Idle>) -> Option<Box<dyn PhysicalConnection>> {
         if let Some(idle) = slot.take()
-            && let Some(link) = idle.revive().await
+            && let Some(physical) = idle.revive().await
         {
-            return Some(link);
+            return Some(physical);
         }
         self.source.connect(MIN_CONNECT, &Notify::new()).await.ok()
     }
@@ -270,9 +270,9 @@ impl Pool {
     /// Cancels a statement. Returns whether the server has confirmed the request, if it was sent.
     pub(super) async fn cancel(&self, statement: &dyn Cancel) -> Option<bool> {
         let mut slot = self.spare.lock().await;
-        let mut link = self.take_spare(&mut slot).await?;
-        let is_confirmed = statement.cancel(&mut *link).await;
-        *slot = is_confirmed.then(|| Idle::new(link, Handle::current()));
+        let mut physical = self.take_spare(&mut slot).await?;
+        let is_confirmed = statement.cancel(&mut *physical).await;
+        *slot = is_confirmed.then(|| Idle::new(physical, Handle::current()));
         Some(is_confirmed)
     }
 
@@ -284,9 +284,10 @@ impl Pool {
         }
         self.start_sweeping(&Handle::current());
         let mut slot = self.spare.lock().await;
-        let mut link = self.take_spare(&mut slot).await?;
-        let result = timeout(MIN_CONNECT, link.check()).await.ok()?;
-        *slot = (result.is_ok() && !self.is_closed()).then(|| Idle::new(link, Handle::current()));
+        let mut physical = self.take_spare(&mut slot).await?;
+        let result = timeout(MIN_CONNECT, physical.check()).await.ok()?;
+        *slot =
+            (result.is_ok() && !self.is_closed()).then(|| Idle::new(physical, Handle::current()));
         Some(result.map_err(|failure| failure.error))
     }
 
@@ -294,9 +295,9 @@ impl Pool {
     /// has returned in good order since `start`.
     pub(crate) async fn check_login(&self, start: Instant) -> Result<()> {
         let check = async {
-            let mut link = self.source.connect(MIN_CONNECT, &Notify::new()).await?;
-            let result = link.check().await.map_err(|failure| failure.error);
-            tokio::spawn(link.close());
+            let mut physical = self.source.connect(MIN_CONNECT, &Notify::new()).await?;
+            let result = physical.check().await.map_err(|failure| failure.error);
+            tokio::spawn(physical.close());
             result
         };
         // The login's own limit ends first, because its error has the reason.
@@ -304,7 +305,7 @@ impl Pool {
         match result.unwrap_or_else(|_| Err(Error::Connection("a test query got no answer".into())))
         {
             Err(Error::Connection(_))
-                if self.is_alive() && self.stock.last_offer() > Some(start) =>
+                if self.is_alive() && self.idle.last_offer() > Some(start) =>
             {
                 Ok(())
             }
@@ -335,7 +336,7 @@ impl Pool {
             let start = Instant::now();
             let stalled = Arc::new(Notify::new());
             let missing = || wanted.saturating_sub(self.permits.held());
-            let login = self.stock.grow(missing, self.login_limit(start), Arc::clone(&stalled));
+            let login = self.idle.grow(missing, self.login_limit(start), Arc::clone(&stalled));
             let Some(mut login) = login else { return };
             tokio::select! {
                 biased;
@@ -345,7 +346,7 @@ impl Pool {
             if start.elapsed() < SLOW_LOGIN {
                 // The server may be full, and other processes need their first connection.
                 login.abort();
-                self.stock.close_idle().await;
+                self.idle.close_idle().await;
             }
             return;
         }
@@ -353,7 +354,7 @@ impl Pool {
 
     /// Closes the idle connections that cannot be used again.
     pub(crate) fn sweep(&self) {
-        self.stock.sweep();
+        self.idle.sweep();
     }
 
     /// Whether connections are in use, and the database has lately shown that it works.
@@ -364,7 +365,7 @@ impl Pool {
 
     fn is_alive(&self) -> bool {
         !self.source.is_down()
-            && self.stock.last_offer().is_some_and(|time| time.elapsed() < SIGN_OF_LIFE)
+            && self.idle.last_offer().is_some_and(|time| time.elapsed() < SIGN_OF_LIFE)
     }
 
     /// Whether all connections are in use.
@@ -379,7 +380,7 @@ impl Pool {
 
     /// Returns the numbers of open and of idle connections.
     pub(crate) fn size(&self) -> (usize, usize) {
-        let idle = self.stock.idle();
+        let idle = self.idle.idle();
         let own = || (idle + self.permits.held(), 0);
         let (open, idle_in_source) = self.source.size().unwrap_or_else(own);
         (open, idle + idle_in_source)
@@ -393,15 +394,15 @@ impl Pool {
             turn.drained().await;
         }
         self.permits.drained().await;
-        self.stock.end_logins();
+        self.idle.end_logins();
         self.close_spare(Duration::ZERO);
-        self.stock.close_idle().await;
+        self.idle.close_idle().await;
         self.source.close().await;
     }
 }
 
 impl Drop for Pool {
     fn drop(&mut self) {
-        self.stock.end_logins();
+        self.idle.end_logins();
     }
 }

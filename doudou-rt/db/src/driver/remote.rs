@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::link::{Failure, Link, Search, Source, StoredCode};
+use super::physical::{Failure, PhysicalConnection, Search, Source, StoredCode};
 use super::pool::SLOW_LOGIN;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
@@ -30,7 +30,7 @@ const RETIRE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A database server. It is a [`Source`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {
-    type Link: Link;
+    type PhysicalConnection: PhysicalConnection;
     /// Identifies a session, also among those of other servers.
     type Identity: Clone + Send + Sync;
 
@@ -52,11 +52,11 @@ pub(crate) trait Server: Send + Sync + 'static {
     fn log_in(
         self: &Arc<Self>,
         tenure: Tenure,
-    ) -> impl Future<Output = Result<Self::Link, Refusal>> + Send;
+    ) -> impl Future<Output = Result<Self::PhysicalConnection, Refusal>> + Send;
 
-    /// Kills another session or its statement, if `link` can reach it.
+    /// Kills another session or its statement, if `physical` can reach it.
     fn kill(
-        link: &mut Self::Link,
+        physical: &mut Self::PhysicalConnection,
         session: &Self::Identity,
         extent: Kill,
     ) -> impl Future<Output = sqlx::Result<Sighting>> + Send;
@@ -223,7 +223,7 @@ impl Remote {
         tenure.generation != self.generation.load(Ordering::Relaxed)
     }
 
-    /// Implements [`Link::is_reusable`].
+    /// Implements [`PhysicalConnection::is_reusable`].
     pub(crate) fn may_reuse(&self, tenure: &Tenure, idle: Duration) -> bool {
         !tenure.is_spoiled
             && !self.has_retired(tenure)
@@ -232,7 +232,7 @@ impl Remote {
             && (idle.is_zero() || tenure.opened.elapsed() < MAX_AGE)
     }
 
-    /// Implements [`Link::test`].
+    /// Implements [`PhysicalConnection::test`].
     pub(crate) fn test<'a>(
         &'a self,
         connection: &'a mut impl sqlx::Connection,
@@ -257,7 +257,7 @@ impl<S: Server> Source for Arc<S> {
         &'a self,
         limit: Duration,
         stalled: &'a Notify,
-    ) -> BoxFuture<'a, Result<Box<dyn Link>>> {
+    ) -> BoxFuture<'a, Result<Box<dyn PhysicalConnection>>> {
         Box::pin(async move {
             let (remote, mut cause) = (self.remote(), format!("no answer within {limit:.0?}"));
             let attempts = async {
@@ -271,7 +271,7 @@ impl<S: Server> Source for Arc<S> {
                     let answer = if let Ok(answer) = early { answer } else { login.await };
                     remote.note_login(answer.as_ref().err());
                     match answer {
-                        Ok(link) => return Some(link),
+                        Ok(physical) => return Some(physical),
                         Err(refusal) => {
                             cause = refusal.message;
                             if !refusal.may_pass {
@@ -284,7 +284,7 @@ impl<S: Server> Source for Arc<S> {
                 }
             };
             match timeout(limit, attempts).await {
-                Ok(Some(link)) => Ok(Box::new(link) as _),
+                Ok(Some(physical)) => Ok(Box::new(physical) as _),
                 _ => Err(Error::Connection(format!("cannot connect to {}: {cause}", remote.name))),
             }
         })
@@ -332,7 +332,7 @@ pub(crate) fn search_calls(query: &str, tokens: &[Token<'_>]) -> Option<Search> 
     (!names.is_empty()).then(|| (sql, names.into_iter().map(Bound::from).collect()))
 }
 
-/// Implements [`Link::close`].
+/// Implements [`PhysicalConnection::close`].
 pub(crate) fn close(connection: impl sqlx::Connection + 'static) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let _ = timeout(TEST_LIMIT, connection.close()).await;

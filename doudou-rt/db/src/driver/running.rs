@@ -15,7 +15,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::link::{Attempt, Cancel, Damage, Failure, Link, Step};
+use super::physical::{Attempt, Cancel, Damage, Failure, PhysicalConnection, Step};
 use super::pool::Place;
 
 /// The time that a statement gets to end, before and after each cancellation.
@@ -33,7 +33,7 @@ tokio::task_local! {
 }
 
 /// The connection of a statement, with its result unless it was abandoned.
-type Ended<T> = (Box<dyn Link>, Option<Result<T, Failure>>);
+type Ended<T> = (Box<dyn PhysicalConnection>, Option<Result<T, Failure>>);
 
 pub(super) struct Running<T> {
     pub(super) work: BoxFuture<'static, Ended<T>>,
@@ -43,19 +43,19 @@ pub(super) struct Running<T> {
 
 impl<T: Send + 'static> Running<T> {
     pub(super) fn new(
-        (mut link, place): (Box<dyn Link>, Place),
+        (mut physical, place): (Box<dyn PhysicalConnection>, Place),
         may_cancel: bool,
-        work: impl FnOnce(&mut dyn Link) -> Attempt<'_, T> + Send + 'static,
+        work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Self {
-        let canceller = may_cancel.then(|| link.canceller()).flatten();
+        let canceller = may_cancel.then(|| physical.canceller()).flatten();
         let work = Box::pin(async move {
-            let mut attempt = work(&mut *link);
+            let mut attempt = work(&mut *physical);
             let result = poll_fn(move |context| match attempt.as_mut().poll(context) {
                 Poll::Pending if ABANDON.try_with(|()| ()).is_ok() => Poll::Ready(None),
                 poll => poll.map(Some),
             })
             .await;
-            (link, result)
+            (physical, result)
         });
         Self { work, canceller, place }
     }
@@ -80,35 +80,42 @@ impl<T: Send + 'static> Running<T> {
         }
         // An unconfirmed cancellation may still arrive.
         let is_settled = ended.is_some() || canceller.is_none();
-        let (link, result) = match ended {
+        let (physical, result) = match ended {
             Some(ended) => ended,
             None => ABANDON.scope((), work).await,
         };
         let damage = result.map_or(Some(Damage::Connection), |result| Some(result.err()?.damage));
         let is_lost = damage == Some(Damage::Connection);
         if let Some(is_undone) = is_undone {
-            let _ = is_undone.send(if is_lost { !link.may_commit() } else { damage.is_some() });
+            let _ = is_undone.send(if is_lost { !physical.may_commit() } else { damage.is_some() });
         }
-        if is_settled && !is_lost { roll_back(link, place).await } else { stop(link, place).await }
+        if is_settled && !is_lost {
+            roll_back(physical, place).await
+        } else {
+            stop(physical, place).await
+        }
     }
 }
 
 /// Returns a connection to the pool, after ending any transaction.
-pub(super) async fn roll_back(mut link: Box<dyn Link>, place: Place) {
-    match timeout(ROLLBACK_WAIT, link.control(Step::Rollback)).await {
-        Ok(Ok(())) => place.release(link, Handle::current()),
-        _ => stop(link, place).await,
+pub(super) async fn roll_back(mut physical: Box<dyn PhysicalConnection>, place: Place) {
+    match timeout(ROLLBACK_WAIT, physical.control(Step::Rollback)).await {
+        Ok(Ok(())) => place.release(physical, Handle::current()),
+        _ => stop(physical, place).await,
     }
 }
 
 /// Begins to stop a connection. The future keeps its place until the database has done so.
-pub(super) fn stop(link: Box<dyn Link>, place: Place) -> impl Future<Output = ()> {
-    let stopping = link.stop();
+pub(super) fn stop(
+    physical: Box<dyn PhysicalConnection>,
+    place: Place,
+) -> impl Future<Output = ()> {
+    let stopping = physical.stop();
     async move {
         // The replacement may need the last session that the server allows.
         place.pool.close_spare(Duration::ZERO);
-        if let Some(link) = stopping.await {
-            place.release(link, Handle::current());
+        if let Some(physical) = stopping.await {
+            place.release(physical, Handle::current());
         }
     }
 }

@@ -128,10 +128,16 @@ impl Options {
     pub(crate) fn defaults(target: Target, development: bool) -> Self {
         Self::with_values(target, development, &|_| None)
             .expect("the defaults are valid")
-        .with_sources(|name| if name == "DATABASE_URL" { Source::Program } else { Source::Default })
+            .with_sources(
+                |name| if name == "DATABASE_URL" { Source::Program } else { Source::Default },
+            )
     }
 
-    fn with_values(target: Target, development: bool, values: Values<'_>) -> Result<Self, doudou_connect::Error> {
+    fn with_values(
+        target: Target,
+        development: bool,
+        values: Values<'_>,
+    ) -> Result<Self, doudou_connect::Error> {
         let millis = |millis: u32| Duration::from_millis(millis.into());
         // Options that no variables describe still follow the `DB_PIPELINE=false` of the process.
         let pipeline = declared::PIPELINE.read(values)?
@@ -142,7 +148,8 @@ impl Options {
             prefix: declared::PREFIX.read(values)?,
             pool_size: declared::POOL_SIZE.read(values)?.get(),
             wait: millis(declared::WAIT_MS.read(values)?.get()),
-            timeout: Some(millis(declared::TIMEOUT_MS.read(values)?)).filter(|time| !time.is_zero()),
+            timeout: Some(millis(declared::TIMEOUT_MS.read(values)?))
+                .filter(|time| !time.is_zero()),
             keepalives: declared::KEEPALIVES.read(values)?,
             pipeline,
             share_reads: declared::SHARE_READS.read(values)?,
@@ -185,7 +192,10 @@ impl Options {
     /// Like [`from_env`](Self::from_env), for options that no code will change.
     pub(crate) fn only_from_env() -> Result<Self> {
         let lookup = crate::env::load()?;
-        let options = Self { is_sync_unset: lookup(declared::SYNC.about.name).is_none(), ..Self::read(&lookup)? };
+        let options = Self {
+            is_sync_unset: lookup(declared::SYNC.about.name).is_none(),
+            ..Self::read(&lookup)?
+        };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 

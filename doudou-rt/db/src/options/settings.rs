@@ -2,7 +2,11 @@
 
 use std::sync::OnceLock;
 
-use doudou_connect::settings::{About, DATABASE_URL, PREFIX, POOL_SIZE, WAIT_MS, TIMEOUT_MS, SLOW_MS, SYNC, ROLLBACK_WINDOW, FINISH_RENAMES, BLOCKING_ROWS, BACKFILL_REPLICAS, REPLICAS, REPLICA_MAX_LAG, TENANT_ROLE, ALLOW_UNSAFE_TOPOLOGY, KEEPALIVES, PIPELINE, SHARE_READS};
+use doudou_connect::settings::{
+    ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BLOCKING_ROWS, DATABASE_URL, FINISH_RENAMES,
+    KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS, ROLLBACK_WINDOW,
+    SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIMEOUT_MS, WAIT_MS,
+};
 
 use super::Options;
 
@@ -60,10 +64,13 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
         (WAIT_MS.about, options.wait.as_millis().to_string()),
         (TIMEOUT_MS.about, options.timeout.unwrap_or_default().as_millis().to_string()),
         (SLOW_MS.about, options.slow.as_millis().to_string()),
-        (SYNC.about, match options.is_sync_unset {
+        (
+            SYNC.about,
+            match options.is_sync_unset {
                 true => String::new(),
                 false => format!("{:?}", options.sync).to_lowercase(),
-            }),
+            },
+        ),
         (ROLLBACK_WINDOW.about, format!("{}s", options.window().as_secs())),
         (FINISH_RENAMES.about, options.finish_renames.to_string()),
         (BLOCKING_ROWS.about, options.blocking_rows.to_string()),

@@ -118,7 +118,7 @@ impl<T: Table, V: Field> Computed<T, V> {
 
     /// Declares that the SQL is itself an aggregate, such as `string_agg(?, ', ')`.
     pub fn aggregate(&self) -> ComputedAggregate<T, V> {
-        self.apply(Function::Handwritten)
+        self.apply(Function::Raw)
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct Builder {
     /// The pool's tables with tenants, for a builder that serves one operation.
     pub(super) tenant_tables: Option<Arc<TenantTables>>,
     /// Whether it has built a condition with a raw SQL subquery.
-    pub(crate) has_handwritten_query: AtomicBool,
+    pub(crate) has_raw_query: AtomicBool,
 }
 
 /// The part that all builders of a database share.
@@ -95,7 +95,7 @@ impl Builder {
     }
 
     fn of(common: Arc<Common>) -> Self {
-        Self { common, view: None, tenant_tables: None, has_handwritten_query: false.into() }
+        Self { common, view: None, tenant_tables: None, has_raw_query: false.into() }
     }
 
     /// Returns a builder without a view that shares the texts of this one.
@@ -108,7 +108,7 @@ impl Builder {
     pub(crate) fn assume(&mut self, view: Option<&Arc<View>>, tables: &Arc<TenantTables>) {
         self.view = view.cloned();
         self.tenant_tables = tables.has_any().then(|| Arc::clone(tables));
-        self.has_handwritten_query = false.into();
+        self.has_raw_query = false.into();
     }
 
     /// Returns the name of a table in the database.

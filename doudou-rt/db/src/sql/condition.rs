@@ -54,7 +54,7 @@ impl Scope<'_> {
             return self.compare_order(left, operator, right);
         }
         let equal = match (self.equality(left), right) {
-            // An index serves a handwritten test only if that stands alone.
+            // An index serves a raw test only if that stands alone.
             (_, Right::Value(Bound::Integer(flag))) if self.is_computed_test(left) => {
                 let test = self.column(left.column);
                 if *flag == 0 { test.not() } else { test }
@@ -200,7 +200,7 @@ impl Scope<'_> {
             Node::Search(search) => self.search(search)?.condition,
             Node::Declared(sql) => self.declared(sql),
             Node::Indexed(part) => self.indexed(part)?,
-            Node::Raw(sql, values) => self.handwritten(sql, values)?,
+            Node::Raw(sql, values) => self.raw_sql(sql, values)?,
             Node::With(formula, node) => {
                 self.computing(std::slice::from_ref(formula))?.node(node)?
             }

@@ -120,7 +120,7 @@ impl Scope<'_> {
 
     fn compute(&self, formula: &Formula) -> Result<(Expr, Column, Form)> {
         let mut value = match &*formula.source {
-            Source::Sql(sql, inputs) => self.handwritten_value(sql, inputs)?,
+            Source::Sql(sql, inputs) => self.raw_value(sql, inputs)?,
             Source::Term(term) => self.term(*term)?,
             Source::Relevance(search) => self.search(search)?.relevance,
             Source::Value(_) | Source::Converted(_) | Source::Arithmetic(..) => {
@@ -144,7 +144,7 @@ impl Scope<'_> {
         match &*formula.source {
             Source::Sql(sql, inputs) => Ok(self
                 .dialect
-                .fit(self.handwritten_value(sql, inputs)?, &self.layout.forms[column].stored)),
+                .fit(self.raw_value(sql, inputs)?, &self.layout.forms[column].stored)),
             _ => self.arithmetic_for(formula, column),
         }
     }
@@ -154,7 +154,7 @@ impl Scope<'_> {
         all.filter(|token| token.kind == Kind::Mark).collect()
     }
 
-    fn handwritten_value(&self, sql: &str, inputs: &[Input]) -> Result<Expr> {
+    fn raw_value(&self, sql: &str, inputs: &[Input]) -> Result<Expr> {
         let marks = self.marks(sql);
         if marks.len() != inputs.len() {
             return Err(tokens::wrong_count(sql, marks.len(), inputs.len()));
@@ -182,7 +182,7 @@ impl Scope<'_> {
             }
         }
         text += &sql[copied..];
-        let value = self.handwritten(&text, &values)?;
+        let value = self.raw_sql(&text, &values)?;
         // As a sort key, a bare integer would be the position of a column.
         let is_integer = text.trim_matches(['(', ')', ' ']).parse::<i64>().is_ok();
         Ok(if is_integer { fill("(? + 0)", value) } else { value })

@@ -21,9 +21,7 @@ impl Scope<'_> {
             )),
             Node::Compare(term, operator, right) => match term.function {
                 Some(Function::Min | Function::Max) => self.extreme(*term, *operator, right),
-                Some(Function::Handwritten) => {
-                    self.compare(Term::column(term.column), *operator, right)
-                }
+                Some(Function::Raw) => self.compare(Term::column(term.column), *operator, right),
                 _ => self.total(*term, *operator, right),
             },
             Node::List(operator, nodes) => {

@@ -10,7 +10,7 @@ use super::tree::{Join, Owners, Path, Rows, Select, Sort};
 use crate::error::{Error, Result};
 
 // The columns of derived tables. Unlike those of a joined table, they cannot make a name in a
-// handwritten condition ambiguous.
+// raw condition ambiguous.
 const KEY: &str = "doudou_key";
 const VALUE: &str = "doudou_value";
 

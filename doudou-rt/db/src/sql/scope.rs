@@ -170,7 +170,7 @@ impl Scope<'_> {
             Function::Week => fill(week, date()),
             Function::Month => fill(month, date()),
             Function::Year => fill(year, date()),
-            Function::Handwritten => self.column(column),
+            Function::Raw => self.column(column),
             Function::Count => Expr::cust("count(*)"),
             Function::CountDistinct => Func::count_distinct(self.view(column)).into(),
             Function::Min => extreme("min"),

@@ -379,14 +379,14 @@ impl Scope<'_> {
     }
 
     /// Returns a raw SQL condition. Only its subqueries can reach the rows of other tenants.
-    pub(super) fn handwritten(&self, sql: &str, values: &[Bound]) -> Result<Expr> {
+    pub(super) fn raw_sql(&self, sql: &str, values: &[Bound]) -> Result<Expr> {
         let mut tables = self.shape.domain.0.to_vec();
         self.builder.tenant_tables.iter().for_each(|known| tables.extend(known.all().iter()));
         let has_subquery = || {
             tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))
         };
         if tables.iter().any(|shape| shape.tenant().is_some()) && has_subquery() {
-            self.builder.has_handwritten_query.store(true, Ordering::Relaxed);
+            self.builder.has_raw_query.store(true, Ordering::Relaxed);
         } else {
             tables.clear();
         }

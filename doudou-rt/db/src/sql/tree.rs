@@ -31,7 +31,7 @@ pub(crate) enum Function {
     Sum,
     Average,
     /// The formula is itself an aggregate.
-    Handwritten,
+    Raw,
 }
 
 impl Term {
@@ -41,10 +41,7 @@ impl Term {
 
     pub(crate) fn is_aggregate(self) -> bool {
         use Function::*;
-        matches!(
-            self.function,
-            Some(Count | CountDistinct | Min | Max | Sum | Average | Handwritten)
-        )
+        matches!(self.function, Some(Count | CountDistinct | Min | Max | Sum | Average | Raw))
     }
 }
 
@@ -206,7 +203,7 @@ impl Node {
             Self::In(_, values) => values.is_empty(),
             Self::Has(_, rows) => rows.node.matches_nothing(),
             Self::List(BinOper::And, nodes) => {
-                nodes.iter().any(Self::matches_nothing) && !nodes.iter().any(Self::is_handwritten)
+                nodes.iter().any(Self::matches_nothing) && !nodes.iter().any(Self::is_raw)
             }
             Self::List(_, nodes) => nodes.iter().all(Self::matches_nothing),
             _ => false,
@@ -214,15 +211,15 @@ impl Node {
     }
 
     /// Returns whether a condition may contain raw SQL.
-    fn is_handwritten(&self) -> bool {
+    fn is_raw(&self) -> bool {
         let is_query = |right: &Right| matches!(right, Right::Query(_) | Right::Formula(_));
         match self {
             Self::Raw(..) | Self::With(..) | Self::InQuery(..) => true,
             Self::Compare(_, _, right) => is_query(right),
             Self::In(_, values) => values.iter().any(is_query),
-            Self::Has(_, rows) => rows.node.is_handwritten(),
-            Self::Not(node) => node.is_handwritten(),
-            Self::List(_, nodes) => nodes.iter().any(Self::is_handwritten),
+            Self::Has(_, rows) => rows.node.is_raw(),
+            Self::Not(node) => node.is_raw(),
+            Self::List(_, nodes) => nodes.iter().any(Self::is_raw),
             _ => false,
         }
     }

@@ -20,5 +20,5 @@ pub use field::{FieldKind, FieldType, kind_of};
 pub use json::{Document, Json};
 pub(crate) use list::{from_hex, to_hex};
 pub use row::{Arguments, Cells, Read};
-pub(crate) use row::{Fetched, UnexpectedNull, ResultRows, argument};
+pub(crate) use row::{Fetched, ResultRows, UnexpectedNull, argument};
 pub use traits::{Field, Number, Value};

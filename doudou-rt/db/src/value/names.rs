@@ -1,6 +1,5 @@
 //! Matches the columns of raw SQL with the fields of a table, by name.
 
-
 use crate::error::{Error, Result};
 
 /// For each value that a type reads, the column of a result that holds it.
@@ -80,7 +79,9 @@ fn is_in_order(fields: &[&'static str], names: &[String]) -> bool {
     if unnamed.clone().any(|(_, name)| fields.iter().any(|field| same(field, name))) {
         return false;
     }
-    if let Some((field, name)) = unnamed.find(|(field, _)| doudou_text::is_first(module_path!(), field, 1000)) {
+    if let Some((field, name)) =
+        unnamed.find(|(field, _)| doudou_text::is_first(module_path!(), field, 1000))
+    {
         doudou_text::log!(
             WARN,
             "the result column `{name}` is read as `{field}`; write `AS {field}`"

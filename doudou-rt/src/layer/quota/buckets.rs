@@ -12,8 +12,6 @@ use super::share::Grant;
 use crate::db::Db;
 use crate::login_table::digest;
 
-
-
 /// Number of timeouts after which requests stop waiting for a slow database. After only one, a
 /// brief delay would let each replica admit a whole burst.
 pub(super) const PATIENCE: u32 = 3;

@@ -16,8 +16,6 @@ use super::share::{Grant, Order};
 use crate::db::{self, Db};
 use crate::login_table::Table;
 
-
-
 pub(super) const KIND: &str = "quota";
 
 const CONNECTIONS: u32 = 3;

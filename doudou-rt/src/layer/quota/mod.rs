@@ -19,12 +19,10 @@ use self::share::Share;
 use crate::context::charges;
 use crate::db::Db;
 use crate::layer::rate::{Rate, refusal};
+use crate::login_table::digest;
 use crate::service::admission::RECHECK;
 use crate::service::auth::authorize;
 use crate::{Authenticate, Caller, Credentials, KeyPlace, Result, Scheme};
-use crate::login_table::digest;
-
-
 
 /// Number of keys in one generation of [`Entries`].
 const GENERATION: usize = 25_000;

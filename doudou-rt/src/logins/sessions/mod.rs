@@ -30,15 +30,13 @@ use crate::config::origin;
 use crate::config::process::USES_SESSIONS;
 use crate::db::{self, Db, Keyed};
 use crate::idempotency::lasting::Lasting;
+use crate::login_table::{New, Row, Table, digest, new_secret};
 use crate::service::admission::Admission;
 use crate::service::auth::check_grants;
 use crate::{
     Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Scheme,
     Settings,
 };
-use crate::login_table::{New, Row, Table, digest, new_secret};
-
-
 
 const SESSION: &str = "session";
 const ACCESS: &str = "access";

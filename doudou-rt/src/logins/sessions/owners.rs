@@ -14,10 +14,8 @@ use serde::de::DeserializeOwned;
 
 use super::{Identify, Sessions};
 use crate::db::{Db, Keyed};
-use crate::logins::hashing::stamp;
 use crate::login_table::digest;
-
-
+use crate::logins::hashing::stamp;
 
 /// The marks of a row, by the names of their columns.
 pub(in crate::logins) type Marks = BTreeMap<String, String>;

@@ -14,10 +14,8 @@ use serde::de::DeserializeOwned;
 use super::{Sessions, invalid};
 use crate::Result;
 use crate::db::{self, Db, Keyed};
-use crate::logins::api_keys;
 use crate::login_table::{New, Row, digest};
-
-
+use crate::logins::api_keys;
 
 const KIND: &str = "tenant";
 

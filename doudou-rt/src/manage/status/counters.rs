@@ -28,7 +28,9 @@ fn add_overload(growth: &Reading, resource: Resource, failures: &Failures, repor
     let most = methods.values().copied().max();
     let text = format!("{trouble}: {{}} requests shed and {{}} delayed in the last minute");
     for (method, counts) in methods {
-        let finding = Finding::new("overload", &method, &text, "prometheus").variant(Some(label)).advising(cure);
+        let finding = Finding::new("overload", &method, &text, "prometheus")
+            .variant(Some(label))
+            .advising(cure);
         let finding = match Dependency::of(resource) {
             None => finding.blaming(failures.of(&method).dependencies),
             own => finding.blaming(own),
@@ -82,9 +84,10 @@ pub(super) fn judge(
     let page = |requests| if is_recording { requests } else { "prometheus" };
     if !is_recording {
         let text = "aren't checked for their speed, or for hanging requests";
-        report
-            .findings
-            .push(Finding { note: true, ..Finding::new("unrecorded", "Routes", text, "config").advising("set GDD_RECORD=on") });
+        report.findings.push(Finding {
+            note: true,
+            ..Finding::new("unrecorded", "Routes", text, "config").advising("set GDD_RECORD=on")
+        });
     }
     add_routes(&growth, failures, is_recording, &mut report);
     let mut callees = BTreeMap::<&str, (u64, u64)>::new();
@@ -116,10 +119,10 @@ pub(super) fn judge(
         } else {
             "{} of {} operations waited over 0.5\u{a0}s"
         };
-        let text =
-            format!("is full: {sign}");
+        let text = format!("is full: {sign}");
         let finding =
-            Finding::new("pool", "The connection pool", text, page("requests?slow=500ms")).advising("look for locks and long transactions, or raise DB_POOL_SIZE");
+            Finding::new("pool", "The connection pool", text, page("requests?slow=500ms"))
+                .advising("look for locks and long transactions, or raise DB_POOL_SIZE");
         report.findings.push(finding.counting([long, waits]));
     }
     for (labels, changes) in now.series("db_table_changes").filter(|(_, changes)| *changes > 0) {

@@ -156,7 +156,7 @@ impl Status {
         // The only seed may be this node itself, so this is no problem for certain.
         if peers.has_seeds && members.active().count() == 1 {
             let finding = absent("alone", &members.this, "is alone")
-.advising("if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY");
+                .advising("if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY");
             self.add(Finding { note: true, ..finding });
         }
         let mut reports = Vec::new();

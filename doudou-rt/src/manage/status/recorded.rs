@@ -135,10 +135,7 @@ fn add_stuck(records: &Records, running: &[Arc<Recording>], report: &mut Report)
         let variant = statement.is_some().then_some(LOCKED);
         if seen.insert((title.clone(), is_problem, variant)) {
             let (place, example) = match statement {
-                Some(_) => (
-                    "in a statement",
-                    example(&entry, statement, [Dependency::Database]),
-                ),
+                Some(_) => ("in a statement", example(&entry, statement, [Dependency::Database])),
                 None => ("without an answer", longest(records, &entry)),
             };
             let text = format!("hangs for {} {place}", Span(entry.took()));

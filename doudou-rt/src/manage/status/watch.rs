@@ -178,10 +178,16 @@ async fn outages() -> Vec<Finding> {
                 doudou_db::Error::ReadOnly => {
                     ("is read-only", "finish the failover, or let it accept writes again")
                 }
-                _ => ("is unavailable", "check its server, the network, and its limit of connections"),
+                _ => (
+                    "is unavailable",
+                    "check its server, the network, and its limit of connections",
+                ),
             };
             let cause = Some(doudou_text::secret::hide(&error.to_string()));
-            Some(Finding { cause, ..Finding::new("outage", &subject, text, "config").advising(advice) })
+            Some(Finding {
+                cause,
+                ..Finding::new("outage", &subject, text, "config").advising(advice)
+            })
         });
     }
     let mut found = Vec::new();

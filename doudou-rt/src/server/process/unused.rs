@@ -24,7 +24,8 @@ pub(crate) struct Usage {
 
 /// Returns a warning for each setting that differs from its default and has no effect.
 pub(crate) fn warnings(config: &Config, usage: Usage) -> impl Iterator<Item = String> {
-    let fieldless = [config::variables::MCP_URL.name, config::variables::MCP_LIMIT.name].into_iter();
+    let fieldless =
+        [config::variables::MCP_URL.name, config::variables::MCP_LIMIT.name].into_iter();
     let fieldless =
         fieldless.filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
     config::changed_variables(config).chain(fieldless).filter_map(move |name| {

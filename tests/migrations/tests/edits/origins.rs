@@ -51,7 +51,7 @@ async fn an_index_that_was_made_unique_by_hand_stays_unique() {
 }
 
 #[tokio::test]
-async fn a_handmade_index_does_not_disown_the_declared_rules() {
+async fn an_unmanaged_index_does_not_disown_the_declared_rules() {
     for mut project in Project::on("p").await {
         declare(&project, r#"#[dd(index, check = "a <> ''")] a: String, b: i32"#);
         project.run("sync --records").ended(0);
@@ -114,7 +114,7 @@ async fn a_forgotten_prefix_is_a_warning() {
 }
 
 #[tokio::test]
-async fn the_first_sync_with_records_drops_no_handmade_index() {
+async fn the_first_sync_with_records_drops_no_unmanaged_index() {
     for mut project in Project::on("map").await {
         let name = if project.letter == 'p' { "" } else { "b_idx" };
         project.begin(PLAIN, &format!("CREATE INDEX {name} ON north_item (b)")).await;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use doudou_connect::Target;
 use doudou_db::Db;
 use doudou_schema::plan::{ApplyOptions, Options, Waits};
-use doudou_schema::release::{Locking, Release, Role, Turn, Version};
+use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_schema::{Connection, Kind};
 use doudou_test_support::{mysql_server, needs, postgres_server};
 
@@ -113,11 +113,11 @@ pub(super) async fn start_version(project: &Project, name: &str, fields: &str) {
         &mut Connection::open(&Target::parse(&project.url).unwrap().0, Waits::default())
             .await
             .unwrap();
-    let mut turn = Turn::new(Locking::Patient);
-    release.enrol(connection, &mut turn, &mut ()).await.unwrap();
-    let pass = release.prepare(connection, &mut turn, &[], &mut ()).await.unwrap();
+    let mut migration_lock = MigrationLock::new(Locking::Patient);
+    release.enrol(connection, &mut migration_lock, &mut ()).await.unwrap();
+    let pass = release.prepare(connection, &mut migration_lock, &[], &mut ()).await.unwrap();
     let (report, rest) =
-        Box::pin(release.run(connection, &turn, pass, &ApplyOptions::default(), &mut ()))
+        Box::pin(release.run(connection, &migration_lock, pass, &ApplyOptions::default(), &mut ()))
             .await
             .unwrap();
     assert!(report.failed.is_none() && !rest.is_refused());

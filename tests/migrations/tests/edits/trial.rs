@@ -261,7 +261,7 @@ impl Trial {
             "INSERT INTO fired SELECT 1 FROM north_shelf WHERE NEW.{column} IS NULL OR 1 = 1"
         );
         let attach = format!(
-            "CREATE UNIQUE INDEX handmade ON north_item (version, id);
+            "CREATE UNIQUE INDEX unmanaged ON north_item (version, id);
              CREATE VIEW shown AS SELECT {column} FROM north_item; {}",
             trigger(letter, "UPDATE ON north_item", &log)
         );
@@ -271,19 +271,19 @@ impl Trial {
             // A sync that postpones a drop keeps all that is undeclared, and succeeds.
             let plain = self.project.run("sync");
             if plain.code == Some(0) {
-                let copy = self.project.sql("CREATE INDEX handmade ON north_item (id)").await;
-                ensure(copy.is_err(), "a handmade index needs a flag")?;
+                let copy = self.project.sql("CREATE INDEX unmanaged ON north_item (id)").await;
+                ensure(copy.is_err(), "an unmanaged index needs a flag")?;
                 earlier = plain.out + "\n";
             }
         }
         let drop_index = format!(
-            "DROP INDEX handmade{}",
+            "DROP INDEX unmanaged{}",
             if "ma".contains(letter) { " ON north_item" } else { "" }
         );
         let mut run = self.project.run("sync --allow-drop");
         let has_index = self.project.sql(&drop_index).await.is_ok();
         ensure(
-            has_index || letter != 's' && run.out.contains("`handmade`"),
+            has_index || letter != 's' && run.out.contains("`unmanaged`"),
             "a dropped index is named",
         )?;
         ensure(

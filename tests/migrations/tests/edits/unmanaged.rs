@@ -142,7 +142,7 @@ async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
 }
 
 #[tokio::test]
-async fn a_handmade_partition_does_not_go_unasked() {
+async fn an_unmanaged_partition_does_not_go_unasked() {
     for mut project in Project::on("map").await {
         if project.letter == 'p' {
             declare(&project, "");
@@ -259,7 +259,7 @@ async fn a_column_that_a_trigger_omits_does_not_become_required() {
 }
 
 #[tokio::test]
-async fn a_handmade_primary_key_does_not_go_unasked() {
+async fn an_unmanaged_primary_key_does_not_go_unasked() {
     for mut project in Project::on("map").await {
         project.sql("CREATE TABLE north_item (k int PRIMARY KEY)").await.unwrap();
         project.write("mod.rs", "#[derive(Table)] pub struct Item { k: i32 }");

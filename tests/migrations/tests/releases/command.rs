@@ -6,7 +6,7 @@ use doudou_connect::Target;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{Allow, ApplyOptions, Options};
-use doudou_schema::release::{Locking, Release, Role, Turn, Version};
+use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_schema::{Connection, Kind};
 
 /// Returns the tables of version 2 with these names.
@@ -28,9 +28,11 @@ pub(super) async fn sync(url: &str, names: &[String]) -> Vec<String> {
     let mut release = Release::new(tables.clone(), options.clone(), Role::Command, version);
     let apply =
         ApplyOptions { allow: vec![Allow::Drop, Allow::DataLoss], ..ApplyOptions::default() };
-    let mut turn = Turn::new(Locking::Within(apply.wait));
-    let pass = release.prepare(&mut connection, &mut turn, &apply.allow, &mut ()).await.unwrap();
-    let (report, rest) = release.run(&mut connection, &turn, pass, &apply, &mut ()).await.unwrap();
+    let mut migration_lock = MigrationLock::new(Locking::Within(apply.wait));
+    let pass =
+        release.prepare(&mut connection, &mut migration_lock, &apply.allow, &mut ()).await.unwrap();
+    let (report, rest) =
+        release.run(&mut connection, &migration_lock, pass, &apply, &mut ()).await.unwrap();
     assert!(
         report.failed.is_none() && rest.is_empty() && !rest.is_refused(),
         "{:?} {:#?}",

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use doudou_migration_tests::{after, after_dao, before, before_dao};
 use doudou_schema::Kind;
 use doudou_schema::plan::{Allow, ApplyOptions, Progress};
-use doudou_schema::release::{Locking, Turn, compare};
+use doudou_schema::release::{Locking, MigrationLock, compare};
 
 use super::shop::{item, on_all, refused, remains};
 use super::{release, tables};
@@ -418,7 +418,7 @@ async fn a_removed_field_leaves_no_value_that_breaks_a_version() {
 }
 
 #[tokio::test]
-async fn a_startup_does_not_replace_a_handmade_unique_index_with_a_plain_one() {
+async fn a_startup_does_not_replace_an_unmanaged_unique_index_with_a_plain_one() {
     on_all(async |shop| {
         shop.start("1.0", &item("n: i32")).await.unwrap();
         let name = if shop.kind == Kind::Postgres { "item_n_idx" } else { "n_idx" };
@@ -431,7 +431,7 @@ async fn a_startup_does_not_replace_a_handmade_unique_index_with_a_plain_one() {
 }
 
 #[tokio::test]
-async fn a_new_version_keeps_a_handmade_collation() {
+async fn a_new_version_keeps_an_unmanaged_collation() {
     on_all(async |shop| {
         let by_hand = match shop.kind {
             Kind::Sqlite => return,
@@ -474,8 +474,9 @@ async fn a_backfill_that_is_interrupted_in_its_last_batch_is_repeated() {
         let connection = &mut shop.connection().await;
         let apply = ApplyOptions { allow: vec![Allow::Drop], ..ApplyOptions::default() };
         let pass = release.plan(connection, &apply.allow).await.unwrap();
-        let (turn, mut progress) = (Turn::new(Locking::Never), DuringBackfill::default());
-        let run = release.run(connection, &turn, pass, &apply, &mut progress);
+        let (migration_lock, mut progress) =
+            (MigrationLock::new(Locking::Never), DuringBackfill::default());
+        let run = release.run(connection, &migration_lock, pass, &apply, &mut progress);
         assert!(Box::pin(run).await.unwrap().0.interrupted);
         shop.expect("b", &[2]).await;
         shop.run("UPDATE item SET a = 5").await;

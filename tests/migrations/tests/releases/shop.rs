@@ -7,7 +7,7 @@ use doudou_db::Db;
 use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 use doudou_schema::plan::{ApplyOptions, Options};
-use doudou_schema::release::{Locking, Release, Role, Turn, Version};
+use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_schema::{Connection, Kind};
 
 /// The result of a sync: the changes that remain, or the reason for its refusal.
@@ -88,11 +88,11 @@ impl Shop {
 
     pub(super) async fn sync(&self, mut release: Release) -> Outcome {
         let connection = &mut self.connection().await;
-        let mut turn = Turn::new(Locking::Patient);
+        let mut migration_lock = MigrationLock::new(Locking::Patient);
         let run = async {
-            release.enrol(connection, &mut turn, &mut ()).await?;
-            let pass = release.prepare(connection, &mut turn, &[], &mut ()).await?;
-            release.run(connection, &turn, pass, &ApplyOptions::default(), &mut ()).await
+            release.enrol(connection, &mut migration_lock, &mut ()).await?;
+            let pass = release.prepare(connection, &mut migration_lock, &[], &mut ()).await?;
+            release.run(connection, &migration_lock, pass, &ApplyOptions::default(), &mut ()).await
         };
         let (report, rest) =
             Box::pin(run).await.map_err(|error| format!("{:?}: {error}", self.kind))?;

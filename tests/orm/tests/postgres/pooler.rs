@@ -1,6 +1,6 @@
 //! `PgBouncer` in transaction mode.
 
-use doudou_connect::postgres::{self, Outlook};
+use doudou_connect::postgres::{self, Retryability};
 use doudou_db::{Db, Error, Filter, Isolation, Result, Transaction, sqlx};
 use doudou_test_support::postgres_server::servers;
 use doudou_test_support::{fails, needs};
@@ -69,8 +69,8 @@ async fn a_full_pooler_is_waited_for() {
     let (url, _pooler) = pooled(&database, "max_client_conn = 2");
     let options = url.parse().unwrap();
     let _held = [postgres::open(&options).await.unwrap(), postgres::open(&options).await.unwrap()];
-    let (message, outlook) = postgres::attempt(&options).await.unwrap_err();
-    assert!(outlook == Outlook::Full && !message.contains("password"), "{message}");
+    let (message, retryability) = postgres::attempt(&options).await.unwrap_err();
+    assert!(retryability == Retryability::Full && !message.contains("password"), "{message}");
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use super::cluster::Cluster;
 use crate::declared;
-use crate::postgres::model::{Link, Part, PartKey, Placement, Table};
+use crate::postgres::model::{Part, PartKey, Placement, Reference, Table};
 use crate::postgres::names::clip;
 
 impl Cluster {
@@ -36,17 +36,18 @@ impl Cluster {
                 }
             }
             // The parser has given each of these a second key that includes the tenant.
-            let links = Vec::from_iter(table.foreign_keys.iter().map(|key| key.link.clone()));
-            let lacks_tenant = |link: &Link| {
-                let is_wider = |other: &Link| {
-                    other.parent == link.parent
-                        && other.columns.split_first() == Some((tenant, &link.columns))
+            let references =
+                Vec::from_iter(table.foreign_keys.iter().map(|key| key.reference.clone()));
+            let lacks_tenant = |reference: &Reference| {
+                let is_wider = |other: &Reference| {
+                    other.parent == reference.parent
+                        && other.columns.split_first() == Some((tenant, &reference.columns))
                 };
                 // A plan may omit the parent, or postpone the second key.
-                !link.columns.contains(tenant)
-                    && (sharded.contains(&link.parent) || links.iter().any(is_wider))
+                !reference.columns.contains(tenant)
+                    && (sharded.contains(&reference.parent) || references.iter().any(is_wider))
             };
-            table.foreign_keys.retain(|key| !lacks_tenant(&key.link));
+            table.foreign_keys.retain(|key| !lacks_tenant(&key.reference));
         }
     }
 }

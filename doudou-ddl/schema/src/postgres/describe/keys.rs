@@ -53,7 +53,7 @@ impl Describe<'_> {
                     Key::Foreign(key) => {
                         let new = wanted.foreign_keys.iter().find(|it| it.name == name);
                         let same = |new: &ForeignKey, old: &ForeignKey| {
-                            new.link == old.link && new.is_valid <= old.is_valid
+                            new.reference == old.reference && new.is_valid <= old.is_valid
                         };
                         if new.is_none_or(|new| {
                             take(&mut keys, |old| old.name == name && same(new, old))
@@ -168,26 +168,30 @@ impl Describe<'_> {
     }
 
     fn foreign_key(&self, key: &ForeignKey) -> declared::ForeignKey {
-        let (link, stated) = (&key.link, |action| (action != Action::NoAction).then_some(action));
+        let (reference, stated) =
+            (&key.reference, |action| (action != Action::NoAction).then_some(action));
         let mut described = declared::ForeignKey {
             name: key.name.clone(),
             is_named: true,
-            columns: link.columns.clone(),
-            parent: link.parent.declared(self.home),
-            references: link.references.clone(),
-            on_delete: stated(link.on_delete),
-            on_delete_sets: link.on_delete_sets.clone(),
-            on_update: stated(link.on_update),
-            match_full: link.match_full,
-            deferral: link.deferral,
-            not_valid: !key.is_valid && link.is_enforced,
-            not_enforced: !link.is_enforced,
+            columns: reference.columns.clone(),
+            parent: reference.parent.declared(self.home),
+            references: reference.references.clone(),
+            on_delete: stated(reference.on_delete),
+            on_delete_sets: reference.on_delete_sets.clone(),
+            on_update: stated(reference.on_update),
+            match_full: reference.match_full,
+            deferral: reference.deferral,
+            not_valid: !key.is_valid && reference.is_enforced,
+            not_enforced: !reference.is_enforced,
             is_virtual: false,
         };
         if self.is_conventional(Key::Foreign(&described), &key.name) {
             described.is_named = false;
-            described.name =
-                names::foreign_key_name(&link.columns, &link.parent.name, &link.references);
+            described.name = names::foreign_key_name(
+                &reference.columns,
+                &reference.parent.name,
+                &reference.references,
+            );
         }
         described
     }

@@ -20,8 +20,8 @@ pub(super) fn rename_keys(Pair { new, old, .. }: &mut Pair) {
     }
     follow(&mut old.indexes, &mut new.indexes, |index| &mut index.name, Index::is_like);
     follow(&mut old.checks, &mut new.checks, |check| &mut check.name, Check::is_like);
-    let has_same_link = |new: &ForeignKey, old: &ForeignKey| new.link == old.link;
-    follow(&mut old.foreign_keys, &mut new.foreign_keys, |key| &mut key.name, has_same_link);
+    let has_same_reference = |new: &ForeignKey, old: &ForeignKey| new.reference == old.reference;
+    follow(&mut old.foreign_keys, &mut new.foreign_keys, |key| &mut key.name, has_same_reference);
 }
 
 /// Gives the name of each wanted key to an existing one like it. A namesake comes first.

@@ -7,7 +7,7 @@ use super::{Diff, pair_keys};
 use crate::plan::options::KeyKind;
 use crate::plan::{Change, Edit, Kept, Object, TableLock, Work};
 use crate::postgres::expression::mentions;
-use crate::postgres::model::{Check, ForeignKey, Link, Oid, Placement, Table, write};
+use crate::postgres::model::{Check, ForeignKey, Oid, Placement, Reference, Table, write};
 use crate::postgres::names::{LEFTOVER, identifier, range_check};
 
 fn alter(table: &Table, slot: Slot, clause: &str, change: Change) -> Step {
@@ -134,7 +134,7 @@ impl Diff<'_> {
     }
 
     /// Whether a column on either side of a key is dropped, moved or gets other values.
-    fn is_disturbed(&self, at: usize, link: &Link) -> bool {
+    fn is_disturbed(&self, at: usize, reference: &Reference) -> bool {
         let changes = |at: usize, names: &[String]| {
             let state = &self.states[at];
             self.moved.contains(&at)
@@ -142,25 +142,27 @@ impl Diff<'_> {
                     .iter()
                     .any(|set| names.iter().any(|it| set.contains(it)))
         };
-        changes(at, &link.columns)
+        changes(at, &reference.columns)
             || self
                 .positions
-                .get(&link.parent)
-                .is_some_and(|parent| changes(*parent, &link.references))
+                .get(&reference.parent)
+                .is_some_and(|parent| changes(*parent, &reference.references))
     }
 
     /// Whether a key must wait for the unique indexes of its parent.
-    fn is_late(&self, link: &Link) -> bool {
-        self.positions.get(&link.parent).is_some_and(|parent| self.states[*parent].has_late_keys)
+    fn is_late(&self, reference: &Reference) -> bool {
+        self.positions
+            .get(&reference.parent)
+            .is_some_and(|parent| self.states[*parent].has_late_keys)
     }
 
     pub(super) fn foreign_keys(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         let existing = old.map_or(&[][..], |old| &old.foreign_keys);
         let alike = |new: &ForeignKey, old: &ForeignKey| {
-            new.link == old.link
+            new.reference == old.reference
                 && (new.name == old.name || self.renames_constraints(at))
-                && !self.is_disturbed(at, &old.link)
+                && !self.is_disturbed(at, &old.reference)
                 && !self.dropped_indexes.contains_key(&old.index)
         };
         let named = |new: &ForeignKey, old: &ForeignKey| new.name == old.name && alike(new, old);
@@ -169,10 +171,11 @@ impl Diff<'_> {
             || new.foreign_keys.iter().zip(&sources).filter(|it| it.1.is_none()).map(|it| it.0);
         for (_, key) in existing.iter().enumerate().filter(|(it, _)| !sources.contains(&Some(*it)))
         {
-            let (link, is_wanted) = (&key.link, is_wanted(new, &key.name));
-            let successor = added().find(|it| it.link.columns == link.columns);
-            let loses_column = link.columns.iter().any(|name| self.states[at].gone.contains(name));
-            let uses = |name: &str| link.columns.iter().any(|own| own == name);
+            let (reference, is_wanted) = (&key.reference, is_wanted(new, &key.name));
+            let successor = added().find(|it| it.reference.columns == reference.columns);
+            let loses_column =
+                reference.columns.iter().any(|name| self.states[at].gone.contains(name));
+            let uses = |name: &str| reference.columns.iter().any(|own| own == name);
             let is_replaced = successor.is_some()
                 || self.options.replaces(&self.label(&new.name), KeyKind::Foreign, uses);
             if self.options.keep_undeclared && !loses_column && !is_wanted && !is_replaced {
@@ -180,10 +183,10 @@ impl Diff<'_> {
                 continue;
             }
             // It holds until its successor does.
-            let waits = successor
-                .is_some_and(|it| self.is_late(&it.link) && (it.name == key.name || !is_wanted))
-                && self.positions.contains_key(&link.parent)
-                && !self.is_disturbed(at, link)
+            let waits = successor.is_some_and(|it| {
+                self.is_late(&it.reference) && (it.name == key.name || !is_wanted)
+            }) && self.positions.contains_key(&reference.parent)
+                && !self.is_disturbed(at, reference)
                 && self.dropped_indexes.get(&key.index) != Some(&Slot::DropKeys);
             let slot = if waits { Slot::LateDropForeignKeys } else { Slot::DropForeignKeys };
             self.drop_foreign_key(old.unwrap_or(new), key, slot);
@@ -197,43 +200,49 @@ impl Diff<'_> {
             self.rename_constraint(at, object, source.oid, [&source.name, &key.name]);
             if key.is_valid && !source.is_valid {
                 let validated = Change::new(object, Edit::Add("validated".into()));
-                let validated = self.with_orphans(at, validated, &key.link);
+                let validated = self.with_orphans(at, validated, &key.reference);
                 self.add(at, validate(new, Slot::ValidateForeignKeys, &key.name, validated));
             }
         }
     }
 
     pub(super) fn drop_foreign_key(&mut self, table: &Table, key: &ForeignKey, slot: Slot) {
-        let reason = format!("to `{}`", self.label(&key.link.parent));
+        let reason = format!("to `{}`", self.label(&key.reference.parent));
         let removed = Change::new(Object::ForeignKey(&key.name), Edit::Drop(reason));
         let mut step =
             alter(table, slot, &format!("DROP CONSTRAINT {}", identifier(&key.name)), removed);
-        step.tables.extend(self.existing(&key.link.parent));
+        step.tables.extend(self.existing(&key.reference.parent));
         self.add_on(table, step);
     }
 
     fn add_foreign_key(&mut self, at: usize, key: &ForeignKey) {
-        let ((table, old), link) = (self.pair(at), &key.link);
+        let ((table, old), reference) = (self.pair(at), &key.reference);
         let object = Object::ForeignKey(&*key.name);
-        let added = Change::new(object, Edit::Add(format!("to `{}`", self.label(&link.parent))));
-        let added = if key.is_valid { self.with_orphans(at, added, link) } else { added };
-        let is_late = self.is_late(link);
+        let added =
+            Change::new(object, Edit::Add(format!("to `{}`", self.label(&reference.parent))));
+        let added = if key.is_valid { self.with_orphans(at, added, reference) } else { added };
+        let is_late = self.is_late(reference);
         let can_wait = table.partition_key.is_none() || self.compared.version >= 18;
         let waits = can_wait
             && if is_late { old.is_some_and(|old| self.has_rows(old)) } else { self.is_online(at) };
         let at_once = key.is_valid && !waits;
         let slot = match is_late {
-            _ if !self.moved.is_empty() => Slot::Relink,
+            _ if !self.moved.is_empty() => Slot::RestoreForeignKeys,
             true => Slot::LateForeignKeys,
             false => Slot::ForeignKeys,
         };
-        let step = alter(table, slot, &add_clause(&key.name, &write::link(link), at_once), added);
+        let step = alter(
+            table,
+            slot,
+            &add_clause(&key.name, &write::reference(reference), at_once),
+            added,
+        );
         let mut step = step.lock(TableLock::ShareRowExclusive).work(if at_once {
             Work::Scan
         } else {
             Work::None
         });
-        step.tables.extend(self.existing(&link.parent));
+        step.tables.extend(self.existing(&reference.parent));
         self.add(at, step);
         if key.is_valid && waits {
             self.add(

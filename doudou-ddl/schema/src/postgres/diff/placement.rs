@@ -245,14 +245,14 @@ impl<'a> Diff<'a> {
         if let Placement::Sharded(tenant) = wanted {
             // A generated id, and a reference within the tenant, occur in only one tenant anyway.
             let is_apart = |shape: &Shape| {
-                let mut links =
-                    old.foreign_keys.iter().filter_map(|key| key.link.columns.split_first());
+                let mut references =
+                    old.foreign_keys.iter().filter_map(|key| key.reference.columns.split_first());
                 shape.uses(tenant)
                     || old
                         .columns
                         .iter()
                         .any(|column| column.counter.is_some() && shape.uses(&column.name))
-                    || links.any(|(first, rest)| {
+                    || references.any(|(first, rest)| {
                         first == tenant && matches!(rest, [id] if shape.uses(id))
                     })
             };
@@ -325,7 +325,7 @@ impl<'a> Diff<'a> {
         for key in &new.foreign_keys {
             let theirs = self
                 .positions
-                .get(&key.link.parent)
+                .get(&key.reference.parent)
                 .and_then(|parent| tenant_type(self.pair(*parent).0));
             if tenant_type(new).zip(theirs).is_some_and(|(own, theirs)| own != theirs) {
                 return Err(format!(
@@ -334,7 +334,7 @@ impl<'a> Diff<'a> {
                 ));
             }
         }
-        let parent = new.foreign_keys.iter().map(|key| &key.link.parent).find(stays);
+        let parent = new.foreign_keys.iter().map(|key| &key.reference.parent).find(stays);
         parent.filter(|_| !stays(&&new.name)).map_or(Ok(()), |parent| {
             Err(format!(
                 "it refers to a table of the coordinator; run `SELECT create_reference_table({})`",

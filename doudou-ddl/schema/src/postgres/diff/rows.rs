@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::Diff;
 use crate::plan::{AtStake, Cause, Change, Refusal, Risk, wording};
 use crate::postgres::expression;
-use crate::postgres::model::{Check, Index, Link, Name, Table, write};
+use crate::postgres::model::{Check, Index, Name, Reference, Table, write};
 use crate::postgres::names::identifier;
 
 const FAILING: &str = "rows that fail the check";
@@ -129,8 +129,13 @@ impl Diff<'_> {
     }
 
     /// Adds the rows without a parent to the change of a foreign key.
-    pub(super) fn with_orphans(&mut self, at: usize, change: Change, link: &Link) -> Change {
-        self.broken(at, change, (self.orphans(at, link), &link.columns), ORPHANS)
+    pub(super) fn with_orphans(
+        &mut self,
+        at: usize,
+        change: Change,
+        reference: &Reference,
+    ) -> Change {
+        self.broken(at, change, (self.orphans(at, reference), &reference.columns), ORPHANS)
     }
 
     /// Returns a subquery with the future values of the columns that `sql` uses. Returns `None` if
@@ -186,21 +191,21 @@ impl Diff<'_> {
         ))
     }
 
-    fn orphans(&self, at: usize, link: &Link) -> Option<String> {
+    fn orphans(&self, at: usize, reference: &Reference) -> Option<String> {
         let quoted =
             |names: &[String]| names.iter().map(|it| identifier(it) + ", ").collect::<String>();
-        let rows = self.future(at, &quoted(&link.columns), false)?;
+        let rows = self.future(at, &quoted(&reference.columns), false)?;
         let own: Vec<_> =
-            link.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
-        let (least, list) = (if link.match_full { 1 } else { own.len() }, own.join(", "));
+            reference.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
+        let (least, list) = (if reference.match_full { 1 } else { own.len() }, own.join(", "));
         let query =
             format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
-        let parents = match self.positions.get(&link.parent) {
+        let parents = match self.positions.get(&reference.parent) {
             Some(parent) if self.pair(*parent).1.is_none() => return Some(query),
-            Some(parent) => self.future(*parent, &quoted(&link.references), false)?,
-            None => link.parent.to_string(),
+            Some(parent) => self.future(*parent, &quoted(&reference.references), false)?,
+            None => reference.parent.to_string(),
         };
-        let pairs = link.references.iter().zip(&own);
+        let pairs = reference.references.iter().zip(&own);
         let equal = pairs.map(|(name, own)| format!("parent.{} = {own}", identifier(name)));
         let equal = equal.collect::<Vec<_>>().join(" AND ");
         Some(format!("{query} AND NOT EXISTS (SELECT FROM {parents} AS parent WHERE {equal})"))

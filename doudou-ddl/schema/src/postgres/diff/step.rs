@@ -38,7 +38,7 @@ pub(crate) enum Slot {
     LateIndexes,
     LateForeignKeys,
     /// Foreign keys that Citus rejects in the transaction that has copied rows to the workers.
-    Relink,
+    RestoreForeignKeys,
     ValidateForeignKeys,
     Sweep,
 }
@@ -53,7 +53,10 @@ impl Slot {
     fn is_alone(self) -> bool {
         matches!(
             self,
-            Self::Labels | Self::ValidateChecks | Self::Relink | Self::ValidateForeignKeys
+            Self::Labels
+                | Self::ValidateChecks
+                | Self::RestoreForeignKeys
+                | Self::ValidateForeignKeys
         )
     }
 }
@@ -115,7 +118,9 @@ pub(super) fn arrange(steps: &mut [Step], most: usize) {
     let (mut number, mut length, mut previous) = (0, 0, None::<Slot>);
     for step in steps {
         let joins = previous.is_some_and(|previous| match (previous, step.slot) {
-            (Slot::Labels, Slot::Labels) | (Slot::Relink, Slot::Relink) => true,
+            (Slot::Labels, Slot::Labels) | (Slot::RestoreForeignKeys, Slot::RestoreForeignKeys) => {
+                true
+            }
             (previous, slot) => {
                 !(previous.is_concurrent() || previous.is_alone() || slot.is_alone())
             }

@@ -55,8 +55,8 @@ impl Diff<'_> {
             self.compared.dropped.iter().map(|it| (&it.name, it)).collect();
         for table in &self.compared.dropped {
             // Without the keys between them, the tables can go in any order.
-            for key in table.foreign_keys.iter().filter(|key| key.link.parent != table.name) {
-                if dropped.contains_key(&key.link.parent) {
+            for key in table.foreign_keys.iter().filter(|key| key.reference.parent != table.name) {
+                if dropped.contains_key(&key.reference.parent) {
                     self.drop_foreign_key(table, key, Slot::DropForeignKeys);
                 }
             }
@@ -71,7 +71,7 @@ impl Diff<'_> {
             let parent = |table: &&Table| dropped.get(table.parents.first()?).copied();
             step.rank = -(std::iter::successors(Some(table), parent).count() as isize);
             let related =
-                table.foreign_keys.iter().map(|key| &key.link.parent).chain(&table.parents);
+                table.foreign_keys.iter().map(|key| &key.reference.parent).chain(&table.parents);
             step.tables.extend(related.filter_map(|name| self.existing(name)));
             self.add_on(table, step);
         }

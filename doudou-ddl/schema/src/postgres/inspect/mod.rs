@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::citus::Cluster;
 use super::expression;
 use super::model::{
-    Check, Column, Counter, ForeignKey, Generated, Index, Link, Name, Oid, Role, Sequence, Sql,
-    Table, Type, read,
+    Check, Column, Counter, ForeignKey, Generated, Index, Name, Oid, Reference, Role, Sequence,
+    Sql, Table, Type, read,
 };
 use super::names::string;
 use super::session::{Fault, Row, Session};
@@ -251,7 +251,7 @@ fn foreign_key(row: &Row) -> ForeignKey {
     ForeignKey {
         oid: row.number("oid"),
         name: row.text("conname").to_owned(),
-        link: Link {
+        reference: Reference {
             columns: names("columns"),
             parent: name(row),
             references: names("references"),

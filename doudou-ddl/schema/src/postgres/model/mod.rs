@@ -244,7 +244,7 @@ impl Check {
 pub(crate) struct ForeignKey {
     pub(crate) oid: Oid,
     pub(crate) name: String,
-    pub(crate) link: Link,
+    pub(crate) reference: Reference,
     pub(crate) is_valid: bool,
     /// The unique index of the parent on which the key depends.
     pub(crate) index: Oid,
@@ -252,7 +252,7 @@ pub(crate) struct ForeignKey {
 
 /// The definition of a foreign key.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Link {
+pub(crate) struct Reference {
     pub(crate) columns: Vec<String>,
     pub(crate) parent: Name,
     pub(crate) references: Vec<String>,

@@ -1,6 +1,6 @@
 //! Writes definitions as SQL.
 
-use super::{Check, Column, Index, Link, Name, Parameters, Part, PartKey, Role, Shape};
+use super::{Check, Column, Index, Name, Parameters, Part, PartKey, Reference, Role, Shape};
 use crate::declared::{Action, Auto, Deferral};
 use crate::postgres::lex::tokens;
 use crate::postgres::names::{identifier, string};
@@ -156,13 +156,16 @@ pub(crate) fn check(check: &Check) -> String {
     format!("CHECK ({}){no_inherit}{}", check.condition, when(!check.is_enforced, " NOT ENFORCED"))
 }
 
-pub(crate) fn link(link: &Link) -> String {
-    let (columns, references) = (names(&link.columns), names(&link.references));
-    let mut sql = format!("FOREIGN KEY ({columns}) REFERENCES {} ({references})", link.parent);
-    sql += when(link.match_full, " MATCH FULL");
-    for (event, action) in [("UPDATE", link.on_update), ("DELETE", link.on_delete)] {
+pub(crate) fn reference(reference: &Reference) -> String {
+    let (columns, references) = (names(&reference.columns), names(&reference.references));
+    let mut sql = format!("FOREIGN KEY ({columns}) REFERENCES {} ({references})", reference.parent);
+    sql += when(reference.match_full, " MATCH FULL");
+    for (event, action) in [("UPDATE", reference.on_update), ("DELETE", reference.on_delete)] {
         sql += when(action != Action::NoAction, &format!(" ON {event} {}", action.as_sql()));
     }
-    sql += when(!link.on_delete_sets.is_empty(), &format!(" ({})", names(&link.on_delete_sets)));
-    sql + deferral(link.deferral) + when(!link.is_enforced, " NOT ENFORCED")
+    sql += when(
+        !reference.on_delete_sets.is_empty(),
+        &format!(" ({})", names(&reference.on_delete_sets)),
+    );
+    sql + deferral(reference.deferral) + when(!reference.is_enforced, " NOT ENFORCED")
 }

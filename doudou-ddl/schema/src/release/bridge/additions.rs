@@ -7,8 +7,8 @@ use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::expression::{is_constant};
-use crate::release::rule::{Rule};
+use crate::release::expression::is_constant;
+use crate::release::rule::Rule;
 use crate::release::usage::zero;
 
 impl<'a> TableDiff<'a> {

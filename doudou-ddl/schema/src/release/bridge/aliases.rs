@@ -6,18 +6,19 @@ use super::state::TableDiff;
 use crate::declared::{Table, TableName};
 use crate::release::difference::Verdict;
 use crate::release::facts::Facts;
-use crate::release::link::{Action, Link, Purpose, Stage};
+use crate::release::transition::{Action, Purpose, Stage, Transition};
 use crate::release::usage::former_name;
 use crate::release::version::Version;
 
 impl<'a> TableDiff<'a> {
     /// Decides on a table's rename, and keeps the old name while a version or an unmanaged object
-    /// needs it. Returns the link for the view that must provide the new name meanwhile, if any.
-    pub(super) fn rename_table(&mut self) -> Option<Link> {
-        let link = self.links.iter().copied().find(|link| link.is_alias()).cloned();
+    /// needs it. Returns the transition for the view that must provide the new name meanwhile, if any.
+    pub(super) fn rename_table(&mut self) -> Option<Transition> {
+        let transition =
+            self.transitions.iter().copied().find(|transition| transition.is_alias()).cloned();
         if self.own.name == self.actual.name {
             self.refuse_late_table_rename();
-            self.remove_alias(link?);
+            self.remove_alias(transition?);
             return None;
         }
         let old = &self.actual.name;
@@ -26,16 +27,19 @@ impl<'a> TableDiff<'a> {
         let cure = format!("move that to `{}`", self.own.name);
         let hold =
             Verdict::waits(&needing).or_else(|| held_by(self.broken_by_rename(old), old, &cure));
-        // Rename directly only if nothing needs the old name. Also don't if the table has links and
-        // another table takes over its name, because those links would then seem to belong to the
+        // Rename directly only if nothing needs the old name. Also don't if the table has transitions and
+        // another table takes over its name, because those transitions would then seem to belong to the
         // other table.
-        if hold.is_none() && link.is_none() && (self.links.is_empty() || !self.passes_name_on()) {
+        if hold.is_none()
+            && transition.is_none()
+            && (self.transitions.is_empty() || !self.passes_name_on())
+        {
             self.need(change, Verdict::Now);
             return None;
         }
         self.table.name.clone_from(old);
         self.table.renamed_from = None;
-        if let Some(problem) = self.alias_problem(link.as_ref()) {
+        if let Some(problem) = self.alias_problem(transition.as_ref()) {
             let steps = format!(
                 "uses the old name, and {problem}; to rename only the struct, keep the table's \
                  name with `#[dd(name = \"…\")]`"
@@ -51,21 +55,23 @@ impl<'a> TableDiff<'a> {
             return None;
         }
         let hold = hold.or_else(|| self.needs_command());
-        let is_ready = link
-            .as_ref()
-            .is_some_and(|link| link.stage > Stage::Filling && self.fault(link).is_none());
+        let is_ready = transition.as_ref().is_some_and(|transition| {
+            transition.stage > Stage::Filling && self.fault(transition).is_none()
+        });
         let ends = is_ready && hold.is_none();
-        let is_lost = link.as_ref().is_some_and(|link| self.fault(link).is_some());
+        let is_lost =
+            transition.as_ref().is_some_and(|transition| self.fault(transition).is_some());
         let difference = self.note(change, hold.unwrap_or(Verdict::Next));
         difference.is_needed = !is_ready;
         difference.is_repair = is_lost;
         let purpose = Purpose::Alias { columns: Vec::new() };
-        let link = link.unwrap_or_else(|| Link::new(self.actual, &self.own.name, purpose));
+        let transition =
+            transition.unwrap_or_else(|| Transition::new(self.actual, &self.own.name, purpose));
         if ends {
-            self.plan(link, Action::ReplaceAlias);
+            self.plan(transition, Action::ReplaceAlias);
             return None;
         }
-        Some(link)
+        Some(transition)
     }
 
     fn passes_name_on(&self) -> bool {
@@ -75,7 +81,8 @@ impl<'a> TableDiff<'a> {
     /// Whether the view for a table rename exists now or after this pass. No column can be dropped
     /// then, because the view selects all of them.
     pub(super) fn has_view(&self) -> bool {
-        self.table.name != self.own.name || self.links.iter().any(|link| link.is_alias())
+        self.table.name != self.own.name
+            || self.transitions.iter().any(|transition| transition.is_alias())
     }
 
     fn table_readers(&self, name: &TableName) -> Vec<&'a Version> {
@@ -86,17 +93,17 @@ impl<'a> TableDiff<'a> {
 
     /// Plans the removal of a table rename's view and record, if the rename has finished, or was
     /// rolled back and no version uses the new name any more.
-    fn remove_alias(&mut self, link: Link) {
-        let view = TableName { name: link.target.clone(), ..self.own.full_name() };
-        if link.target == self.own.name {
-            self.plan(link, Action::Forget);
+    fn remove_alias(&mut self, transition: Transition) {
+        let view = TableName { name: transition.target.clone(), ..self.own.full_name() };
+        if transition.target == self.own.name {
+            self.plan(transition, Action::Forget);
         } else if self.situation.finishes_renames && self.table_readers(&view).is_empty() {
-            self.plan(link, Action::DropAlias);
+            self.plan(transition, Action::DropAlias);
         }
     }
 
     /// Returns the reason why a view can't provide the table's new name, or `None` if it can.
-    fn alias_problem(&self, link: Option<&Link>) -> Option<&'static str> {
+    fn alias_problem(&self, transition: Option<&Transition>) -> Option<&'static str> {
         let Table { name, partition_by, partition_of, inherits, .. } = self.own;
         if !self.kind().has_writable_views() {
             Some("this database can't write through a view")
@@ -105,7 +112,9 @@ impl<'a> TableDiff<'a> {
         } else if partition_by.is_some() || partition_of.is_some() || !inherits.is_empty() {
             Some("the table is partitioned or inherits")
         } else {
-            link.filter(|link| link.target != *name).map(|_| "an earlier rename still waits")
+            transition
+                .filter(|transition| transition.target != *name)
+                .map(|_| "an earlier rename still waits")
         }
     }
 

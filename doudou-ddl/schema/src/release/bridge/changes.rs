@@ -6,9 +6,9 @@ use super::state::{TableDiff, blank};
 use crate::declared::Column;
 use crate::matching::{Columns, Name};
 use crate::release::difference::{Unreadable, Verdict, cost, sentence};
-use crate::release::link::Stage;
+use crate::release::expression::mentions;
 use crate::release::meaning::{self, Aspect};
-use crate::release::expression::{mentions};
+use crate::release::transition::Stage;
 use crate::release::usage::Inserts;
 use crate::release::version::Version;
 use crate::storage::Storage as _;
@@ -50,13 +50,14 @@ impl<'a> TableDiff<'a> {
             return;
         };
         for (column, source) in own.columns.iter().zip(&pairs.sources) {
-            let link = self.link(&column.name).filter(|link| link.twin().is_some());
-            match (source.map(|at| &actual.columns[at]), link) {
+            let transition =
+                self.transition(&column.name).filter(|transition| transition.twin().is_some());
+            match (source.map(|at| &actual.columns[at]), transition) {
                 (None, _) => self.add(column),
                 (Some(old), _) if case.key(&old.name) != case.key(&column.name) => {
                     self.rename(column, old);
                 }
-                (Some(new), Some(link)) => self.continue_rename(column, new, link),
+                (Some(new), Some(transition)) => self.continue_rename(column, new, transition),
                 (Some(old), None) => {
                     self.refuse_late_rename(column);
                     let column = self.change_unless_settled(column, old);
@@ -74,22 +75,28 @@ impl<'a> TableDiff<'a> {
         let mut column = own.clone();
         self.change_type(&mut column, actual);
         self.change_options(&mut column, actual);
-        // A service keeps a handmade collation. `doudou ddl sync` reports it, and asks for a flag.
+        // A service keeps an unmanaged collation. `doudou ddl sync` reports it, and asks for a flag.
         if self.situation.role == Role::Recorded
             && self.situation.facts.has_undeclared_collation(self.own, self.actual, &own.name)
         {
             column.charset.clone_from(&actual.charset);
             column.collation.clone_from(&actual.collation);
         }
-        let mut links = self.links.iter().copied().filter(|link| link.stage > Stage::Abandoned);
-        if let Some(link) =
-            links.find(|link| link.twin() == Some(&own.name) || link.down.contains(&own.name))
-        {
+        let mut transitions = self
+            .transitions
+            .iter()
+            .copied()
+            .filter(|transition| transition.stage > Stage::Abandoned);
+        if let Some(transition) = transitions.find(|transition| {
+            transition.twin() == Some(&own.name) || transition.down.contains(&own.name)
+        }) {
             // This version still uses the old column, which a trigger keeps in step with another
             // version's new column.
-            if link.stage >= Stage::Closing {
-                let steps =
-                    format!("it was renamed to `{}`; run a version with the new name", link.target);
+            if transition.stage >= Stage::Closing {
+                let steps = format!(
+                    "it was renamed to `{}`; run a version with the new name",
+                    transition.target
+                );
                 self.need(format!("use the column `{}`", own.name), Verdict::refused(steps));
             } else if own.nullable && !actual.nullable
                 || !self.capacity(actual).holds(&self.capacity(own))
@@ -97,11 +104,11 @@ impl<'a> TableDiff<'a> {
                 let steps = format!(
                     "a trigger links it to `{}`; first finish that change, or give it up with \
                      `doudou ddl sync --allow-drop` on the structs from before it",
-                    link.target
+                    transition.target
                 );
                 self.need(format!("change `{}`", own.name), Verdict::refused(steps));
             }
-            self.require_linked(own, actual, &link.target);
+            self.require_transition(own, actual, &transition.target);
             return Column { nullable: actual.nullable, default: actual.default.clone(), ..column };
         }
         self.refuse_replaced(own);

@@ -7,8 +7,8 @@ use super::state::TableDiff;
 use crate::declared::{Column, IndexKind};
 use crate::is_required;
 use crate::release::difference::{Verdict, sentence};
-use crate::release::link::{Action, Link, Stage};
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
+use crate::release::transition::{Action, Stage, Transition};
 use crate::release::usage::{ColumnUse, Inserts, TableUse, zero};
 
 impl TableDiff<'_> {
@@ -17,9 +17,10 @@ impl TableDiff<'_> {
     pub(super) fn drop_column(&mut self, at: usize) {
         let mut column = self.actual.columns[at].clone();
         let name = column.name.clone();
-        let is_twin =
-            |link: &&Link| link.twin() == Some(&name) && self.own.column(&link.target).is_some();
-        if self.links.iter().any(is_twin) {
+        let is_twin = |transition: &&Transition| {
+            transition.twin() == Some(&name) && self.own.column(&transition.target).is_some()
+        };
+        if self.transitions.iter().any(is_twin) {
             return;
         }
         let verdict = self.drop_verdict(&name);
@@ -30,10 +31,9 @@ impl TableDiff<'_> {
         if self.is_written_back(&name) {
             column.nullable |= !self.kind().triggers_precede_checks();
         } else if is_constrained(self.actual, &name)
-            && self
-                .links
-                .iter()
-                .any(|link| link.down.contains(&name) && self.is_declared(&link.target))
+            && self.transitions.iter().any(|transition| {
+                transition.down.contains(&name) && self.is_declared(&transition.target)
+            })
         {
             // The trigger that writes this old column is removed in this pass. Make the column
             // nullable without a default, because the same default in all new rows would violate
@@ -57,13 +57,16 @@ impl TableDiff<'_> {
     /// Whether, after this pass, a trigger still computes the old column `name` from one of this
     /// struct's fields, using a `down` expression.
     fn is_written_back(&self, name: &String) -> bool {
-        let ends = |link: &Link| {
+        let ends = |transition: &Transition| {
             self.bridge.tasks.iter().any(|task| {
-                task.link.target == link.target && matches!(task.action, Action::Forget)
+                task.transition.target == transition.target && matches!(task.action, Action::Forget)
             })
         };
-        self.all_links()
-            .any(|link| link.down.contains(name) && self.is_declared(&link.target) && !ends(link))
+        self.all_transitions().any(|transition| {
+            transition.down.contains(name)
+                && self.is_declared(&transition.target)
+                && !ends(transition)
+        })
     }
 
     fn drop_verdict(&mut self, name: &str) -> Verdict {
@@ -86,15 +89,20 @@ impl TableDiff<'_> {
         ) {
             return held;
         }
-        if let Some(link) = self.link(name).filter(|link| link.stage > Stage::Abandoned) {
+        if let Some(transition) =
+            self.transition(name).filter(|transition| transition.stage > Stage::Abandoned)
+        {
             // A column that mirrors another one is marked as abandoned, and keeps its record until
             // it is dropped. That record shows later syncs that its values are out of date.
-            let is_copy =
-                link.stage <= Stage::Open && (link.twin().is_some() || !link.down.is_empty());
-            self.plan(link.clone(), if is_copy { Action::Abandon } else { Action::Forget });
+            let is_copy = transition.stage <= Stage::Open
+                && (transition.twin().is_some() || !transition.down.is_empty());
+            self.plan(transition.clone(), if is_copy { Action::Abandon } else { Action::Forget });
             return Verdict::Next;
         }
-        if self.all_links().any(|link| link.stage > Stage::Abandoned && link.reads(name)) {
+        if self
+            .all_transitions()
+            .any(|transition| transition.stage > Stage::Abandoned && transition.reads(name))
+        {
             return Verdict::Next;
         }
         self.delay(&[], Some(name)).unwrap_or(Verdict::Now)
@@ -114,7 +122,8 @@ impl TableDiff<'_> {
     /// This version's inserts would fail in that trigger.
     fn check_conversion(&mut self, column: &Column) {
         let names = self.with_heirs(&column.name);
-        let is_converted = names[1..].iter().filter_map(|heir| self.link(heir)).any(Link::is_fill);
+        let is_converted =
+            names[1..].iter().filter_map(|heir| self.transition(heir)).any(Transition::is_fill);
         let was_required =
             self.applied().any(|(_, used)| uses_any(used, &names, |used| !used.is_nullable));
         if is_converted
@@ -137,7 +146,7 @@ impl TableDiff<'_> {
         let name = &column.name;
         let names = self.with_heirs(name);
         let uses = |used: &TableUse, test| uses_any(used, &names, test);
-        if !self.was_written(&names) || self.link(name).is_some() {
+        if !self.was_written(&names) || self.transition(name).is_some() {
             return;
         }
         let mut unique = self.actual.indexes.iter().filter(|index| index.kind == IndexKind::Unique);

@@ -7,10 +7,10 @@ use crate::declared::names::hash;
 use crate::declared::{self, Column, Table};
 use crate::dialect::Health;
 use crate::dialect::trigger::{Filling, Formula};
-use crate::release::attachment::Tie;
 use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::link::{Action, Link, Purpose, Stage, Task};
 use crate::release::expression::{begins_with_call, has_operator, mentions, without_other_tables};
+use crate::release::transition::{Action, Purpose, Stage, Task, Transition};
+use crate::release::unmanaged_objects::Tie;
 use crate::release::version::Version;
 use crate::storage::Storage as _;
 
@@ -23,11 +23,11 @@ impl<'a> TableDiff<'a> {
     /// Plans the backfill of a column, which stays nullable and without a default meanwhile.
     pub(super) fn fill(&mut self, own: &'a Column) {
         let writers = self.without_value(own);
-        let (link, filling) = self.filling(own);
+        let (transition, filling) = self.filling(own);
         let verdict = self
             .missing_down(&filling)
             .or_else(|| self.clearing_key(own))
-            .or_else(|| self.fill_problem(own, &link, &filling));
+            .or_else(|| self.fill_problem(own, &transition, &filling));
         let failures = [
             self.may_fail(&filling.value).then_some("write a row for which it is NULL or an error"),
             filling.is_cleared.then_some("delete a row that it refers to"),
@@ -42,10 +42,10 @@ impl<'a> TableDiff<'a> {
         self.need(format!("fill `{}`", own.name), verdict.unwrap_or(Verdict::Now))
             .costs(cost::UPDATES)
             .caution = caution;
-        if !own.nullable || link.has_trigger {
-            self.note_fill_end(own, self.fill_hold(own, &link));
+        if !own.nullable || transition.has_trigger {
+            self.note_fill_end(own, self.fill_hold(own, &transition));
         }
-        self.plan(link, Action::Fill(filling));
+        self.plan(transition, Action::Fill(filling));
         self.unfilled.push(&own.name);
     }
 
@@ -82,21 +82,27 @@ impl<'a> TableDiff<'a> {
     /// Continues the unfinished backfill of an existing column, if it has one. Returns whether the
     /// column must stay nullable and without a default in this pass.
     pub(super) fn keeps_filling(&mut self, own: &'a Column) -> bool {
-        let Some(link) = self.link(&own.name).filter(|link| link.is_fill()) else { return false };
+        let Some(transition) = self.transition(&own.name).filter(|transition| transition.is_fill())
+        else {
+            return false;
+        };
         // Detect a backfill that was meant to make an existing column required, but whose startup
         // was interrupted. An older version must not resume it. Nor may a version in which the
         // field is optional, because that would overwrite its `None` values.
-        let is_tightening = link.stage <= Stage::Filling && !link.fills_new_column();
+        let is_tightening = transition.stage <= Stage::Filling && !transition.fills_new_column();
         if is_tightening && self.is_superseded {
             return false;
         }
-        if link.stage <= Stage::Filling && own.fill.is_some() && !(is_tightening && own.nullable) {
+        if transition.stage <= Stage::Filling
+            && own.fill.is_some()
+            && !(is_tightening && own.nullable)
+        {
             self.fill(own);
             return true;
         }
-        let hold = self.fill_hold(own, link).filter(|_| link.stage == Stage::Open);
+        let hold = self.fill_hold(own, transition).filter(|_| transition.stage == Stage::Open);
         if hold.is_some()
-            && let Some(problem) = self.hiding_default(own, &link.down)
+            && let Some(problem) = self.hiding_default(own, &transition.down)
         {
             let verdict = Verdict::refused(format!("{problem}; finish the earlier change first"));
             self.need(format!("make `{}` optional", own.name), verdict);
@@ -104,19 +110,20 @@ impl<'a> TableDiff<'a> {
         let first = self.applied().find_map(|(_, used)| used.column(&own.name));
         if hold.is_some()
             && !own.nullable
-            && link.fills_new_column()
+            && transition.fills_new_column()
             && first.is_some_and(|used| used.is_nullable)
         {
             let steps = "its trigger accepts NULL; finish the earlier change first";
             self.note(format!("require `{}`", own.name), Verdict::refused(steps));
         }
-        let is_renewed =
-            (hold.is_some() || !link.down.is_empty()) && self.renew_fill(own, link, hold.is_some());
+        let is_renewed = (hold.is_some() || !transition.down.is_empty())
+            && self.renew_fill(own, transition, hold.is_some());
         if hold.is_none() && !is_renewed {
-            if !link.down.is_empty() && link.stage == Stage::Open && own.fill.is_some() {
-                self.plan(link.clone(), Action::Prove(self.filling(own).1));
+            if !transition.down.is_empty() && transition.stage == Stage::Open && own.fill.is_some()
+            {
+                self.plan(transition.clone(), Action::Prove(self.filling(own).1));
             }
-            self.plan(link.clone(), Action::Forget);
+            self.plan(transition.clone(), Action::Forget);
         }
         self.note_fill_end(own, hold);
         true
@@ -124,7 +131,7 @@ impl<'a> TableDiff<'a> {
 
     /// Plans to recreate a backfill's trigger if it is missing or broken, or if its expression has
     /// changed and the trigger is still needed (`stays`). Returns whether that was planned.
-    fn renew_fill(&mut self, own: &'a Column, stored: &Link, stays: bool) -> bool {
+    fn renew_fill(&mut self, own: &'a Column, stored: &Transition, stays: bool) -> bool {
         let fault = self.fault(stored);
         if own.fill.is_none() {
             match fault {
@@ -144,10 +151,10 @@ impl<'a> TableDiff<'a> {
             }
             return false;
         }
-        let (link, filling) = self.filling(own);
+        let (transition, filling) = self.filling(own);
         let problem = self.missing_down(&filling).filter(|_| !stored.down.is_empty());
         let verdict = problem
-            .or_else(|| self.fill_problem(own, &link, &filling).filter(|_| fault.is_none()))
+            .or_else(|| self.fill_problem(own, &transition, &filling).filter(|_| fault.is_none()))
             .unwrap_or(Verdict::Now);
         if let Some(health) = fault {
             self.note_fault(stored, health, verdict);
@@ -160,15 +167,23 @@ impl<'a> TableDiff<'a> {
         } else {
             return false;
         }
-        let link =
-            Link { stage: Stage::Open, has_trigger: true, is_suspect: stored.is_suspect, ..link };
-        self.plan(link, Action::RepairFill { health: fault.unwrap_or(Health::Sound), filling });
+        let transition = Transition {
+            stage: Stage::Open,
+            has_trigger: true,
+            is_suspect: stored.is_suspect,
+            ..transition
+        };
+        self.plan(
+            transition,
+            Action::RepairFill { health: fault.unwrap_or(Health::Sound), filling },
+        );
         true
     }
 
     /// Returns the reason why a backfill's trigger can't be removed yet, or `None` if it can.
-    fn fill_hold(&self, own: &Column, link: &Link) -> Option<Verdict> {
-        let old_columns = || link.down.iter().find_map(|old| self.retirement_hold(old, &own.name));
+    fn fill_hold(&self, own: &Column, transition: &Transition) -> Option<Verdict> {
+        let old_columns =
+            || transition.down.iter().find_map(|old| self.retirement_hold(old, &own.name));
         // The trigger is needed while a running version lacks the column, and also while one
         // version may write `NULL` that another can't read.
         let is_required = self.is_required_by_any(own);
@@ -217,10 +232,11 @@ impl<'a> TableDiff<'a> {
         }
     }
 
-    /// Builds the link record and the trigger's expressions for a field's `fill`.
-    fn filling(&self, own: &'a Column) -> (Link, Filling) {
-        let stored = self.link(&own.name);
-        let is_new = stored.map_or(self.actual.column(&own.name).is_none(), Link::fills_new_column);
+    /// Builds the transition record and the trigger's expressions for a field's `fill`.
+    fn filling(&self, own: &'a Column) -> (Transition, Filling) {
+        let stored = self.transition(&own.name);
+        let is_new =
+            stored.map_or(self.actual.column(&own.name).is_none(), Transition::fills_new_column);
         let value = self.formula(
             &own.name,
             own.fill.as_deref().unwrap_or_default(),
@@ -231,8 +247,8 @@ impl<'a> TableDiff<'a> {
         );
         let down = Vec::from_iter(removed.iter().filter_map(|old| {
             let (_, sql) = self.downs(own).find(|(column, _)| column == old)?;
-            let is_kept =
-                !self.readers(old).is_empty() || stored.is_some_and(|link| link.down.contains(old));
+            let is_kept = !self.readers(old).is_empty()
+                || stored.is_some_and(|transition| transition.down.contains(old));
             is_kept.then(|| self.formula(old, sql, !self.is_optional_for_all(old)))
         }));
         let fields = value
@@ -267,11 +283,11 @@ impl<'a> TableDiff<'a> {
                 .chain(down.iter().flat_map(|old| &old.inputs))
                 .cloned(),
         );
-        let link = Link {
-            number: stored.map_or(0, |link| link.number),
+        let transition = Transition {
+            number: stored.map_or(0, |transition| transition.number),
             has_trigger: !self.without_value(own).is_empty() || !down.is_empty(),
             down: down.iter().map(|old| old.column.clone()).collect(),
-            ..Link::new(
+            ..Transition::new(
                 &self.table,
                 &own.name,
                 Purpose::Fill { inputs, is_new, hash: self.fill_hash(own) },
@@ -280,7 +296,7 @@ impl<'a> TableDiff<'a> {
         let is_cleared = value.is_required
             && self.kind().triggers_recognise_cascades()
             && [self.actual, self.own].iter().any(|table| is_cleared(table, &own.name));
-        (link, Filling { value, removed, awaited, twins, down, siblings, is_cleared })
+        (transition, Filling { value, removed, awaited, twins, down, siblings, is_cleared })
     }
 
     fn is_required_by_any(&self, own: &Column) -> bool {
@@ -333,15 +349,20 @@ impl<'a> TableDiff<'a> {
 
     /// Refuses a backfill whose trigger would store wrong values for the running versions that need
     /// it.
-    fn fill_problem(&self, own: &Column, link: &Link, filling: &Filling) -> Option<Verdict> {
+    fn fill_problem(
+        &self,
+        own: &Column,
+        transition: &Transition,
+        filling: &Filling,
+    ) -> Option<Verdict> {
         let kind = self.kind();
         let inputs = &filling.value.inputs;
         let mut columns =
             inputs.iter().filter_map(|input| self.actual.column(input).or(self.own.column(input)));
-        let rival = self.attachments().iter().find(|object| {
+        let rival = self.unmanaged_objects().iter().find(|object| {
             object.tie == Tie::Later && inputs.iter().any(|input| object.uses(input))
                 || object.tie == Tie::Unordered && object.uses(&own.name)
-                || link.down.iter().any(|old| object.competes_for(old))
+                || transition.down.iter().any(|old| object.competes_for(old))
         });
         let problem = if let Some(input) = columns.find(|input| !kind.shows_to_triggers(input)) {
             format!("a trigger can't read `{}`, which the database computes", input.name)
@@ -359,7 +380,7 @@ impl<'a> TableDiff<'a> {
             self.echoing_trigger()?
         };
         let mut versions = self.without_value(own);
-        if let ([], [old, ..]) = (&versions[..], &link.down[..]) {
+        if let ([], [old, ..]) = (&versions[..], &transition.down[..]) {
             versions = self.readers(old);
         }
         let predicate = format!(
@@ -376,12 +397,13 @@ impl<'a> TableDiff<'a> {
         Filling { removed, down, siblings, .. }: &Filling,
     ) -> Option<String> {
         for Formula { column: old, .. } in down {
-            let is_other = |link: &&Link| {
-                link.writes(old)
-                    || link.twin() == Some(old)
-                    || link.down.contains(old) && self.own.column(&link.target).is_none()
+            let is_other = |transition: &&Transition| {
+                transition.writes(old)
+                    || transition.twin() == Some(old)
+                    || transition.down.contains(old)
+                        && self.own.column(&transition.target).is_none()
             };
-            if self.links.iter().any(is_other) {
+            if self.transitions.iter().any(is_other) {
                 return Some(format!("an earlier change of `{old}` must be finished first"));
             }
             if let Some(problem) = self.hiding_default(own, std::slice::from_ref(old)) {
@@ -444,7 +466,7 @@ impl<'a> TableDiff<'a> {
             let is_left = later.all(|(_, used)| used.column(name).is_none());
             let is_apart = self.actual.column(heir).is_some()
                 && !self.is_declared(heir)
-                && self.link(heir).is_none();
+                && self.transition(heir).is_none();
             (is_left && is_apart).then_some(heir)
         });
         if let Some(heir) = heir.filter(|_| self.situation.role != Role::Development) {
@@ -462,13 +484,14 @@ impl<'a> TableDiff<'a> {
             Action::Fill(filling) | Action::RepairFill { filling, .. } => {
                 filling.value.inputs.contains(column)
             }
-            _ => task.link.reads(column),
+            _ => task.transition.reads(column),
         };
         let mut rest = std::mem::take(&mut self.bridge.tasks);
         while !rest.is_empty() {
             let is_ready = |task: &Task| {
-                let mut others = rest.iter().filter(|other| other.link.target != task.link.target);
-                !others.any(|other| reads(task, &other.link.target))
+                let mut others =
+                    rest.iter().filter(|other| other.transition.target != task.transition.target);
+                !others.any(|other| reads(task, &other.transition.target))
             };
             let next = rest.iter().position(is_ready).unwrap_or(0);
             self.bridge.tasks.push(rest.remove(next));
@@ -486,7 +509,10 @@ pub(super) fn order_tables(tasks: &mut Vec<Task>) {
     let mut ordered = Vec::new();
     while !rest.is_empty() {
         let waits = |task: &Task| {
-            rest.iter().copied().flatten().any(|other| task.reads(&other.table, &other.link.target))
+            rest.iter()
+                .copied()
+                .flatten()
+                .any(|other| task.reads(&other.table, &other.transition.target))
         };
         let next = rest.iter().position(|own| !own.iter().any(waits)).unwrap_or(0);
         ordered.extend_from_slice(rest.remove(next));

@@ -56,20 +56,20 @@ pub(in crate::release) fn recall_renames(tables: &mut [Table], records: &mut Rec
     for table in tables {
         let namespace =
             table.namespace.as_ref().map_or(String::new(), |namespace| format!("{namespace}."));
-        let aliases = records.links.iter().filter(|link| link.is_alias());
+        let aliases = records.transitions.iter().filter(|transition| transition.is_alias());
         let mut former = aliases
-            .filter(|link| link.target == table.name)
-            .filter_map(|link| link.table.strip_prefix(&namespace));
+            .filter(|transition| transition.target == table.name)
+            .filter_map(|transition| transition.table.strip_prefix(&namespace));
         if let Some(former) = former.next() {
             table.renamed_from = Some(former.to_owned());
         }
     }
-    for link in records.links.iter().filter(|link| link.is_alias()) {
-        let namespace = link.table.trim_end_matches(|letter| letter != '.');
-        let view = format!("{namespace}{}", link.target);
+    for transition in records.transitions.iter().filter(|transition| transition.is_alias()) {
+        let namespace = transition.table.trim_end_matches(|letter| letter != '.');
+        let view = format!("{namespace}{}", transition.target);
         for used in records.versions.iter_mut().filter_map(|version| version.tables.get_mut(&view))
         {
-            used.earlier_names.push(link.table.clone());
+            used.earlier_names.push(transition.table.clone());
         }
     }
 }

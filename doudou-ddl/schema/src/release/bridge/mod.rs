@@ -33,7 +33,7 @@
 //!
 //! # Terms
 //!
-//! The parent module defines *link*, *twins*, *rule* and *running version*. In addition:
+//! The parent module defines *transition*, *twins*, *rule* and *running version*. In addition:
 //!
 //! - `own` is a struct or field of the version that runs the sync, and `actual` is what exists.
 //! - *Users* of a table are the other running versions that declare it.
@@ -71,8 +71,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::difference::{Difference, Verdict, sentence};
 use super::facts::Facts;
-use super::link::{Action, Task};
 use super::meaning::effect;
+use super::transition::{Action, Task};
 use super::version::Version;
 use crate::declared::{ForeignKey, Table, TableName};
 use crate::plan::options::ReplacedKey;

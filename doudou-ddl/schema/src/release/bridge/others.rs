@@ -6,18 +6,22 @@
 
 use std::collections::BTreeSet;
 
-use crate::release::rule_text::{RuleKind, RuleText};
 use super::state::TableDiff;
 use crate::declared::{Action, Column, IndexKind, Table};
-use crate::release::attachment::{Attachment, Tie};
 use crate::release::difference::Verdict;
 use crate::release::meaning::effect;
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
+use crate::release::rule_text::{RuleKind, RuleText};
+use crate::release::unmanaged_objects::{Tie, UnmanagedObject};
 use crate::release::version::Version;
 
 impl<'a> TableDiff<'a> {
-    pub(super) fn attachments(&self) -> &'a [Attachment] {
-        self.situation.facts.attachments.get(&self.actual.full_name()).map_or(&[], Vec::as_slice)
+    pub(super) fn unmanaged_objects(&self) -> &'a [UnmanagedObject] {
+        self.situation
+            .facts
+            .unmanaged_objects
+            .get(&self.actual.full_name())
+            .map_or(&[], Vec::as_slice)
     }
 
     /// Returns the unmanaged objects that a rename would break, because they would keep using the
@@ -26,8 +30,8 @@ impl<'a> TableDiff<'a> {
         self.titles(|object| object.uses(old) && !object.follows_renames(self.kind()))
     }
 
-    pub(super) fn titles(&self, test: impl Fn(&Attachment) -> bool) -> Vec<String> {
-        self.attachments()
+    pub(super) fn titles(&self, test: impl Fn(&UnmanagedObject) -> bool) -> Vec<String> {
+        self.unmanaged_objects()
             .iter()
             .filter(|object| test(object))
             .map(|object| object.title.clone())
@@ -37,7 +41,7 @@ impl<'a> TableDiff<'a> {
     /// Returns a problem description if an unmanaged update trigger would fire a second time for
     /// each row that doudou's trigger updates.
     pub(super) fn echoing_trigger(&self) -> Option<String> {
-        let title = self.titles(Attachment::sees_our_updates).pop()?;
+        let title = self.titles(UnmanagedObject::sees_our_updates).pop()?;
         Some(format!(
             "{title} would run for our trigger's updates too, unless it has `UPDATE OF` with its columns"
         ))
@@ -148,7 +152,8 @@ impl<'a> TableDiff<'a> {
         // declarations.
         let existing = BTreeSet::from_iter(Rule::all(self.actual).map(Rule::text));
         let unmatched = declared.difference(&existing);
-        let respelled = unmatched.filter(|text| text.has_expressions() && text.uses(column)).count();
+        let respelled =
+            unmatched.filter(|text| text.has_expressions() && text.uses(column)).count();
         if rules.iter().filter(|rule| rule.has_expressions()).count() <= respelled {
             rules.retain(|rule| !rule.has_expressions());
         }

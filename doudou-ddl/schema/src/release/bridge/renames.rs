@@ -5,25 +5,27 @@ use super::Role;
 use super::state::{TableDiff, blank, retype};
 use crate::declared::Column;
 use crate::release::difference::{Unreadable, Verdict, cost};
-use crate::release::link::{Action, Link, Purpose, Stage};
-use crate::release::expression::{mentions};
+use crate::release::expression::mentions;
+use crate::release::transition::{Action, Purpose, Stage, Transition};
 use crate::release::usage::TableUse;
 
 impl<'a> TableDiff<'a> {
     /// Whether the column `old` can be renamed to `new` in place, because no version, external
-    /// reader, unmanaged object or other link needs the old name.
+    /// reader, unmanaged object or other transition needs the old name.
     pub(super) fn is_free(&self, old: &str, new: &str) -> bool {
-        let mut links = self.links.iter().filter(|link| !link.writes(new));
+        let mut transitions = self.transitions.iter().filter(|transition| !transition.writes(new));
         self.readers(old).is_empty()
             && self.broken_by_rename(old).is_empty()
-            && !links.any(|link| link.reads(old) || link.writes(old))
+            && !transitions.any(|transition| transition.reads(old) || transition.writes(old))
     }
 
     /// Returns the old name of a field's column, if the old and the new column both exist after
     /// this pass.
     pub(super) fn twin_of(&self, field: &'a Column) -> Option<&'a str> {
-        let stored =
-            self.link(&field.name).filter(|link| link.stage <= Stage::Open).and_then(Link::twin);
+        let stored = self
+            .transition(&field.name)
+            .filter(|transition| transition.stage <= Stage::Open)
+            .and_then(Transition::twin);
         let former =
             field.renamed_from.as_deref().filter(|_| self.actual.column(&field.name).is_none());
         let twin = stored.or(former)?;
@@ -59,8 +61,12 @@ impl<'a> TableDiff<'a> {
             return self.table.columns.push(own.clone());
         }
         let purpose = Purpose::Rename { from: old.name.clone() };
-        let number = self.link(&own.name).map_or(0, |link| link.number);
-        self.keep_twins(own, old, &Link { number, ..Link::new(&self.table, &own.name, purpose) });
+        let number = self.transition(&own.name).map_or(0, |transition| transition.number);
+        self.keep_twins(
+            own,
+            old,
+            &Transition { number, ..Transition::new(&self.table, &own.name, purpose) },
+        );
     }
 
     /// Returns the reason why a renamed column can't exist under both names with a trigger, or
@@ -78,10 +84,10 @@ impl<'a> TableDiff<'a> {
         };
         Some(if self.own.column(name).is_some() || self.actual.column(&own.name).is_some() {
             "another column uses the old or the new name"
-        } else if self.links.iter().any(|link| {
-            link.writes(name)
-                || link.down.contains(name)
-                || link.twin() == Some(name) && link.target != own.name
+        } else if self.transitions.iter().any(|transition| {
+            transition.writes(name)
+                || transition.down.contains(name)
+                || transition.twin() == Some(name) && transition.target != own.name
         }) {
             "an earlier change of the column lasts until its versions are gone and `doudou ddl sync` has run"
         } else if self.actual.key_columns().any(|key| key == name)
@@ -136,11 +142,16 @@ impl<'a> TableDiff<'a> {
     }
 
     /// Plans the next stage of a column rename whose new column already exists.
-    pub(super) fn continue_rename(&mut self, own: &'a Column, new: &'a Column, link: &'a Link) {
-        let old = link.twin().and_then(|name| self.actual.column(name));
+    pub(super) fn continue_rename(
+        &mut self,
+        own: &'a Column,
+        new: &'a Column,
+        transition: &'a Transition,
+    ) {
+        let old = transition.twin().and_then(|name| self.actual.column(name));
         match old.filter(|old| self.own.column(&old.name).is_none()) {
-            Some(old) if link.stage < Stage::Closing => self.keep_twins(own, old, link),
-            Some(old) if link.stage == Stage::Closing => {
+            Some(old) if transition.stage < Stage::Closing => self.keep_twins(own, old, transition),
+            Some(old) if transition.stage == Stage::Closing => {
                 // The trigger is removed after this pass, so make the old column nullable: inserts
                 // must work without it.
                 let mut column = own.clone();
@@ -150,7 +161,7 @@ impl<'a> TableDiff<'a> {
                 retype(&mut old, &column);
                 self.table.columns.extend([old, column]);
                 self.bridge.keeps_undeclared = true;
-                self.plan(link.clone(), Action::Detach);
+                self.plan(transition.clone(), Action::Detach);
             }
             Some(old) if self.has_view() => {
                 let column = self.change(own, new);
@@ -166,14 +177,14 @@ impl<'a> TableDiff<'a> {
                 }
                 let column = self.change(own, new);
                 self.table.columns.push(Column { renamed_from: None, ..column });
-                self.plan(link.clone(), Action::Forget);
+                self.plan(transition.clone(), Action::Forget);
             }
         }
     }
 
     /// Keeps both the old and the new column of a rename in the planned table, with the same type.
     /// Plans the backfill, or the end of the rename, if one is due.
-    fn keep_twins(&mut self, own: &'a Column, old: &'a Column, link: &Link) {
+    fn keep_twins(&mut self, own: &'a Column, old: &'a Column, transition: &Transition) {
         let mut new = blank(own);
         self.change_type(&mut new, old);
         if let Some(existing) = self.actual.column(&own.name) {
@@ -187,19 +198,22 @@ impl<'a> TableDiff<'a> {
         self.change_twins(own, old);
 
         let hold = self.retirement_hold(&old.name, &own.name);
-        let is_read =
-            self.links.iter().any(|other| other.number != link.number && other.reads(&old.name));
-        let ends = hold.is_none() && !is_read && !self.has_view() && self.fault(link).is_none();
+        let is_read = self
+            .transitions
+            .iter()
+            .any(|other| other.number != transition.number && other.reads(&old.name));
+        let ends =
+            hold.is_none() && !is_read && !self.has_view() && self.fault(transition).is_none();
         let difference = self.note(
             format!("rename `{}` to `{}`", old.name, own.name),
             hold.unwrap_or(Verdict::Next),
         );
-        if link.stage <= Stage::Filling {
+        if transition.stage <= Stage::Filling {
             difference.costs(cost::UPDATES).is_needed = true;
             self.unfilled.push(&own.name);
-            self.plan(Link { stage: Stage::Filling, ..link.clone() }, Action::Copy);
+            self.plan(Transition { stage: Stage::Filling, ..transition.clone() }, Action::Copy);
         } else if ends {
-            self.plan(link.clone(), Action::Close);
+            self.plan(transition.clone(), Action::Close);
         }
     }
 
@@ -212,7 +226,7 @@ impl<'a> TableDiff<'a> {
         } else if own.nullable && !old.nullable {
             self.make_optional(own, &old.name);
         } else {
-            self.require_linked(own, old, &own.name);
+            self.require_transition(own, old, &own.name);
         }
     }
 
@@ -221,7 +235,7 @@ impl<'a> TableDiff<'a> {
     ///
     /// The change is refused if a running version may write `NULL`, and otherwise waits for the end
     /// of the rename.
-    pub(super) fn require_linked(&mut self, own: &Column, old: &Column, new: &str) {
+    pub(super) fn require_transition(&mut self, own: &Column, old: &Column, new: &str) {
         let allows_null = |used: &TableUse| {
             [&*old.name, new]
                 .iter()

@@ -3,20 +3,21 @@
 use super::state::TableDiff;
 use crate::dialect::Health;
 use crate::release::difference::{Difference, Verdict};
-use crate::release::link::{Action, Link, Stage};
+use crate::release::transition::{Action, Stage, Transition};
 
 impl TableDiff<'_> {
-    /// Returns the health of a link's trigger or view if it needs a repair, and otherwise `None`.
+    /// Returns the health of a transition's trigger or view if it needs a repair, and otherwise `None`.
     /// `Sound` means that the trigger works again, but the rows haven't been verified since it was
     /// missing.
-    pub(super) fn fault(&self, link: &Link) -> Option<Health> {
-        let fault = self.situation.facts.faults.get(&link.number).copied();
-        fault.or((link.is_suspect && link.stage == Stage::Open).then_some(Health::Sound))
+    pub(super) fn fault(&self, transition: &Transition) -> Option<Health> {
+        let fault = self.situation.facts.faults.get(&transition.number).copied();
+        fault
+            .or((transition.is_suspect && transition.stage == Stage::Open).then_some(Health::Sound))
     }
 
     pub(super) fn note_fault(
         &mut self,
-        link: &Link,
+        transition: &Transition,
         health: Health,
         verdict: Verdict,
     ) -> &mut Difference {
@@ -29,9 +30,10 @@ impl TableDiff<'_> {
         };
         // This version needs the repair only if it uses the trigger's column, or if the trigger is
         // broken and so makes writes fail.
-        let is_needed = self.own.column(&link.target).is_some() || health == Health::Broken;
-        let difference = self.note(format!("repair the trigger of `{}`", link.target), verdict);
-        difference.caution = Some(format!("`{}` {state}", link.name()));
+        let is_needed = self.own.column(&transition.target).is_some() || health == Health::Broken;
+        let difference =
+            self.note(format!("repair the trigger of `{}`", transition.target), verdict);
+        difference.caution = Some(format!("`{}` {state}", transition.name()));
         difference.is_needed = is_needed;
         difference.is_repair = true;
         difference
@@ -41,15 +43,16 @@ impl TableDiff<'_> {
     ///
     /// A faulty backfill trigger for a field that this struct lacks is only reported, because its
     /// expression is unknown here.
-    pub(super) fn repair_links(&mut self) {
-        for link in self.links.clone() {
+    pub(super) fn repair_transitions(&mut self) {
+        for transition in self.transitions.clone() {
             let Some(health) =
-                self.fault(link).filter(|_| self.actual.column(&link.target).is_some())
+                self.fault(transition).filter(|_| self.actual.column(&transition.target).is_some())
             else {
                 continue;
             };
-            if let Some(twin) = link.twin().filter(|twin| self.actual.column(twin).is_some()) {
-                let names = [twin, &link.target];
+            if let Some(twin) = transition.twin().filter(|twin| self.actual.column(twin).is_some())
+            {
+                let names = [twin, &transition.target];
                 let recorded = self
                     .applied()
                     .flat_map(|(_, used)| names.map(|name| used.column(name)))
@@ -62,11 +65,11 @@ impl TableDiff<'_> {
                     .map(|used| used.is_nullable)
                     .chain(own)
                     .any(|is_optional| is_optional);
-                self.note_fault(link, health, Verdict::Now);
-                self.plan(link.clone(), Action::RepairTwins { health, is_required });
-            } else if link.is_fill() && self.own.column(&link.target).is_none() {
+                self.note_fault(transition, health, Verdict::Now);
+                self.plan(transition.clone(), Action::RepairTwins { health, is_required });
+            } else if transition.is_fill() && self.own.column(&transition.target).is_none() {
                 let cure = "start the version that has this field, or run `doudou ddl sync` with its structs";
-                self.note_fault(link, health, Verdict::Left(cure.to_owned()));
+                self.note_fault(transition, health, Verdict::Left(cure.to_owned()));
             }
         }
     }

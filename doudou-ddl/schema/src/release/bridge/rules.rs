@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::release::rule_text::{RuleKind, RuleText};
 use super::state::TableDiff;
 use super::{Role, settled};
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
 use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::link::Link;
 use crate::release::meaning::{effect, of_rule};
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
+use crate::release::rule_text::{RuleKind, RuleText};
+use crate::release::transition::Transition;
 use crate::release::usage::{TableUse, former_name};
 
 impl<'a> TableDiff<'a> {
@@ -37,7 +37,10 @@ impl<'a> TableDiff<'a> {
         let may_be_respelled = Rule::all(self.actual)
             .any(|rule| rule.has_expressions() && !declared.contains(&rule.text()));
         let used = BTreeSet::from_iter(self.users.iter().flat_map(|(_, used)| used.rules.clone()));
-        for text in used.difference(&declared).filter(|text| text.kind != RuleKind::Index(IndexKind::Primary)) {
+        for text in used
+            .difference(&declared)
+            .filter(|text| text.kind != RuleKind::Index(IndexKind::Primary))
+        {
             let exists = may_be_respelled || existing.iter().any(|other| other.may_be(text));
             if let Some(waits) =
                 Verdict::waits(&self.having(|used| exists && used.rules.contains(text)))
@@ -52,7 +55,7 @@ impl<'a> TableDiff<'a> {
     /// names, and with the names from before their renames.
     pub(super) fn texts(&self, rule: Rule<'_>) -> [RuleText; 2] {
         let column = |name: &str| {
-            let twin = self.link(name).and_then(|link| link.twin());
+            let twin = self.transition(name).and_then(|transition| transition.twin());
             let former = self.own.column(name).and_then(|field| field.renamed_from.as_deref());
             twin.or(former).unwrap_or(name).to_owned()
         };
@@ -69,7 +72,8 @@ impl<'a> TableDiff<'a> {
     }
 
     fn has_twin(&self, column: &str) -> bool {
-        self.all_links().any(|link| link.writes(column) && link.twin().is_some())
+        self.all_transitions()
+            .any(|transition| transition.writes(column) && transition.twin().is_some())
     }
 
     /// Postpones or refuses a change to the options of an existing index or constraint, or to a
@@ -270,8 +274,10 @@ impl<'a> TableDiff<'a> {
             self.own.columns.iter().filter(|field| rule.uses(&field.name)).any(|field| {
                 let is_computed =
                     field.fill.is_some() || field.generated.is_some() || !field.has_plain_default();
-                let twins =
-                    self.all_links().filter(|link| link.writes(&field.name)).filter_map(Link::twin);
+                let twins = self
+                    .all_transitions()
+                    .filter(|transition| transition.writes(&field.name))
+                    .filter_map(Transition::twin);
                 let mut names = twins.map(str::to_owned).chain(self.with_heirs(&field.name));
                 is_computed || names.any(|name| used.column(&name).is_some())
             })
@@ -297,7 +303,7 @@ impl<'a> TableDiff<'a> {
                 // An unfinished migration may give the column values through a trigger or a
                 // temporary default, although the field declares none.
                 let gets_value = self.table.column(&field.name).is_some_and(Column::has_default)
-                    || self.all_links().any(|link| link.writes(&field.name))
+                    || self.all_transitions().any(|transition| transition.writes(&field.name))
                     || self.with_heirs(&field.name).len() > 1;
                 field.nullable && !has_value && !gets_value && used.column(&field.name).is_none()
             })

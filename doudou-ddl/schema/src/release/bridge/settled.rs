@@ -13,16 +13,16 @@ use crate::declared::{Column, Table};
 use crate::release::difference::Verdict;
 use crate::release::facts::Facts;
 use crate::release::meaning;
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
 
 /// Returns the columns, indexes, constraints and options of a struct that don't match the existing
 /// table yet. Returns `None` if the table doesn't exist.
 pub(in crate::release) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeSet<String>> {
     let actual = facts.table_of(own)?;
-    let links = facts.links_of(own, actual);
+    let transitions = facts.transitions_of(own, actual);
     let columns = without_history(own).columns.into_iter().filter(|column| {
         actual.column(&column.name).map(plain) != Some(plain(column))
-            || links.iter().any(|link| link.writes(&column.name))
+            || transitions.iter().any(|transition| transition.writes(&column.name))
     });
     let existing = BTreeSet::from_iter(Rule::all(actual).map(Rule::text));
     let rules = Rule::all(own).map(Rule::text).filter(|text| !existing.contains(text));
@@ -66,11 +66,12 @@ impl<'a> TableDiff<'a> {
         let column = self.change(own, actual);
         let Column { renamed_from, earlier_names, fill, down, .. } = column.clone();
         let present = Column { renamed_from, earlier_names, fill, down, ..actual.clone() };
-        let is_linked =
-            self.all_links().any(|link| link.writes(&own.name) || link.reads(&own.name));
+        let is_in_transition = self
+            .all_transitions()
+            .any(|transition| transition.writes(&own.name) || transition.reads(&own.name));
         let is_needed = self.bridge.differences[known..].iter().any(|change| change.is_needed);
         if plain(&column) == plain(&present)
-            || is_linked
+            || is_in_transition
             || is_needed
             || !self.is_settled(&own.name)
         {

@@ -6,7 +6,7 @@ use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::dialect::Health;
 use crate::release::difference::{Difference, Verdict, cost};
-use crate::release::link::{Action, Link, Stage, Task};
+use crate::release::transition::{Action, Stage, Task, Transition};
 use crate::release::usage::{ColumnUse, TableUse};
 use crate::release::version::Version;
 use crate::storage::Storage as _;
@@ -19,7 +19,7 @@ pub(super) struct TableDiff<'a> {
     pub(super) actual: &'a Table,
     /// The other running versions that use the table, each with its declaration of it.
     pub(super) users: Vec<(&'a Version, &'a TableUse)>,
-    pub(super) links: Vec<&'a Link>,
+    pub(super) transitions: Vec<&'a Transition>,
     /// The definition that the table gets in this pass. It is built up during the comparison.
     pub(super) table: Table,
     /// The columns that are backfilled only after this pass's statements have run.
@@ -38,7 +38,7 @@ impl<'a> TableDiff<'a> {
             own,
             actual,
             users: users.collect(),
-            links: situation.facts.links_of(own, actual),
+            transitions: situation.facts.transitions_of(own, actual),
             table: Table { columns: Vec::new(), ..own.clone() },
             unfilled: Vec::new(),
             is_superseded: false,
@@ -104,19 +104,25 @@ impl<'a> TableDiff<'a> {
         if self.kind().alters_by_copy() { cost::COPIES } else { cost::SCANS }
     }
 
-    /// Returns the table's recorded links, and the links of the tasks planned in this pass.
-    pub(super) fn all_links(&self) -> impl Iterator<Item = &Link> {
-        self.links.iter().copied().chain(self.bridge.tasks.iter().map(|task| &task.link))
+    /// Returns the table's recorded transitions, and the transitions of the tasks planned in this pass.
+    pub(super) fn all_transitions(&self) -> impl Iterator<Item = &Transition> {
+        self.transitions
+            .iter()
+            .copied()
+            .chain(self.bridge.tasks.iter().map(|task| &task.transition))
     }
 
-    /// Returns the recorded link (a rename or a backfill) that writes `column`.
-    pub(super) fn link(&self, column: &str) -> Option<&'a Link> {
-        self.links.iter().copied().find(|link| link.writes(column))
+    /// Returns the recorded transition (a rename or a backfill) that writes `column`.
+    pub(super) fn transition(&self, column: &str) -> Option<&'a Transition> {
+        self.transitions.iter().copied().find(|transition| transition.writes(column))
     }
 
     /// Returns the name of a column or, during an unfinished rename, both its old and its new name.
     pub(super) fn names(&self, column: &str) -> Vec<String> {
-        let mut twins = self.links.iter().filter_map(|link| Some([link.twin()?, &*link.target]));
+        let mut twins = self
+            .transitions
+            .iter()
+            .filter_map(|transition| Some([transition.twin()?, &*transition.target]));
         let names = twins.find(|names| names.contains(&column)).map_or(vec![column], Vec::from);
         names.into_iter().map(str::to_owned).collect()
     }
@@ -124,12 +130,14 @@ impl<'a> TableDiff<'a> {
     /// Returns `column`, followed by the columns that replace it in other versions and that this
     /// struct lacks. A trigger copies values between them in both directions.
     pub(super) fn with_heirs(&self, column: &str) -> Vec<String> {
-        let is_source = |link: &&&Link| {
-            (Stage::Filling..Stage::Closed).contains(&link.stage)
-                && !self.is_declared(&link.target)
-                && (link.twin() == Some(column) || link.down.iter().any(|old| old == column))
+        let is_source = |transition: &&&Transition| {
+            (Stage::Filling..Stage::Closed).contains(&transition.stage)
+                && !self.is_declared(&transition.target)
+                && (transition.twin() == Some(column)
+                    || transition.down.iter().any(|old| old == column))
         };
-        let heirs = self.links.iter().filter(is_source).map(|link| link.target.clone());
+        let heirs =
+            self.transitions.iter().filter(is_source).map(|transition| transition.target.clone());
         [column.to_owned()].into_iter().chain(heirs).collect()
     }
 
@@ -178,17 +186,24 @@ impl<'a> TableDiff<'a> {
         difference
     }
 
-    pub(super) fn plan(&mut self, link: Link, action: Action) {
-        let has_trigger = |other: &&&Link| {
+    pub(super) fn plan(&mut self, transition: Transition, action: Action) {
+        let has_trigger = |other: &&&Transition| {
             other.has_trigger
                 && other.stage == Stage::Open
                 && self.fault(other) != Some(Health::Lost)
         };
-        let mut later = self.links.iter().filter(|other| {
-            link.stage == Stage::Open && other.number > link.number && other.reads(&link.target)
+        let mut later = self.transitions.iter().filter(|other| {
+            transition.stage == Stage::Open
+                && other.number > transition.number
+                && other.reads(&transition.target)
         });
         let precedes = later.find(has_trigger).map(|other| other.name());
-        self.bridge.tasks.push(Task { table: self.table.full_name(), link, action, precedes });
+        self.bridge.tasks.push(Task {
+            table: self.table.full_name(),
+            transition,
+            action,
+            precedes,
+        });
     }
 }
 

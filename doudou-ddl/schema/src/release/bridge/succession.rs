@@ -1,14 +1,14 @@
 //! Finishes or abandons an earlier rename or backfill that blocks a new rename.
 //!
 //! A column may be renamed again before its first rename has finished, or renamed differently after
-//! a rollback. An incomplete copy may also have become unnecessary. The earlier link is then ended
+//! a rollback. An incomplete copy may also have become unnecessary. The earlier transition is then ended
 //! first, in passes that change nothing else in its table.
 
 use super::state::TableDiff;
 use crate::declared::{Column, Table};
 use crate::release::difference::Verdict;
-use crate::release::link::{Action, Link, Purpose, Stage};
-use crate::release::rule::{remove_column};
+use crate::release::rule::remove_column;
+use crate::release::transition::{Action, Purpose, Stage, Transition};
 
 impl<'a> TableDiff<'a> {
     /// Returns the field whose `rename_from` names `column`, if the field's own column doesn't
@@ -22,50 +22,54 @@ impl<'a> TableDiff<'a> {
             .find(|field| field.renamed_from.as_deref() == Some(column))
     }
 
-    /// Whether a link is an incomplete copy for a rename that can now be done in place, because
+    /// Whether a transition is an incomplete copy for a rename that can now be done in place, because
     /// nothing needs the old name any more.
-    fn is_needless(&self, link: &Link) -> bool {
-        let former = self.own.column(&link.target).and_then(|field| field.renamed_from.as_deref());
-        link.stage <= Stage::Filling
-            && link.twin().is_some_and(|old| {
+    fn is_needless(&self, transition: &Transition) -> bool {
+        let former =
+            self.own.column(&transition.target).and_then(|field| field.renamed_from.as_deref());
+        transition.stage <= Stage::Filling
+            && transition.twin().is_some_and(|old| {
                 former == Some(old)
                     && self.actual.column(old).is_some()
-                    && self.is_free(old, &link.target)
+                    && self.is_free(old, &transition.target)
             })
     }
 
-    /// Plans the next step in ending an earlier link that blocks a rename or has become
-    /// unnecessary. Returns `false` if no link can be ended now.
-    pub(super) fn end_earlier_link(&mut self) -> bool {
-        let mut links = self.links.clone();
-        links.retain(|link| {
-            !link.is_alias() && (self.own.column(&link.target).is_none() || self.is_needless(link))
+    /// Plans the next step in ending an earlier transition that blocks a rename or has become
+    /// unnecessary. Returns `false` if no transition can be ended now.
+    pub(super) fn end_earlier_transition(&mut self) -> bool {
+        let mut transitions = self.transitions.clone();
+        transitions.retain(|transition| {
+            !transition.is_alias()
+                && (self.own.column(&transition.target).is_none() || self.is_needless(transition))
         });
         // End backfills before renames, because ending a rename drops a column that a backfill may
         // read.
-        links.sort_by_key(|link| link.twin().is_some());
+        transitions.sort_by_key(|transition| transition.twin().is_some());
         let mut table = Table { renamed_from: None, ..self.actual.clone() };
-        let found = links.into_iter().find_map(|link| Some((link, self.end(link, &mut table)?)));
-        let Some((link, action)) = found else { return false };
+        let found = transitions
+            .into_iter()
+            .find_map(|transition| Some((transition, self.end(transition, &mut table)?)));
+        let Some((transition, action)) = found else { return false };
         self.table = table;
         self.bridge.keeps_undeclared = true;
-        self.need(format!("end the earlier change of `{}`", link.target), Verdict::Now);
-        self.plan(link.clone(), action);
+        self.need(format!("end the earlier change of `{}`", transition.target), Verdict::Now);
+        self.plan(transition.clone(), action);
         true
     }
 
-    /// Edits `table` for the next step in ending `link`, and returns the action to run afterwards.
-    /// Returns `None` if the link can't be ended now.
-    fn end(&mut self, link: &Link, table: &mut Table) -> Option<Action> {
-        let target = &link.target;
+    /// Edits `table` for the next step in ending `transition`, and returns the action to run afterwards.
+    /// Returns `None` if the transition can't be ended now.
+    fn end(&mut self, transition: &Transition, table: &mut Table) -> Option<Action> {
+        let target = &transition.target;
         let successor = self.heir(target);
-        let twin = match &link.purpose {
+        let twin = match &transition.purpose {
             Purpose::Rename { from } => from,
             Purpose::Fill { inputs, .. } => {
                 let ends = match successor {
                     // Keep a trigger that has `down` expressions: without it, the old column would
                     // become out of date.
-                    _ if !link.down.is_empty() && link.stage == Stage::Open => false,
+                    _ if !transition.down.is_empty() && transition.stage == Stage::Open => false,
                     Some(_) => self.users(target, |used| used.is_none()).is_empty(),
                     None => {
                         self.readers(target).is_empty()
@@ -80,15 +84,18 @@ impl<'a> TableDiff<'a> {
         // struct's field continues from, and drop the other.
         let (field, kept, dropped) = match (successor, self.heir(twin).or(self.own.column(target)))
         {
-            (Some(field), _) if link.stage >= Stage::Open => (field, target, twin),
-            (_, Some(field)) if link.stage <= Stage::Open => (field, twin, target),
+            (Some(field), _) if transition.stage >= Stage::Open => (field, target, twin),
+            (_, Some(field)) if transition.stage <= Stage::Open => (field, twin, target),
             _ => return None,
         };
-        let is_held = link.stage == Stage::Open && self.retirement_hold(dropped, kept).is_some();
-        if is_held || self.links.iter().any(|other| *other != link && other.reads(dropped)) {
+        let is_held =
+            transition.stage == Stage::Open && self.retirement_hold(dropped, kept).is_some();
+        if is_held
+            || self.transitions.iter().any(|other| *other != transition && other.reads(dropped))
+        {
             return None;
         }
-        let action = match link.stage {
+        let action = match transition.stage {
             Stage::Filling | Stage::Open if kept == twin => return Some(Action::Abandon),
             Stage::Filling | Stage::Open => return Some(Action::Close),
             Stage::Closing => Action::Detach,

@@ -8,8 +8,8 @@ use super::{Bridge, Situation};
 use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::difference::Verdict;
-use crate::release::link::{Action, Link, Purpose, Task};
 use crate::release::rule::{Rule, remove_column};
+use crate::release::transition::{Action, Purpose, Task, Transition};
 use crate::release::usage::zero;
 use crate::release::version::Version;
 
@@ -42,7 +42,7 @@ pub(super) fn superseded(
     pair.table = Table { renamed_from: None, ..actual.clone() };
     let mut rest = if situation.has_ancestor { pair.add_novelties() } else { own.clone() };
     pair.refuse_longer_rows();
-    pair.repair_links();
+    pair.repair_transitions();
     // Ignore the indexes and constraints that the later version or a running one declares too. If
     // one of them is missing, it was postponed, and not removed by the later version.
     let is_shared = |rule: &Rule<'_>| {
@@ -87,18 +87,24 @@ impl TableDiff<'_> {
     /// Returns `false` if a later version has changed the backfill's expression, so that this
     /// version can't repair it.
     fn adopt_repairs(&mut self, tasks: Vec<Task>) -> bool {
-        let hash = |link: &Link| {
-            if let Purpose::Fill { hash, .. } = link.purpose { Some(hash) } else { None }
+        let hash = |transition: &Transition| {
+            if let Purpose::Fill { hash, .. } = transition.purpose { Some(hash) } else { None }
         };
         for task in tasks {
-            let stored = self.links.iter().copied().find(|link| link.number == task.link.number);
-            let Some(stored) =
-                stored.filter(|link| self.fault(link).is_some() && link.twin().is_none())
-            else {
+            let stored = self
+                .transitions
+                .iter()
+                .copied()
+                .find(|transition| transition.number == task.transition.number);
+            let Some(stored) = stored.filter(|transition| {
+                self.fault(transition).is_some() && transition.twin().is_none()
+            }) else {
                 continue;
             };
             match task.action {
-                Action::Alias | Action::RepairFill { .. } if hash(stored) == hash(&task.link) => {
+                Action::Alias | Action::RepairFill { .. }
+                    if hash(stored) == hash(&task.transition) =>
+                {
                     self.plan(stored.clone(), task.action);
                 }
                 Action::RepairFill { .. } => return false,
@@ -123,7 +129,9 @@ impl TableDiff<'_> {
             let text = rule.text();
             let is_known = self.applied().any(|(_, used)| used.rules.contains(&text));
             if is_known
-                || Rule::all(self.actual).map(Rule::text).any(|existing| existing == text || existing.without_uniqueness() == text)
+                || Rule::all(self.actual)
+                    .map(Rule::text)
+                    .any(|existing| existing == text || existing.without_uniqueness() == text)
             {
                 continue;
             }

@@ -10,9 +10,9 @@ use crate::declared::{Column, ForeignKey, IndexKind, Table, TableName, Type};
 use crate::matching::{self, Case, Name};
 use crate::release::difference::{Verdict, cost};
 use crate::release::facts::Facts;
-use crate::release::link::{Action, Link, Purpose, Stage};
 use crate::release::meaning;
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
+use crate::release::transition::{Action, Purpose, Stage, Transition};
 use crate::release::usage::former_name;
 use crate::storage::Storage as _;
 
@@ -117,9 +117,9 @@ pub(super) fn create(situation: &Situation<'_>, own: &Table) -> Bridge {
 
 impl TableDiff<'_> {
     fn compare(mut self) -> Bridge {
-        if !self.end_earlier_link() {
+        if !self.end_earlier_transition() {
             let alias = self.rename_table();
-            self.repair_links();
+            self.repair_transitions();
             self.compare_parts(alias);
         }
         self.bridge.tables.push(self.table);
@@ -127,7 +127,7 @@ impl TableDiff<'_> {
     }
 
     /// Returns the changes that this version would make to a table which a later version has
-    /// declared. Unlike `compare`, it doesn't end earlier links.
+    /// declared. Unlike `compare`, it doesn't end earlier transitions.
     pub(super) fn preview(mut self) -> Bridge {
         self.is_superseded = true;
         let alias = self.rename_table();
@@ -135,28 +135,30 @@ impl TableDiff<'_> {
         self.bridge
     }
 
-    fn compare_parts(&mut self, alias: Option<Link>) {
-        // Delete the record of a link whose column is neither in the table nor in the struct. A
-        // sync may have been killed after recording the link, but before adding the column.
-        let has = |table: &Table, link: &Link| table.column(&link.target).is_some();
-        let is_void =
-            |link: &mut &Link| !link.is_alias() && !has(self.own, link) && !has(self.actual, link);
-        for link in Vec::from_iter(self.links.extract_if(.., is_void)) {
-            self.plan(link.clone(), Action::Forget);
+    fn compare_parts(&mut self, alias: Option<Transition>) {
+        // Delete the record of a transition whose column is neither in the table nor in the struct. A
+        // sync may have been killed after recording the transition, but before adding the column.
+        let has =
+            |table: &Table, transition: &Transition| table.column(&transition.target).is_some();
+        let is_void = |transition: &mut &Transition| {
+            !transition.is_alias() && !has(self.own, transition) && !has(self.actual, transition)
+        };
+        for transition in Vec::from_iter(self.transitions.extract_if(.., is_void)) {
+            self.plan(transition.clone(), Action::Forget);
         }
         self.change_table_options();
         self.columns();
         self.refuse_longer_rows();
         self.rules();
-        if let Some(mut link) = alias {
+        if let Some(mut transition) = alias {
             let columns = self.table.columns.iter().map(|column| column.name.clone());
             let columns = BTreeSet::from_iter(columns).into_iter().collect();
-            let purpose = std::mem::replace(&mut link.purpose, Purpose::Alias { columns });
-            if purpose != link.purpose
-                || link.stage == Stage::Filling
-                || self.fault(&link).is_some()
+            let purpose = std::mem::replace(&mut transition.purpose, Purpose::Alias { columns });
+            if purpose != transition.purpose
+                || transition.stage == Stage::Filling
+                || self.fault(&transition).is_some()
             {
-                self.plan(link, Action::Alias);
+                self.plan(transition, Action::Alias);
             }
         }
     }
@@ -167,7 +169,7 @@ impl TableDiff<'_> {
         }
         if self.situation.role != Role::Command
             && let Some(names) =
-                self.situation.facts.records.handmade_partitions(self.own, self.actual)
+                self.situation.facts.records.unmanaged_partitions(self.own, self.actual)
         {
             self.table.partition_by.clone_from(&self.actual.partition_by);
             self.note(

@@ -8,7 +8,7 @@ use super::{Bridge, Situation};
 use crate::declared::{Column, IndexKind, Table, TableName};
 use crate::plan::options::{KeyKind, ReplacedKey};
 use crate::release::difference::{Verdict, cost};
-use crate::release::rule::{Rule};
+use crate::release::rule::Rule;
 use crate::release::version::Version;
 
 /// Returns the table that lists the tenants of `own`, and its id column.

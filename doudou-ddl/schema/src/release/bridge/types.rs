@@ -131,12 +131,15 @@ impl TableDiff<'_> {
         let omitting = self.users(name, |used| {
             used.is_none_or(|used| used.is_nullable || used.inserts == Inserts::MayOmit)
         });
-        let is_linked = self.links.iter().any(|link| link.reads(name) || link.writes(name))
+        let is_in_transition = self
+            .transitions
+            .iter()
+            .any(|transition| transition.reads(name) || transition.writes(name))
             || *name != column.name && !self.is_free(name, &column.name);
         let reason =
             "the present default may not fit; follows when the column's other change is finished"
                 .to_owned();
-        Verdict::waits(&omitting).or(is_linked.then_some(Verdict::Left(reason)))
+        Verdict::waits(&omitting).or(is_in_transition.then_some(Verdict::Left(reason)))
     }
 
     pub(super) fn delay_for_view(&self) -> Option<Verdict> {
@@ -146,7 +149,10 @@ impl TableDiff<'_> {
 
     fn is_fixed_by_view(&self) -> bool {
         self.kind().views_fix_types()
-            && self.links.iter().any(|link| link.is_alias() && link.target != self.actual.name)
+            && self
+                .transitions
+                .iter()
+                .any(|transition| transition.is_alias() && transition.target != self.actual.name)
     }
 
     /// Adds the change that widens a column's type, with a warning about running versions that

@@ -63,10 +63,10 @@ pub(super) async fn foreign_tables(
 /// [`Error::Conflict`] if SQLite cannot hold a declared table, or if a change would break a view, a
 /// trigger or a full-text index; [`Error::Database`].
 ///
-/// # Handwritten rules
+/// # Unmanaged rules
 ///
 /// A replaced primary key stays as `UNIQUE`, and a declared default replaces the old one. A
-/// handwritten rule that can't stay is named, and needs `--allow-drop`:
+/// unmanaged rule that can't stay is named, and needs `--allow-drop`:
 ///
 /// - `NOT NULL` on an `Option` field, or `AUTOINCREMENT` without `auto`
 /// - a generated column that the struct lacks or doesn't generate
@@ -82,7 +82,7 @@ pub(super) async fn foreign_tables(
 /// No flag allows these. Uses are found by name, so the sync refuses in doubt. A change is refused
 /// because of:
 ///
-/// - A view, trigger or handwritten full-text index, if it uses a dropped column, table or index,
+/// - A view, trigger or unmanaged full-text index, if it uses a dropped column, table or index,
 ///   or relies on the order or number of columns: an `INSERT` without a column list, or `SELECT *`
 ///   in a trigger or a compound view.
 /// - A view or trigger, if it compares, computes with or writes a column whose stored form changes.
@@ -92,7 +92,7 @@ pub(super) async fn foreign_tables(
 /// - A virtual table, if an existing column becomes the integer key, which changes the rowids.
 /// - A foreign key of another table, if it would lose its table, its column or that column's
 ///   uniqueness.
-/// - A handwritten default, if it lacks the form of the new type, as `'f'` does for a `bool`;
+/// - An unmanaged default, if it lacks the form of the new type, as `'f'` does for a `bool`;
 ///   declare `#[dd(default = …)]`.
 ///
 /// `--prune` leaves the tables named `<virtual table>_…` if the program lacks the virtual table's

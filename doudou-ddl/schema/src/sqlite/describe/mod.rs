@@ -22,7 +22,7 @@ use crate::plan::Kept;
 /// Returns tables whose structs can read and write the existing rows, and the omitted tables with
 /// the reason.
 ///
-/// A table that this crate created is described exactly, without its handwritten rules.
+/// A table that this crate created is described exactly, without its unmanaged rules.
 ///
 /// Any other table is scanned once, because SQLite does not enforce declared types. Its description
 /// is an approximation: do not [`apply`](super::apply) it to the same database. It lacks checks,

@@ -30,7 +30,7 @@ pub(super) fn as_created(declared: &Table) -> Option<Table> {
     Some(table(&actual, &Definition::parse(&actual.sql, declared.columns.len()), &[]))
 }
 
-/// Reads a table without its handwritten rules and indexes. `inferred` has the columns that were
+/// Reads a table without its unmanaged rules and indexes. `inferred` has the columns that were
 /// added by hand. A `SET` has no members, since they are not recorded.
 pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Column]) -> Table {
     let mut table = Table { name: actual.name.clone(), ..Table::default() };
@@ -45,7 +45,7 @@ pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Co
     table.columns = columns.map(|(stored, it)| column(it, stored, definition, &table)).collect();
     let auto = table.columns.iter().find(|column| column.auto_increment);
     table.primary_key = auto.map(|it| Index::new("PRIMARY", IndexKind::Primary, [&*it.name]));
-    for rule in definition.rules.iter().filter(|it| it.inline.is_none() && !it.is_handwritten) {
+    for rule in definition.rules.iter().filter(|it| it.inline.is_none() && !it.is_unmanaged) {
         match rule.kind {
             Kind::PrimaryKey => {
                 let columns = names(&rule.body);
@@ -78,8 +78,7 @@ fn column(
         return column;
     }
     column.nullable = true;
-    let is_own =
-        |rule: &&Rule<'_>| !rule.is_handwritten && rule.inline.as_ref() == Some(&stored.key);
+    let is_own = |rule: &&Rule<'_>| !rule.is_unmanaged && rule.inline.as_ref() == Some(&stored.key);
     for rule in definition.rules.iter().filter(is_own) {
         match (rule.kind, &mut column.ty) {
             (Kind::PrimaryKey, _) => (column.auto_increment, column.nullable) = (true, false),
@@ -129,7 +128,7 @@ fn foreign_key(rule: &Rule<'_>) -> Option<ForeignKey> {
     })
 }
 
-/// Reads an index, unless it is handwritten.
+/// Reads an index, unless it is unmanaged.
 fn index(name: &str, sql: &str, table: &Table) -> Option<Index> {
     let (owner, name) = name.split_at_checked(table.name.len())?;
     let name = name.strip_prefix('.').filter(|_| owner.eq_ignore_ascii_case(&table.name))?;

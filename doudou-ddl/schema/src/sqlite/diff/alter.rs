@@ -137,7 +137,7 @@ fn compare_columns<'a>(
         let (object, reason) = (Object::Column(&**name), "not in the struct");
         let generated = old.rule(&name.to_ascii_lowercase(), Kind::Generated);
         columns.changes.push(match generated {
-            Some(rule) if !rule.is_handwritten => {
+            Some(rule) if !rule.is_unmanaged => {
                 change(object, Edit::Drop(reason.into()), Risk::Rebuild)
             }
             _ => discarding(actual, name, removal(object, reason)),

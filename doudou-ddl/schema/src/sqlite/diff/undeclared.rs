@@ -19,7 +19,7 @@ pub(crate) struct Comparison<'a> {
     pub(crate) options: &'a Options,
 }
 
-/// The result for a handwritten rule or index.
+/// The result for an unmanaged rule or index.
 pub(super) enum Fate {
     /// The struct declares the same rule, or replaces it on purpose.
     Declared,
@@ -47,7 +47,7 @@ impl Comparison<'_> {
             let (kind, name) = title(rule);
             let title = format!("{kind} {name}");
             let object = Object::Attached(&*title);
-            if !rule.is_handwritten {
+            if !rule.is_unmanaged {
                 if rule.inline.is_some() || new.iter().any(|new| same(new, rule)) {
                     continue;
                 }
@@ -192,7 +192,7 @@ impl Comparison<'_> {
             return Fate::Kept(Vec::new());
         }
         let mut checks = self.new.rules.iter().filter(|new| new.kind == Kind::Check);
-        if rule.is_handwritten && checks.any(|new| new.condition() == rule.condition()) {
+        if rule.is_unmanaged && checks.any(|new| new.condition() == rule.condition()) {
             return Fate::Declared;
         }
         on_expression(self.converted, object, &rule.body).map_or_else(Fate::Lost, Fate::Kept)
@@ -249,7 +249,7 @@ impl Comparison<'_> {
 
 /// Returns the table constraints that a struct declares or once declared.
 fn constraints<'a>(table: &'a Definition<'a>) -> Vec<&'a Rule<'a>> {
-    table.rules.iter().filter(|rule| rule.inline.is_none() && !rule.is_handwritten).collect()
+    table.rules.iter().filter(|rule| rule.inline.is_none() && !rule.is_unmanaged).collect()
 }
 
 /// Whether a newly declared constraint is an edit of one that is no longer declared.
@@ -288,7 +288,7 @@ pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
     (kind, format!("`{}`{column}", rule.name.as_ref().unwrap_or(&rule.sql)))
 }
 
-/// Returns the note for a handwritten rule or index that stays.
+/// Returns the note for an unmanaged rule or index that stays.
 pub(super) fn note(object: Object<&str>) -> String {
     format!("no struct declares the {object}; `doudou-ddl sync --prune` would drop it")
 }

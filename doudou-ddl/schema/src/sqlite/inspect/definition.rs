@@ -1,6 +1,6 @@
-//! Parses a `CREATE TABLE`, and tells the parts that this crate wrote from handwritten ones.
+//! Parses a `CREATE TABLE`, and tells the parts that this crate wrote from unmanaged ones.
 //!
-//! A rebuild marks the handwritten rules that it copies, because the table's text is the only
+//! A rebuild marks the unmanaged rules that it copies, because the table's text is the only
 //! record of what came from a struct.
 
 use super::Actual;
@@ -8,7 +8,7 @@ use crate::mysql::model::ColumnType;
 use crate::sqlite::diff::write::{fits, storage};
 use crate::sqlite::tokens::{clauses, code, column_at, has, is, key, list, names, tokens, unquote};
 
-/// Precedes the handwritten rules that a rebuild has copied into a column or a table.
+/// Precedes the unmanaged rules that a rebuild has copied into a column or a table.
 pub(crate) const KEPT: &str = "/* kept */";
 
 /// The table that the example service of version 0.1.0 created. It records no types.
@@ -36,7 +36,7 @@ pub(crate) struct StoredColumn<'a> {
     pub(crate) type_name: String,
     /// The declared type, if this crate created the column. Enums and sets have no members.
     pub(crate) recorded: Option<ColumnType>,
-    /// The tokens of the definition without the handwritten rules.
+    /// The tokens of the definition without the unmanaged rules.
     pub(crate) own: Vec<&'a str>,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct Rule<'a> {
     /// The lower-case names of the columns that the rule restricts.
     pub(crate) columns: Vec<String>,
     /// Whether the rule comes from a person or another tool, and not from a struct.
-    pub(crate) is_handwritten: bool,
+    pub(crate) is_unmanaged: bool,
 }
 
 /// Returns the type that this crate records in a comment when it creates a column.
@@ -115,7 +115,7 @@ impl<'a> Definition<'a> {
         let (type_name, rules) = split(self.sql, rest, true);
         let mut needs_check = recorded.as_ref().is_some_and(|ty| fits(ty, "").is_some());
         for mut rule in rules {
-            rule.is_handwritten |= recorded.is_none()
+            rule.is_unmanaged |= recorded.is_none()
                 || rule.name.is_some()
                 || match rule.kind {
                     Kind::Unique | Kind::ForeignKey => true,
@@ -124,7 +124,7 @@ impl<'a> Definition<'a> {
                     Kind::PrimaryKey | Kind::NotNull => !rule.is_plain(),
                     Kind::Default | Kind::Generated => false,
                 };
-            if !rule.is_handwritten {
+            if !rule.is_unmanaged {
                 own.extend(&rule.body);
             }
             (rule.inline, rule.columns) = (Some(key(name)), vec![key(name)]);
@@ -137,7 +137,7 @@ impl<'a> Definition<'a> {
     fn add_constraints(&mut self, clause: &[&'a str]) {
         let is_own = self.is_own();
         for mut rule in split(self.sql, clause, false).1 {
-            rule.is_handwritten |= !is_own
+            rule.is_unmanaged |= !is_own
                 || match rule.kind {
                     Kind::Check => false,
                     Kind::PrimaryKey => !rule.is_plain(),
@@ -266,7 +266,7 @@ fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, V
             sql: text.to_owned(),
             inline: None,
             columns: Vec::new(),
-            is_handwritten: marker.is_some_and(|marker| marker < first.as_ptr()),
+            is_unmanaged: marker.is_some_and(|marker| marker < first.as_ptr()),
         });
     }
     (words[..bounds[0]].to_vec(), rules)

@@ -37,6 +37,6 @@ impl Admin for ConnectOptions {
 /// Runs a statement on the server of `target`, whose own database may not exist.
 async fn run(target: &ConnectOptions, sql: String) -> Result<()> {
     let server = ConnectOptions { schema: "information_schema".to_owned(), ..target.clone() };
-    let (mut link, _) = super::connect(&server).await?.into_driver();
-    link.execute(AssertSqlSafe(sql)).await.map(drop).map_err(|error| Error::Other(error.into()))
+    let (mut physical, _) = super::connect(&server).await?.into_driver();
+    physical.execute(AssertSqlSafe(sql)).await.map(drop).map_err(|error| Error::Other(error.into()))
 }

@@ -11,7 +11,7 @@ use sea_query::{
     SqlWriterValues, Value,
 };
 
-use super::handwritten;
+use super::raw_sql;
 use super::search::Tokenizer;
 use crate::backend::lowered;
 use crate::error::Result;
@@ -139,7 +139,7 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
 
 impl Dialect for MySqlDialect {
     fn syntax(&self) -> crate::sql::tokens::Syntax {
-        handwritten::SYNTAX
+        raw_sql::SYNTAX
     }
 
     fn capabilities(&self) -> &Capabilities {
@@ -348,6 +348,6 @@ impl Dialect for MySqlDialect {
     }
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
-        handwritten::condition(sql, arguments)
+        raw_sql::condition(sql, arguments)
     }
 }

@@ -27,15 +27,15 @@ fn literal(text: &str) -> String {
     format!("x'{}'", String::from_iter(text.bytes().map(|byte| format!("{byte:02x}"))))
 }
 
-async fn exists(link: &mut MySqlConnection) -> sqlx::Result<()> {
-    link.execute(AssertSqlSafe(format!("SELECT 1 FROM {LOCKS} LIMIT 0"))).await.map(drop)
+async fn exists(physical: &mut MySqlConnection) -> sqlx::Result<()> {
+    physical.execute(AssertSqlSafe(format!("SELECT 1 FROM {LOCKS} LIMIT 0"))).await.map(drop)
 }
 
 /// Creates the table if it is missing and `may_create` is set. Returns a warning if it stays so.
-pub(super) async fn prepare(link: &mut MySqlConnection, may_create: bool) -> Option<String> {
-    let mut error = exists(link).await.err()?;
+pub(super) async fn prepare(physical: &mut MySqlConnection, may_create: bool) -> Option<String> {
+    let mut error = exists(physical).await.err()?;
     if may_create && errors::number(&error) == Some(errors::NO_SUCH_TABLE) {
-        error = link.execute(AssertSqlSafe(create_locks())).await.err()?;
+        error = physical.execute(AssertSqlSafe(create_locks())).await.err()?;
     }
     Some(format!(
         "`for_update` excludes no transaction on another Galera node: {error}; create this table, \
@@ -46,20 +46,23 @@ pub(super) async fn prepare(link: &mut MySqlConnection, may_create: bool) -> Opt
 
 impl Fence {
     /// Returns `None` if the table can't be read.
-    pub(super) async fn open(link: &mut MySqlConnection, node: &str) -> sqlx::Result<Option<Self>> {
+    pub(super) async fn open(
+        physical: &mut MySqlConnection,
+        node: &str,
+    ) -> sqlx::Result<Option<Self>> {
         let fence = Self { node: literal(node), seen: BTreeMap::new(), locked: BTreeSet::new() };
-        match exists(link).await {
+        match exists(physical).await {
             Err(sqlx::Error::Database(_)) => Ok(None),
             found => found.map(|()| Some(fence)),
         }
     }
 
     /// Reads the counts before a transaction begins. A read within it would take its snapshot too early.
-    pub(super) async fn begin(&mut self, link: &mut MySqlConnection) -> sqlx::Result<()> {
+    pub(super) async fn begin(&mut self, physical: &mut MySqlConnection) -> sqlx::Result<()> {
         self.locked.clear();
         self.seen.clear();
         let sql = format!("SELECT name, beat FROM {LOCKS}");
-        for row in link.fetch_all(AssertSqlSafe(sql)).await? {
+        for row in physical.fetch_all(AssertSqlSafe(sql)).await? {
             self.seen.insert(row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
         }
         Ok(())
@@ -70,7 +73,7 @@ impl Fence {
     }
 
     /// Writes the rows, and returns whether the transaction may commit.
-    pub(super) async fn pass(&mut self, link: &mut MySqlConnection) -> sqlx::Result<bool> {
+    pub(super) async fn pass(&mut self, physical: &mut MySqlConnection) -> sqlx::Result<bool> {
         for table in std::mem::take(&mut self.locked) {
             let (name, node) = (literal(&table), &self.node);
             // From MariaDB 11.6, a write to a row that changed since the snapshot would fail.
@@ -79,9 +82,9 @@ impl Fence {
                  INSERT INTO {LOCKS} VALUES ({name}, {node}, 1, 0) ON DUPLICATE KEY UPDATE \
                  behind = IF(holder = {node}, behind, beat), holder = {node}, beat = beat + 1"
             );
-            link.execute(AssertSqlSafe(sql)).await?;
+            physical.execute(AssertSqlSafe(sql)).await?;
             let sql = format!("SELECT behind FROM {LOCKS} WHERE name = {name}");
-            for row in link.fetch_all(AssertSqlSafe(sql)).await? {
+            for row in physical.fetch_all(AssertSqlSafe(sql)).await? {
                 if row.try_get_unchecked::<i64, _>(0)? > self.seen.get(&table).copied().unwrap_or(0)
                 {
                     return Ok(false);

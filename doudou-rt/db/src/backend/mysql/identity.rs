@@ -3,7 +3,7 @@
 use sqlx::mysql::{MySqlDatabaseError, MySqlRow};
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
-use super::link::MySqlLink;
+use super::physical::MySqlPhysical;
 use crate::driver::errors::warn_once;
 use crate::driver::remote::{Activity, Kill, SessionId, Sighting};
 
@@ -21,11 +21,11 @@ pub(super) struct Identity {
 
 impl Identity {
     /// Returns `None` if the process list doesn't show the session.
-    pub(super) async fn of(link: &mut MySqlConnection) -> Option<Self> {
+    pub(super) async fn of(physical: &mut MySqlConnection) -> Option<Self> {
         // MariaDB has no `server_uuid`, and skips a comment with this version.
         let sql = "SELECT id, host, CONCAT_WS(' ', @@hostname, @@port, @@server_id /*!50700 , @@server_uuid */) \
                    FROM information_schema.processlist WHERE id = CONNECTION_ID()";
-        let Some(row) = link.fetch_all(sql).await.ok().and_then(|mut rows| rows.pop()) else {
+        let Some(row) = physical.fetch_all(sql).await.ok().and_then(|mut rows| rows.pop()) else {
             warn_of("`information_schema.processlist` doesn't show the session");
             return None;
         };
@@ -39,7 +39,7 @@ impl Identity {
 
     pub(super) async fn kill(
         &self,
-        through: &mut MySqlLink,
+        through: &mut MySqlPhysical,
         extent: Kill,
     ) -> sqlx::Result<Sighting> {
         let Self { id, host, server } = self;
@@ -62,28 +62,28 @@ impl Identity {
     }
 }
 
-/// Implements `Link::activity`. The state of each wait for a table or a schema has this prefix.
-pub(super) async fn activity(link: &mut MySqlConnection) -> sqlx::Result<Vec<Activity>> {
+/// Implements `PhysicalConnection::activity`. The state of each wait for a table or a schema has this prefix.
+pub(super) async fn activity(physical: &mut MySqlConnection) -> sqlx::Result<Vec<Activity>> {
     let sql = "SELECT id, (state LIKE 'Waiting for %') IS TRUE FROM information_schema.processlist \
                WHERE command IN ('Query', 'Prepare', 'Execute') AND id <> CONNECTION_ID()";
     let read = |row: &MySqlRow| {
         Ok(Activity { id: row.try_get_unchecked(0)?, is_blocked: row.try_get_unchecked(1)? })
     };
-    link.fetch_all(sql).await?.iter().map(read).collect()
+    physical.fetch_all(sql).await?.iter().map(read).collect()
 }
 
 /// Whether a proxy would take the id in a `KILL` for that of one of its own sessions.
-async fn is_proxied(link: &mut MySqlLink) -> sqlx::Result<bool> {
+async fn is_proxied(physical: &mut MySqlPhysical) -> sqlx::Result<bool> {
     // ProxySQL answers exactly this text with its own name.
-    let row = link.inner.fetch_all("select @@version_comment limit 1").await?.pop();
+    let row = physical.inner.fetch_all("select @@version_comment limit 1").await?.pop();
     let comment = row.and_then(|row| row.try_get_unchecked::<String, _>(0).ok());
-    if link.variables.is_vitess || comment.is_some_and(|text| text.contains("ProxySQL")) {
+    if physical.variables.is_vitess || comment.is_some_and(|text| text.contains("ProxySQL")) {
         return Ok(true);
     }
     // No session has the id 2^32, or 0 if that is truncated. A server says so, while MaxScale
     // reports a success for every id.
-    match link.inner.execute("KILL QUERY 4294967296").await {
-        Ok(_) => Ok(!link.variables.ignores_unknown_kills),
+    match physical.inner.execute("KILL QUERY 4294967296").await {
+        Ok(_) => Ok(!physical.variables.ignores_unknown_kills),
         Err(sqlx::Error::Database(error)) => {
             let error = error.try_downcast_ref::<MySqlDatabaseError>();
             Ok(error.is_none_or(|error| error.number() != UNKNOWN_SESSION))

@@ -29,7 +29,7 @@ const GALERA: &[&str] = &[
 
 /// Returns the position. The inner error is the reason why the server has none.
 pub(super) async fn read(
-    link: &mut MySqlConnection,
+    physical: &mut MySqlConnection,
     variables: &mut Variables,
     is_replica: bool,
 ) -> sqlx::Result<Result<Position>> {
@@ -41,7 +41,7 @@ pub(super) async fn read(
     let counters = if is_replica && query == MARIADB { COUNTERS } else { &[] };
     let mut rows = Vec::new();
     for &statement in query.iter().chain(counters) {
-        rows.extend(link.fetch_all(statement).await?);
+        rows.extend(physical.fetch_all(statement).await?);
     }
     let text = |row: usize, column: usize| -> sqlx::Result<&str> {
         let row = rows.get(row).ok_or(sqlx::Error::RowNotFound)?;
@@ -81,7 +81,7 @@ pub(super) async fn read(
     {
         // Without `log_replica_updates`, all GTIDs count as purged.
         let logs_updates = is_on(7)?;
-        position.replication = match is_applying(link, variables).await? {
+        position.replication = match is_applying(physical, variables).await? {
             Some(true) => Replication::Proven,
             None if !logs_updates => Replication::Unknown,
             _ => Replication::Restoring,
@@ -101,14 +101,14 @@ fn has_replicated(executed: &str, purged: &str, own_uuid: &str) -> bool {
 
 /// Returns whether a replication thread of MySQL runs, if the account may see that.
 async fn is_applying(
-    link: &mut MySqlConnection,
+    physical: &mut MySqlConnection,
     variables: &mut Variables,
 ) -> sqlx::Result<Option<bool>> {
     let runs = |channel: &MySqlRow| {
         matches!(channel.try_get_unchecked::<&str, _>("Replica_SQL_Running"), Ok("Yes"))
     };
     if !variables.hides_replication {
-        match link.fetch_all("SHOW REPLICA STATUS").await {
+        match physical.fetch_all("SHOW REPLICA STATUS").await {
             Err(sqlx::Error::Database(_)) => variables.hides_replication = true,
             channels => return Ok(Some(channels?.iter().any(runs))),
         }

@@ -9,7 +9,7 @@ use sqlx::{Column as _, Decode, Either, MySql, Row as _, Type, TypeInfo as _, Va
 
 use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, Fetched, UnexpectedNull, ResultRows};
+use crate::value::{Cell, Content, Fetched, ResultRows, UnexpectedNull};
 
 /// Receives the responses to a statement, and keeps its rows if `fetch` is set.
 pub(super) async fn receive(

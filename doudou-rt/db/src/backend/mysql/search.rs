@@ -48,19 +48,20 @@ fn is_letter(letter: char) -> bool {
 
 impl Tokenizer {
     /// Reads the server's settings.
-    pub(super) async fn learn(&mut self, link: &mut MySqlConnection) -> sqlx::Result<()> {
+    pub(super) async fn learn(&mut self, physical: &mut MySqlConnection) -> sqlx::Result<()> {
         let sql = "SELECT @@innodb_ft_min_token_size, @@innodb_ft_max_token_size, @@innodb_ft_server_stopword_table";
-        let row = link.fetch_one(sql).await?;
+        let row = physical.fetch_one(sql).await?;
         let length = |at| row.try_get_unchecked::<u8, _>(at).map(usize::from);
         self.lengths = length(0)?..=length(1)?;
-        if let Some(row) = link.fetch_optional("SHOW VARIABLES LIKE 'ngram_token_size'").await? {
+        if let Some(row) = physical.fetch_optional("SHOW VARIABLES LIKE 'ngram_token_size'").await?
+        {
             self.gram = row.try_get_unchecked::<&str, _>(1)?.parse().unwrap_or(self.gram);
         }
         let table: Option<&str> = row.try_get_unchecked(2)?;
         if let Some((database, table)) = table.and_then(|name| name.split_once('/')) {
             let sql =
                 format!("SELECT lower(value) FROM {}.{}", identifier(database), identifier(table));
-            let rows = link.fetch_all(AssertSqlSafe(sql)).await?;
+            let rows = physical.fetch_all(AssertSqlSafe(sql)).await?;
             self.stop_words.extend(rows.iter().filter_map(|row| row.try_get_unchecked(0).ok()));
         }
         Ok(())

@@ -9,8 +9,8 @@ use tokio::time::timeout;
 use super::fence::Fence;
 use super::hosts::{self, Address, Host};
 use super::identity::Identity;
-use super::link::MySqlLink;
-use super::{handwritten, session};
+use super::physical::MySqlPhysical;
+use super::{raw_sql, session};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
@@ -31,14 +31,14 @@ impl Server {
 }
 
 impl remote::Server for Server {
-    type Link = MySqlLink;
+    type PhysicalConnection = MySqlPhysical;
     type Identity = Identity;
 
     fn remote(&self) -> &Remote {
         &self.remote
     }
 
-    async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<MySqlLink, Refusal> {
+    async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<MySqlPhysical, Refusal> {
         // This only asks whether the server ever accepted writes.
         let prefers_writer =
             self.remote.note_role(true) && !self.allows_unsafe_topology && !self.remote.is_replica;
@@ -69,9 +69,9 @@ impl remote::Server for Server {
         let completed = timeout(self.addresses[0].options.connect_timeout, complete).await;
         let late = |_| Err(sqlx::Error::Io(std::io::ErrorKind::TimedOut.into()));
         let (identity, fence) = completed.unwrap_or_else(late).map_err(|it| hosts::refusal(&it))?;
-        let mut link = MySqlLink::new(inner, Arc::clone(self), variables, identity, tenure);
-        (link.role, link.fence) = (Role::new(rank, self.is_listed()), fence);
-        Ok(link)
+        let mut physical = MySqlPhysical::new(inner, Arc::clone(self), variables, identity, tenure);
+        (physical.role, physical.fence) = (Role::new(rank, self.is_listed()), fence);
+        Ok(physical)
     }
 
     /// The server doesn't enforce `READS SQL DATA`, and its triggers can't skip a row.
@@ -79,14 +79,14 @@ impl remote::Server for Server {
         let StoredCode::Functions(sql) = code else { return None };
         let query = "SELECT routine_name FROM information_schema.routines \
                      WHERE routine_type = 'FUNCTION' AND routine_name IN";
-        remote::search_calls(query, &tokens::split(sql, handwritten::SYNTAX))
+        remote::search_calls(query, &tokens::split(sql, raw_sql::SYNTAX))
     }
 
     async fn kill(
-        link: &mut MySqlLink,
+        physical: &mut MySqlPhysical,
         session: &Identity,
         extent: Kill,
     ) -> sqlx::Result<Sighting> {
-        session.kill(link, extent).await
+        session.kill(physical, extent).await
     }
 }

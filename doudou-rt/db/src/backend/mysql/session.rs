@@ -42,14 +42,14 @@ pub(super) struct Variables {
     pub(super) packet: usize,
 }
 
-pub(super) async fn set_up(link: &mut MySqlConnection) -> sqlx::Result<Variables> {
+pub(super) async fn set_up(physical: &mut MySqlConnection) -> sqlx::Result<Variables> {
     let all = format!("{SETTINGS}, group_concat_max_len = {GROUP_CONCAT_MAX_LEN}");
-    match link.execute(AssertSqlSafe(all)).await {
+    match physical.execute(AssertSqlSafe(all)).await {
         Ok(_) => {}
         // A proxy may not support the variable, and a server may have a lower maximum. Most
         // programs don't depend on it, so they must still connect.
         Err(sqlx::Error::Database(refusal)) => {
-            link.execute(SETTINGS).await?;
+            physical.execute(SETTINGS).await?;
             warn_once(format!(
                 "cannot raise `group_concat_max_len`: {}; the server cuts long results of \
                  `group_concat` without an error, so raise its global value if you use that function",
@@ -58,20 +58,20 @@ pub(super) async fn set_up(link: &mut MySqlConnection) -> sqlx::Result<Variables
         }
         Err(error) => return Err(error),
     }
-    variables(link).await
+    variables(physical).await
 }
 
 /// Makes the session see all commits of its cluster.
-pub(super) async fn read_current(link: &mut MySqlConnection, node: &Node) -> sqlx::Result<()> {
+pub(super) async fn read_current(physical: &mut MySqlConnection, node: &Node) -> sqlx::Result<()> {
     let Some(setting) = node.current_reads(false) else { return Ok(()) };
-    link.execute(AssertSqlSafe(format!("SET {setting}"))).await.map(drop)
+    physical.execute(AssertSqlSafe(format!("SET {setting}"))).await.map(drop)
 }
 
-pub(super) async fn variables(link: &mut MySqlConnection) -> sqlx::Result<Variables> {
+pub(super) async fn variables(physical: &mut MySqlConnection) -> sqlx::Result<Variables> {
     let mut found = Variables { packet: 4 << 20, ..Variables::default() };
     let sql = format!("SHOW VARIABLES WHERE Variable_name IN ({VARIABLES}, {})", Node::VARIABLES);
     let mut all = Vec::new();
-    for row in link.fetch_all(AssertSqlSafe(sql)).await? {
+    for row in physical.fetch_all(AssertSqlSafe(sql)).await? {
         let name: &str = row.try_get_unchecked(0)?;
         let value = row.try_get_unchecked::<Option<&str>, _>(1)?.unwrap_or_default();
         match name {
@@ -88,5 +88,5 @@ pub(super) async fn variables(link: &mut MySqlConnection) -> sqlx::Result<Variab
             _ => all.push((name.to_owned(), value.to_owned())),
         }
     }
-    Ok(Variables { node: Node::read(link, &all).await?, ..found })
+    Ok(Variables { node: Node::read(physical, &all).await?, ..found })
 }

@@ -5,18 +5,18 @@
 
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
-use super::link::MySqlLink;
+use super::physical::MySqlPhysical;
 use crate::driver::errors::warn_of_session;
 use crate::sql::tokens::{Kind, Token, is_at};
 
 pub(super) const RELEASE_LOCKS: &str = "DO RELEASE_ALL_LOCKS()";
 
 /// Returns the session's counts of the statements that can leave state, if the server has them.
-pub(super) async fn counters(link: &mut MySqlConnection) -> sqlx::Result<Vec<String>> {
+pub(super) async fn counters(physical: &mut MySqlConnection) -> sqlx::Result<Vec<String>> {
     let sql = "SHOW SESSION STATUS WHERE Variable_name IN ('Com_set_option', 'Com_set_role', \
                'Com_change_db', 'Com_create_table', 'Com_create_temporary_table', \
                'Com_lock_tables', 'Com_flush', 'Com_ha_open', 'Com_prepare_sql')";
-    match link.fetch_all(sql).await {
+    match physical.fetch_all(sql).await {
         Err(sqlx::Error::Database(_)) => Ok(Vec::new()),
         rows => rows?.iter().map(|row| row.try_get_unchecked(1)).collect(),
     }
@@ -24,13 +24,13 @@ pub(super) async fn counters(link: &mut MySqlConnection) -> sqlx::Result<Vec<Str
 
 /// Notes the state that raw SQL leaves. On the pool, it stays and causes a warning, because a
 /// program with one connection may rely on it.
-pub(super) fn note(link: &mut MySqlLink, tokens: &[Token<'_>], is_pinned: bool) {
+pub(super) fn note(physical: &mut MySqlPhysical, tokens: &[Token<'_>], is_pinned: bool) {
     let tokens = &tokens[tokens.iter().take_while(|token| token.kind == Kind::Gate).count()..];
     let is = |at, list| is_at(tokens, at, list);
     let mut leave = |subject: &str, undo: Option<String>| match undo {
         _ if !is_pinned => warn_of_session(subject),
-        Some(undo) => _ = link.undo.insert(undo),
-        None => link.tenure.is_spoiled = true,
+        Some(undo) => _ = physical.undo.insert(undo),
+        None => physical.tenure.is_spoiled = true,
     };
     if is(0, "USE PREPARE") {
         leave(tokens[0].text, None);

@@ -10,8 +10,8 @@ use std::borrow::Cow;
 use sea_query::Value;
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
-use super::handwritten::{NUMBERED, replace_marks};
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
+use super::raw_sql::{NUMBERED, replace_marks};
 use super::types::Type;
 use super::wire::Wire;
 
@@ -68,7 +68,7 @@ fn with_casts(sql: &str, casts: &[Cast]) -> SqlStr {
     AssertSqlSafe(replace_marks(sql, NUMBERED, cast)).into_sql_str()
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     /// Returns `sql` with as many of `casts` as the server accepts. It tries all together, then one
     /// at a time, and caches the result.
     pub(super) async fn retyped(&mut self, sql: &str, casts: &[Cast]) -> sqlx::Result<SqlStr> {

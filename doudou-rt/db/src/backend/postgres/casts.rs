@@ -9,7 +9,7 @@ use std::collections::HashSet;
 
 use doudou_model::postgres::names::identifier;
 
-use super::handwritten::{NUMBERED, replace_marks};
+use super::raw_sql::{NUMBERED, replace_marks};
 use super::types::{Column, Kind, Type};
 use super::wire::Wire;
 use crate::sql::tokens::{self, Token, is_at};

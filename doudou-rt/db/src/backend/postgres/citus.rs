@@ -9,8 +9,8 @@ use crate::error::{Error, Result};
 use crate::options::Options;
 
 /// Returns whether the database has Citus. Fails on a worker.
-pub(super) async fn detect(link: &mut PgConnection, options: &Options) -> Result<bool> {
-    let mut holds = async |query: &'static str| match link.fetch_all(query).await {
+pub(super) async fn detect(physical: &mut PgConnection, options: &Options) -> Result<bool> {
+    let mut holds = async |query: &'static str| match physical.fetch_all(query).await {
         Ok(rows) => Ok(!rows.is_empty()),
         // The role may not read the catalogue.
         Err(sqlx::Error::Database(_)) => Ok(false),

@@ -22,7 +22,7 @@ use sea_query::{
 
 use super::forms::{self, EXACT_TEXT};
 use super::syntax::Syntax;
-use super::{handwritten, merge};
+use super::{merge, raw_sql};
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
@@ -91,7 +91,7 @@ pub(super) struct PostgresDialect {
 
 impl Dialect for PostgresDialect {
     fn syntax(&self) -> crate::sql::tokens::Syntax {
-        handwritten::PLAIN
+        raw_sql::PLAIN
     }
 
     fn capabilities(&self) -> &Capabilities {
@@ -358,6 +358,6 @@ impl Dialect for PostgresDialect {
     }
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
-        handwritten::condition(sql, arguments)
+        raw_sql::condition(sql, arguments)
     }
 }

@@ -11,7 +11,7 @@ use doudou_model::postgres::names::string;
 
 use super::errors;
 use super::fields::malformed;
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
 use super::rows::RawRows;
 use super::server::Identity;
 use super::statements::{Described, Preparation};
@@ -114,7 +114,7 @@ impl Results {
     }
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     /// Queues an internal statement, to be sent at the start of the next round trip.
     pub(super) fn defer(&mut self, sql: impl Into<Cow<'static, str>>) {
         self.pending.push_back(Command::Plain(sql.into()));

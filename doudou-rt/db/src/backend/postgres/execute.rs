@@ -10,10 +10,9 @@ use doudou_model::postgres::names::{identifier, qualified, string};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::exchange::{Results, Work};
-use super::handwritten::NUMBERED;
-use crate::sql::tokens::{Kind, with_comments};
 use super::fields::malformed;
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
+use super::raw_sql::NUMBERED;
 use super::request::Request;
 use super::statements::{Described, Preparation};
 use super::types::{Column, Type, Types};
@@ -21,6 +20,7 @@ use super::wire::Wire;
 use super::{arguments, casts, errors, wire};
 use crate::driver::Outcome;
 use crate::sql::Effect;
+use crate::sql::tokens::{Kind, with_comments};
 use crate::table::Shape;
 
 /// The total size in bytes of SQL text above which the caches `retyped` and `multiranges` are
@@ -34,10 +34,10 @@ pub(super) struct Memory {
     /// Whether the next statement bypasses the named prepared statements and is parsed again,
     /// because a pooler may have cached an outdated version.
     distrusts_pooler: bool,
-    /// Cached results of [`PostgresLink::retyped`]: each statement with the argument casts that the
+    /// Cached results of [`PostgresPhysical::retyped`]: each statement with the argument casts that the
     /// server accepted.
     pub(super) retyped: HashMap<String, SqlStr>,
-    /// Cached results of [`PostgresLink::diverts_inserts`], by table name.
+    /// Cached results of [`PostgresPhysical::diverts_inserts`], by table name.
     diverting: HashMap<String, bool>,
     /// The statements that are known to use multirange types, which sqlx can't prepare. They aren't
     /// tried again, because each failed attempt leaks a prepared statement on the server.
@@ -56,7 +56,7 @@ impl Memory {
     }
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     /// Clears the connection's caches and closes all its prepared statements, because their tables
     /// may have changed.
     pub(super) fn forget(&mut self) {
@@ -247,6 +247,7 @@ fn needs_own_plan(shape: &Shape, sql: &str) -> bool {
     };
     let conditions = shape.indexes().filter_map(|index| index.condition.as_deref());
     let tokens = conditions.flat_map(|sql| with_comments(sql, NUMBERED));
-    let mut columns = tokens.filter_map(|token| shape.position(token.text.trim_matches(['"', '`'])));
+    let mut columns =
+        tokens.filter_map(|token| shape.position(token.text.trim_matches(['"', '`'])));
     columns.any(|at| is_compared(&shape.columns()[at].name))
 }

@@ -1,7 +1,7 @@
 //! Combines the lookup, update and insert of an upsert into one statement. `ON CONFLICT` isn't
 //! used, because it would consume a sequence value even if the row exists.
 
-use super::handwritten::{NUMBERED, replace_marks};
+use super::raw_sql::{NUMBERED, replace_marks};
 use crate::sql::{Statement, tokens};
 
 /// Implements `Dialect::merge`: builds one `WITH` statement that updates the row if it exists, and

@@ -33,7 +33,7 @@
 //! | term | meaning |
 //! |---|---|
 //! | driver | sqlx |
-//! | link | one connection with its state (`link`) |
+//! | physical connection | one socket and session with its state (`physical`) |
 //! | command | an internal statement, deferred until the next round trip (`exchange`) |
 //! | work | the main request of a round trip, which follows the commands |
 //! | trip | the progress and the results of the latest round trip |
@@ -63,18 +63,18 @@ mod exchange;
 mod execute;
 mod fields;
 mod forms;
-mod handwritten;
-mod link;
 mod listen;
 mod local;
 mod merge;
 #[cfg(feature = "pipeline")]
 mod messages;
 mod multiranges;
+mod physical;
 #[cfg(feature = "pipeline")]
 mod pipeline;
 mod plain;
 mod position;
+mod raw_sql;
 mod request;
 #[cfg(feature = "pipeline")]
 mod responses;
@@ -146,7 +146,7 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
         doudou_text::log!(WARN, "{warning}");
     }
     let is_citus = citus::detect(&mut first.connection, options).await;
-    link::close(first.connection, first.shared_socket).await;
+    physical::close(first.connection, first.shared_socket).await;
     let builder = Builder::new(PostgresDialect { is_citus: is_citus? }, &options.prefix);
     let mut remote = Remote::new(target.to_string(), builder, !first.is_read_only);
     remote.is_replica = options.is_replica;

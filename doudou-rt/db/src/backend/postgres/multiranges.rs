@@ -9,8 +9,8 @@ use sqlx::postgres::PgColumn;
 use sqlx::{AssertSqlSafe, Column as _, Executor as _, PgConnection, Row as _};
 
 use super::casts;
-use super::handwritten::{NUMBERED, replace_marks};
 use super::plain::type_of;
+use super::raw_sql::{NUMBERED, replace_marks};
 use super::wire::Wire;
 use crate::sql::tokens;
 
@@ -34,10 +34,10 @@ pub(super) fn is_cause(error: &sqlx::Error) -> bool {
 ///
 /// The server must already have parsed `sql`. That proves that it is a single statement, which is
 /// safe to embed in a simple query.
-pub(super) async fn through_text(link: &mut PgConnection, sql: &str) -> sqlx::Result<String> {
+pub(super) async fn through_text(physical: &mut PgConnection, sql: &str) -> sqlx::Result<String> {
     let describe =
         format!("PREPARE doudou_types AS {sql}\n; {PARAMETERS}; DEALLOCATE doudou_types");
-    let rows = link.fetch_all(AssertSqlSafe(describe)).await?;
+    let rows = physical.fetch_all(AssertSqlSafe(describe)).await?;
     let types = rows.iter().map(|row| Ok((row.try_get(0)?, row.try_get(1)?)));
     let types: Vec<(&str, Option<&str>)> = types.collect::<sqlx::Result<_>>()?;
     let cast = replace_marks(sql, NUMBERED, |mark, at| match types[at] {
@@ -51,18 +51,18 @@ pub(super) async fn through_text(link: &mut PgConnection, sql: &str) -> sqlx::Re
     // query.
     let query = replace_marks(sql, NUMBERED, |_, at| format!("(NULL::{})", types[at].0));
     let empty = format!("SELECT r.* FROM (SELECT) AS one LEFT JOIN ({query}\n) AS r ON false");
-    let row = link.fetch_one(AssertSqlSafe(empty)).await?;
+    let row = physical.fetch_one(AssertSqlSafe(empty)).await?;
     let mut columns = Vec::new();
     for column in row.columns() {
-        columns.push((column.name(), column_cast(link, column).await?));
+        columns.push((column.name(), column_cast(physical, column).await?));
     }
     Ok(casts::select(&cast, &columns).unwrap_or(cast))
 }
 
-async fn column_cast(link: &mut PgConnection, column: &PgColumn) -> sqlx::Result<&'static str> {
+async fn column_cast(physical: &mut PgConnection, column: &PgColumn) -> sqlx::Result<&'static str> {
     let ty = column.type_info();
     let Some(oid) = ty.oid().filter(|_| Wire::of(&type_of(ty)).is_none()) else { return Ok("") };
     let sql = format!("SELECT typcategory = 'A' FROM pg_type WHERE oid = {}", oid.0);
-    let is_array = link.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
+    let is_array = physical.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
     Ok(if is_array { "::text[]" } else { "::text" })
 }

@@ -13,15 +13,15 @@ use std::{io, mem};
 
 use super::exchange::{Command, Results, Trip, Work};
 use super::fields::malformed;
-use super::link::PostgresLink;
 use super::messages::{Format, Messages};
+use super::physical::PostgresPhysical;
 use super::responses::Parser;
 use super::rows::RawRows;
 use super::server::IDENTIFY;
 
 const PIPELINED: &str = "only a connection with a pipeline gets here";
 
-impl PostgresLink {
+impl PostgresPhysical {
     pub(super) async fn pipeline(&mut self, work: Work<'_>) -> sqlx::Result<()> {
         self.shared_socket.as_mut().expect(PIPELINED).drain(&mut self.inner).await?;
         let messages = self.write(work);

@@ -16,8 +16,8 @@ use sqlx::{
 
 use super::exchange::{Command, Results, Work};
 use super::fields::{Fields, malformed};
-use super::link::PostgresLink;
 use super::multiranges;
+use super::physical::PostgresPhysical;
 use super::rows::RawRows;
 use super::server::Identity;
 use super::statements::Described;
@@ -96,7 +96,7 @@ async fn collect<'q>(
     Ok(Results(vec![rows]))
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     /// Sends the round trip's deferred commands through sqlx as one multi-statement `Query`, and
     /// processes their results.
     pub(super) async fn send_commands(&mut self) -> sqlx::Result<()> {

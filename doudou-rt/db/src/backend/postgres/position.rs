@@ -42,14 +42,14 @@ const PAGE: u64 = 8192;
 const PAGE_HEADER: u64 = 24;
 const SEGMENT_HEADER: u64 = 40;
 
-pub(super) async fn read(link: &mut PgConnection, is_replica: bool) -> sqlx::Result<Position> {
-    let rows = link.fetch_all(if is_replica { STANDBY } else { PRIMARY }).await?;
+pub(super) async fn read(physical: &mut PgConnection, is_replica: bool) -> sqlx::Result<Position> {
+    let rows = physical.fetch_all(if is_replica { STANDBY } else { PRIMARY }).await?;
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
     let number = |column| row.try_get(column).map(i64::cast_unsigned);
     if !is_replica && number(0)? % PAGE == 0 {
         // The WAL writer flushes whole pages, so this position may be inside a record, which no
         // standby can replay. On a quiet server, only a commit makes it flush the rest soon.
-        link.execute("SELECT pg_current_xact_id()").await?;
+        physical.execute("SELECT pg_current_xact_id()").await?;
     }
     // If the last record ends a page, the insert position is after the next header, and the replay
     // position before it.

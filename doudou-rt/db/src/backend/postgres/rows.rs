@@ -11,7 +11,7 @@ use super::types::Column;
 use super::wire::{Decoded, Wire, decode};
 use crate::driver::Outcome;
 use crate::error::BoxError;
-use crate::value::{Cell, Content, Fetched, UnexpectedNull, ResultRows};
+use crate::value::{Cell, Content, Fetched, ResultRows, UnexpectedNull};
 
 /// When a result gets its second row, space for `LIST` rows is reserved at once, but at most
 /// `MAX_RESERVED` bytes.

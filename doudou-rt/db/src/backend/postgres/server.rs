@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use doudou_connect::postgres::{self, Opened, Outlook};
+use doudou_connect::postgres::{self, Opened, Retryability};
 use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
 use super::rows::RawRows;
 use super::{settings, stored};
 use crate::driver::remote::{self, Activity, Kill, Refusal, Remote, SessionId, Sighting, Tenure};
@@ -86,17 +86,17 @@ fn microseconds(time: &str) -> String {
     format!("(extract(epoch FROM {time}) * 1000000)::int8")
 }
 
-async fn identify(link: &mut PgConnection, sql: String) -> sqlx::Result<Option<Identity>> {
-    let row = link.fetch_all(AssertSqlSafe(sql)).await?.pop();
+async fn identify(physical: &mut PgConnection, sql: String) -> sqlx::Result<Option<Identity>> {
+    let row = physical.fetch_all(AssertSqlSafe(sql)).await?.pop();
     Ok(row.as_ref().and_then(Identity::of_row))
 }
 
-pub(super) async fn is_read_only(link: &mut PgConnection) -> sqlx::Result<bool> {
-    link.fetch_one("SELECT current_setting('transaction_read_only')::bool").await?.try_get(0)
+pub(super) async fn is_read_only(physical: &mut PgConnection) -> sqlx::Result<bool> {
+    physical.fetch_one("SELECT current_setting('transaction_read_only')::bool").await?.try_get(0)
 }
 
-/// Implements `Link::activity`.
-pub(super) async fn activity(link: &mut PgConnection) -> sqlx::Result<Vec<Activity>> {
+/// Implements `PhysicalConnection::activity`.
+pub(super) async fn activity(physical: &mut PgConnection) -> sqlx::Result<Vec<Activity>> {
     let sql = format!(
         "{AS_LOGIN_ROLE}; SELECT pid::int8, (wait_event_type = 'Lock') IS TRUE FROM pg_stat_activity \
          WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid() \
@@ -105,7 +105,7 @@ pub(super) async fn activity(link: &mut PgConnection) -> sqlx::Result<Vec<Activi
     let read = |row: &PgRow| {
         Ok(Activity { id: row.try_get(0).map(i64::cast_unsigned)?, is_blocked: row.try_get(1)? })
     };
-    link.fetch_all(AssertSqlSafe(sql)).await?.iter().map(read).collect()
+    physical.fetch_all(AssertSqlSafe(sql)).await?.iter().map(read).collect()
 }
 
 impl Server {
@@ -146,10 +146,10 @@ impl Server {
                 target.statement_cache_capacity = 0;
             }
             let opened =
-                postgres::attempt(&target).await.map_err(|(message, outlook)| Refusal {
+                postgres::attempt(&target).await.map_err(|(message, retryability)| Refusal {
                     message,
-                    is_full: outlook == Outlook::Full,
-                    may_pass: outlook != Outlook::Lasting,
+                    is_full: retryability == Retryability::Full,
+                    may_pass: retryability != Retryability::Lasting,
                 })?;
             self.expects_pooler.store(opened.is_pooled, Ordering::Relaxed);
             if is_expected || !opened.is_pooled {
@@ -160,7 +160,7 @@ impl Server {
 }
 
 impl remote::Server for Server {
-    type Link = PostgresLink;
+    type PhysicalConnection = PostgresPhysical;
     type Identity = Identity;
 
     #[cfg(feature = "pipeline")]
@@ -176,7 +176,7 @@ impl remote::Server for Server {
         self.epoch.fetch_add(1, Ordering::Relaxed);
     }
 
-    async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<PostgresLink, Refusal> {
+    async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<PostgresPhysical, Refusal> {
         let opened = self.open().await?;
         #[cfg(feature = "pipeline")]
         let request = opened.is_pooled.then(|| postgres::CancelRequest::of(&opened)).flatten();
@@ -203,15 +203,15 @@ impl remote::Server for Server {
             .map(|it| SessionId::new(it.server, it.process.cast_unsigned().into()));
         let ends = (connection, shared_socket);
         self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
-        let mut link =
-            PostgresLink::new(ends, Arc::clone(self), tenure, (is_pooled, identity), prelude);
-        link.role = Role::new(rank, self.target.follows_roles() || self.remote.is_replica);
+        let mut physical =
+            PostgresPhysical::new(ends, Arc::clone(self), tenure, (is_pooled, identity), prelude);
+        physical.role = Role::new(rank, self.target.follows_roles() || self.remote.is_replica);
         #[cfg(feature = "pipeline")]
         if is_pooled {
-            link.cancel_request = request.map(Box::new);
-            link.probe_pooler().await.map_err(failed)?;
+            physical.cancel_request = request.map(Box::new);
+            physical.probe_pooler().await.map_err(failed)?;
         }
-        Ok(link)
+        Ok(physical)
     }
 
     fn search(code: StoredCode<'_>) -> Option<Search> {
@@ -219,12 +219,12 @@ impl remote::Server for Server {
     }
 
     async fn kill(
-        link: &mut PostgresLink,
+        physical: &mut PostgresPhysical,
         session: &Identity,
         extent: Kill,
     ) -> sqlx::Result<Sighting> {
         let Identity { process, start, server } = session;
-        if server.is_some() && link.identity.as_ref().is_some_and(|own| own.server != *server) {
+        if server.is_some() && physical.identity.as_ref().is_some_and(|own| own.server != *server) {
             return Ok(Sighting::Elsewhere);
         }
         let action = if extent == Kill::Statement { "cancel" } else { "terminate" };
@@ -233,7 +233,7 @@ impl remote::Server for Server {
             "{AS_LOGIN_ROLE}; SELECT pg_{action}_backend(pid) FROM pg_stat_get_activity({process}) \
              WHERE {start} IN ({login}, {begin})"
         );
-        let rows = link.inner.fetch_all(AssertSqlSafe(sql)).await?;
+        let rows = physical.inner.fetch_all(AssertSqlSafe(sql)).await?;
         Ok(if rows.is_empty() { Sighting::Absent } else { Sighting::Present })
     }
 }

@@ -39,39 +39,39 @@ const WATCH_CLIENT: &str = "\
     SELECT set_config('client_connection_check_interval', '1s', false) \
     WHERE current_setting('client_connection_check_interval') = '0' AND version() LIKE '%linux%'";
 
-async fn text(link: &mut PgConnection, sql: &'static str) -> sqlx::Result<Option<String>> {
-    link.fetch_one(sql).await?.try_get(0)
+async fn text(physical: &mut PgConnection, sql: &'static str) -> sqlx::Result<Option<String>> {
+    physical.fetch_one(sql).await?.try_get(0)
 }
 
 /// Sets the session's time zone, if the URL has one. This is safe behind a pooler, which preserves
 /// that setting for each client.
-async fn set_zone(link: &mut PgConnection, target: &Options) -> sqlx::Result<()> {
+async fn set_zone(physical: &mut PgConnection, target: &Options) -> sqlx::Result<()> {
     let Some(zone) = &target.time_zone else { return Ok(()) };
-    link.execute(AssertSqlSafe(format!("SET TimeZone = {}", string(zone)))).await.map(drop)
+    physical.execute(AssertSqlSafe(format!("SET TimeZone = {}", string(zone)))).await.map(drop)
 }
 
 /// Configures a new session. Behind a pooler, the search path can't be set for the session, so this
 /// may return a `SET LOCAL` statement that each transaction must run.
 pub(super) async fn apply(
-    link: &mut PgConnection,
+    physical: &mut PgConnection,
     target: &Options,
     is_pooled: bool,
 ) -> sqlx::Result<Option<String>> {
-    set_zone(link, target).await?;
+    set_zone(physical, target).await?;
     if !is_pooled {
-        link.execute(WATCH_CLIENT).await?;
+        physical.execute(WATCH_CLIENT).await?;
     }
     if target.schema.is_some()
-        && let Some(hidden) = text(link, HIDDEN_OPERATORS).await?
+        && let Some(hidden) = text(physical, HIDDEN_OPERATORS).await?
     {
         let visible =
             "SELECT string_agg(quote_ident(s), ', ') FROM unnest(current_schemas(false)) AS s";
-        let visible = text(link, visible).await?.unwrap_or_default();
+        let visible = text(physical, visible).await?.unwrap_or_default();
         let setting = format!("search_path = {visible}, {hidden}");
         if is_pooled {
             return Ok(Some(format!("SET LOCAL {setting}")));
         }
-        link.execute(AssertSqlSafe(format!("SET {setting}"))).await?;
+        physical.execute(AssertSqlSafe(format!("SET {setting}"))).await?;
     }
     Ok(None)
 }
@@ -79,30 +79,30 @@ pub(super) async fn apply(
 /// Returns a direct session to its state after the login. The first call fills `known` with the SQL
 /// that does so in one round trip.
 pub(super) async fn reset(
-    link: &mut PgConnection,
+    physical: &mut PgConnection,
     target: &Options,
     known: &mut Option<String>,
 ) -> sqlx::Result<()> {
     const KEEPALIVES: &str = "tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count";
     if let Some(sql) = known.clone() {
-        return link.execute(AssertSqlSafe(sql)).await.map(drop);
+        return physical.execute(AssertSqlSafe(sql)).await.map(drop);
     }
-    let sql = reset_except(link, KEEPALIVES).await?;
-    link.execute(AssertSqlSafe(sql)).await?;
-    apply(link, target, false).await?;
+    let sql = reset_except(physical, KEEPALIVES).await?;
+    physical.execute(AssertSqlSafe(sql)).await?;
+    apply(physical, target, false).await?;
     let applied = format!("{KEEPALIVES},TimeZone,client_connection_check_interval,search_path");
-    *known = Some(reset_except(link, &applied).await?);
+    *known = Some(reset_except(physical, &applied).await?);
     Ok(())
 }
 
 /// Returns SQL that clears a session, and gives the listed settings their present values. Prepared
 /// statements stay, which they wouldn't with `DISCARD ALL`.
-async fn reset_except(link: &mut PgConnection, names: &str) -> sqlx::Result<String> {
+async fn reset_except(physical: &mut PgConnection, names: &str) -> sqlx::Result<String> {
     let sql = format!(
         "SELECT string_agg(format('set_config(%L, %L, false)', name, current_setting(name)), ', ') \
          FROM unnest(string_to_array('{names}', ',')) AS name"
     );
-    let kept: String = link.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
+    let kept: String = physical.fetch_one(AssertSqlSafe(sql)).await?.try_get(0)?;
     Ok(format!(
         "CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; UNLISTEN *; DISCARD TEMP; \
          SELECT pg_advisory_unlock_all(), {kept}"
@@ -111,11 +111,14 @@ async fn reset_except(link: &mut PgConnection, names: &str) -> sqlx::Result<Stri
 
 /// Returns warnings about the database's time zone and search path. Fails if the URL has a time
 /// zone that the server doesn't know.
-pub(super) async fn check(link: &mut PgConnection, target: &Options) -> sqlx::Result<Vec<String>> {
-    set_zone(link, target).await?;
+pub(super) async fn check(
+    physical: &mut PgConnection,
+    target: &Options,
+) -> sqlx::Result<Vec<String>> {
+    set_zone(physical, target).await?;
     let mut warnings = Vec::new();
     if target.time_zone.is_none()
-        && let Ok(Some(zone)) = text(link, USUAL_ZONE).await
+        && let Ok(Some(zone)) = text(physical, USUAL_ZONE).await
         && !["UTC", "GMT"].iter().any(|name| zone.to_uppercase().ends_with(name))
     {
         warnings.push(format!(
@@ -124,7 +127,7 @@ pub(super) async fn check(link: &mut PgConnection, target: &Options) -> sqlx::Re
         ));
     }
     if target.schema.is_none()
-        && let Ok(Some(hidden)) = text(link, HIDDEN_OPERATORS).await
+        && let Ok(Some(hidden)) = text(physical, HIDDEN_OPERATORS).await
     {
         warnings.push(format!(
             "the search path lacks {hidden}, so types from there, such as citext, compare as \

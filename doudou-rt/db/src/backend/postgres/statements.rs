@@ -15,9 +15,9 @@ use sqlx::postgres::PgStatement;
 
 use super::exchange::Work;
 use super::fields::malformed;
-use super::link::PostgresLink;
 #[cfg(feature = "pipeline")]
 use super::messages::Messages;
+use super::physical::PostgresPhysical;
 use super::types::{Column, Description, Type};
 use crate::driver::Prepared;
 
@@ -215,7 +215,7 @@ impl Statements {
     }
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     /// Returns a statement's parameter and column types, from the cache or else from the server.
     pub(super) async fn describe(
         &mut self,
@@ -234,7 +234,7 @@ impl PostgresLink {
 }
 
 #[cfg(feature = "pipeline")]
-impl PostgresLink {
+impl PostgresPhysical {
     /// Tests whether the pooler supports named prepared statements, and stops using them if it
     /// doesn't.
     pub(super) async fn probe_pooler(&mut self) -> sqlx::Result<()> {

@@ -3,7 +3,7 @@
 
 use doudou_model::postgres::names::{qualified, string};
 
-use super::handwritten::PLAIN;
+use super::raw_sql::PLAIN;
 use crate::driver::{Search, StoredCode, remote};
 use crate::sql::tokens;
 

@@ -6,7 +6,7 @@ use std::io;
 
 use super::exchange::Work;
 use super::fields::{Fields, malformed};
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
 use super::wire::built_in;
 
 #[derive(Clone)]
@@ -91,7 +91,7 @@ impl Types {
 }
 
 #[cfg(feature = "pipeline")]
-impl PostgresLink {
+impl PostgresPhysical {
     /// Loads the types of a description that are neither built in nor cached from `pg_type`, and
     /// caches them.
     pub(super) async fn look_up(&mut self, description: &Description) -> sqlx::Result<()> {

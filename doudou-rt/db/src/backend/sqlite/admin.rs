@@ -8,7 +8,7 @@ use doudou_schema::sqlite::{self, Lender};
 use futures_util::future::BoxFuture;
 use sqlx::SqliteConnection;
 
-use super::link::SqliteLink;
+use super::physical::SqlitePhysical;
 use crate::backend::admin::Admin;
 use crate::driver::{Connection, Pool};
 use crate::error::Result;
@@ -42,7 +42,7 @@ impl Admin for SqliteAdmin {
 
 impl Lender for Connection {
     fn lend(&mut self) -> Option<&mut SqliteConnection> {
-        let link: &mut dyn Any = self.link().ok()?;
-        Some(link.downcast_mut::<SqliteLink>()?.expose())
+        let physical: &mut dyn Any = self.physical().ok()?;
+        Some(physical.downcast_mut::<SqlitePhysical>()?.expose())
     }
 }

@@ -12,7 +12,7 @@ use sea_query::Value;
 use super::catalogue::{Catalogue, Stored};
 use super::comparisons;
 use super::forms::encode;
-use super::handwritten::statements;
+use super::raw_sql::statements;
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Token, is_at};
 use crate::sql::{Purpose, coerce};

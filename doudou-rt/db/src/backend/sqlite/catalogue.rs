@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use doudou_model::mysql::model::ColumnType;
 use sqlx::SqliteConnection;
 
-use super::handwritten::SYNTAX;
+use super::raw_sql::SYNTAX;
 use crate::sql::tokens::{self, Kind, Token};
 use crate::table::Type;
 
@@ -43,13 +43,16 @@ pub(super) struct Catalogue {
 
 impl Catalogue {
     /// Reads the catalogue again, unless no table has changed.
-    pub(super) async fn reload(&self, link: &mut SqliteConnection) -> sqlx::Result<Option<Self>> {
-        let version = sqlx::query_scalar("PRAGMA schema_version").fetch_one(&mut *link).await?;
+    pub(super) async fn reload(
+        &self,
+        physical: &mut SqliteConnection,
+    ) -> sqlx::Result<Option<Self>> {
+        let version = sqlx::query_scalar("PRAGMA schema_version").fetch_one(&mut *physical).await?;
         if self.version == Some(version) {
             return Ok(None);
         }
         let sql = "SELECT lower(name), sql FROM sqlite_master WHERE type = 'table'";
-        let tables: Vec<(String, String)> = sqlx::query_as(sql).fetch_all(link).await?;
+        let tables: Vec<(String, String)> = sqlx::query_as(sql).fetch_all(physical).await?;
         let has_deferred_key = tables.iter().any(|(_, sql)| has_deferred_key(sql));
         let tables = tables.into_iter().map(|(name, sql)| (name, (sql, OnceLock::new())));
         Ok(Some(Self { version: Some(version), has_deferred_key, tables: tables.collect() }))

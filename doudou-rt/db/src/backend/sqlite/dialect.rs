@@ -14,7 +14,7 @@ use sea_query::{
 
 use super::catalogue::{Catalogue, Stored};
 use super::errors::{Fault, raise};
-use super::{forms, handwritten};
+use super::{forms, raw_sql};
 use crate::backend::lowered;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Elements, Pattern};
@@ -134,7 +134,7 @@ impl<'a> Units<'a> {
 
 impl Dialect for SqliteDialect {
     fn syntax(&self) -> crate::sql::tokens::Syntax {
-        handwritten::SYNTAX
+        raw_sql::SYNTAX
     }
 
     fn capabilities(&self) -> &Capabilities {
@@ -358,6 +358,6 @@ impl Dialect for SqliteDialect {
 
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr> {
         let empty = Catalogue::default();
-        handwritten::condition(sql, arguments, self.catalogue.as_deref().unwrap_or(&empty), table)
+        raw_sql::condition(sql, arguments, self.catalogue.as_deref().unwrap_or(&empty), table)
     }
 }

@@ -10,9 +10,9 @@ use sqlx::{SqliteConnection, SqlitePool};
 use super::catalogue::Catalogue;
 use super::dialect::SqliteDialect;
 use super::errors::classify;
-use super::handwritten;
-use super::link::SqliteLink;
-use crate::driver::{Access, Link, Search, Source, StoredCode};
+use super::physical::SqlitePhysical;
+use super::raw_sql;
+use crate::driver::{Access, PhysicalConnection, Search, Source, StoredCode};
 use crate::error::Result;
 use crate::sql::Builder;
 
@@ -72,8 +72,8 @@ impl File {
         self.known().checked = None;
     }
 
-    pub(super) async fn refresh(&self, link: &mut SqliteConnection) -> sqlx::Result<()> {
-        let changed = self.catalogue().reload(link).await?;
+    pub(super) async fn refresh(&self, physical: &mut SqliteConnection) -> sqlx::Result<()> {
+        let changed = self.catalogue().reload(physical).await?;
         let mut known = self.known();
         if let Some(catalogue) = changed.map(Arc::new) {
             let dialect = SqliteDialect::new(Some(Arc::clone(&catalogue)));
@@ -91,10 +91,10 @@ impl Source for Arc<File> {
         &'a self,
         _: Duration,
         _: &'a tokio::sync::Notify,
-    ) -> BoxFuture<'a, Result<Box<dyn Link>>> {
+    ) -> BoxFuture<'a, Result<Box<dyn PhysicalConnection>>> {
         Box::pin(async move {
             let open =
-                async { SqliteLink::new(self.pool.acquire().await?, Self::clone(self)).await };
+                async { SqlitePhysical::new(self.pool.acquire().await?, Self::clone(self)).await };
             Ok(Box::new(open.await.map_err(|error| classify(error, None).error)?) as _)
         })
     }
@@ -125,7 +125,7 @@ impl Source for Arc<File> {
     }
 
     fn access(&self, sql: &str) -> Access {
-        handwritten::access(sql)
+        raw_sql::access(sql)
     }
 
     fn defers_checks(&self) -> bool {

@@ -4,7 +4,7 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{Column as _, Decode, Row as _, Sqlite, TypeInfo as _, ValueRef as _};
 
 use crate::error::BoxError;
-use crate::value::{Cell, Content, UnexpectedNull, ResultRows};
+use crate::value::{Cell, Content, ResultRows, UnexpectedNull};
 
 impl ResultRows for Vec<SqliteRow> {
     fn len(&self) -> usize {

@@ -27,11 +27,11 @@ pub(super) fn may_change(statement: &[Token<'_>]) -> bool {
 pub(super) struct State(Vec<String>);
 
 impl State {
-    pub(super) async fn read(link: &mut SqliteConnection) -> sqlx::Result<Self> {
+    pub(super) async fn read(physical: &mut SqliteConnection) -> sqlx::Result<Self> {
         let sql = String::from_iter(PRAGMAS.split(' ').map(|name| format!("PRAGMA {name};")));
         let mut names = PRAGMAS.split(' ');
         let mut statements = Vec::new();
-        for row in link.fetch_all(AssertSqlSafe(sql + OTHERS)).await? {
+        for row in physical.fetch_all(AssertSqlSafe(sql + OTHERS)).await? {
             let start = names.next().map(|name| format!("PRAGMA {name} = ")).unwrap_or_default();
             statements.push(start + row.try_get_unchecked::<&str, _>(0)?);
         }
@@ -39,8 +39,8 @@ impl State {
     }
 
     /// Returns the statements that bring the connection back to this state.
-    pub(super) async fn undo(self, link: &mut SqliteConnection) -> sqlx::Result<Vec<String>> {
-        let now = Self::read(link).await?.0;
+    pub(super) async fn undo(self, physical: &mut SqliteConnection) -> sqlx::Result<Vec<String>> {
+        let now = Self::read(physical).await?.0;
         let pragmas = self.0.iter().filter(|sql| sql.starts_with("PRAGMA") && !now.contains(sql));
         let objects = now.iter().filter(|sql| !sql.starts_with("PRAGMA") && !self.0.contains(sql));
         Ok(pragmas.chain(objects).cloned().collect())

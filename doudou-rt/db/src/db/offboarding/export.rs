@@ -76,7 +76,7 @@ impl Db {
         }
         let mut session = self.session("export_tenant").await?;
         ONLY_READS
-            .scope((), session.lease.connection()?.begin(Some(Isolation::RepeatableRead)))
+            .scope((), session.checkout.connection()?.begin(Some(Isolation::RepeatableRead)))
             .await?;
         let mut count = 0;
         for shape in shapes {

@@ -25,8 +25,8 @@ use futures_util::future::{BoxFuture, join_all};
 use tokio::runtime::Handle;
 
 use self::write::{Answer, Work, Write};
+use super::checkout::Checkout;
 use super::handle::{Db, Shared, record_wait};
-use super::lease::Lease;
 use super::session::Session;
 use super::transaction::Repeats;
 use crate::driver::{Access, Connection};
@@ -152,7 +152,7 @@ impl Db {
 }
 
 async fn session(shared: &Shared, connection: Result<Connection>) -> Result<Session<'_>> {
-    shared.session(Lease::Pooled(connection?), "", 0).await
+    shared.session(Checkout::Pooled(connection?), "", 0).await
 }
 
 async fn run_group(first: Queued, turn: Arc<Permit>) {
@@ -205,7 +205,7 @@ async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) 
         next = group.next();
     }
     let start = Instant::now();
-    let committed = async { session.lease.connection()?.commit(0).await }.await;
+    let committed = async { session.checkout.connection()?.commit(0).await }.await;
     // A caller's next operation finds the turn and the connection free.
     drop((session, group.turn));
     let mut left = Vec::new();
@@ -224,6 +224,6 @@ async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) 
 
 /// Undoes what a failed write has left, and returns whether the shared transaction can go on.
 async fn is_intact(session: &mut Session<'_>) -> bool {
-    let Ok(connection) = session.lease.connection() else { return false };
-    connection.roll_back(session.depth).await.is_ok() && connection.link().is_ok()
+    let Ok(connection) = session.checkout.connection() else { return false };
+    connection.roll_back(session.depth).await.is_ok() && connection.physical().is_ok()
 }

@@ -9,8 +9,8 @@ use doudou_context::bookmark::{self, Bookmark, ReadHistory, Writes};
 use futures_util::future::BoxFuture;
 
 use crate::backend;
+use crate::db::checkout::Checkout;
 use crate::db::handle::{Db, record_wait};
-use crate::db::lease::Lease;
 use crate::db::read::Build;
 use crate::db::session::Session;
 use crate::driver::Outcome;
@@ -144,8 +144,8 @@ impl Db {
         let connection = choice.connect(start, self.tenant_id()).await;
         record_wait(start, connection.is_some());
         let Some(mut connection) = connection else { return Ok(None) };
-        let id = connection.link()?.tenure().and_then(|tenure| tenure.session);
-        let session = self.0.shared.session(Lease::Pooled(connection), operation, 0).await?;
+        let id = connection.physical()?.tenure().and_then(|tenure| tenure.session);
+        let session = self.0.shared.session(Checkout::Pooled(connection), operation, 0).await?;
         choice.watch(id, pin!(self.read_confirmed(choice, session, reading))).await
     }
 
@@ -157,8 +157,8 @@ impl Db {
         reading: Reading<'_>,
     ) -> Result<Option<Outcome>> {
         session.assume(self.0.view.as_ref());
-        session.lease.connection()?.is_read_only = true;
-        if !choice.confirm(session.lease.connection()?).await? {
+        session.checkout.connection()?.is_read_only = true;
+        if !choice.confirm(session.checkout.connection()?).await? {
             return Ok(None);
         }
         let outcome = match reading {
@@ -171,7 +171,7 @@ impl Db {
             }
             Reading::Raw(sql, values) => session.run_script(sql, values.to_vec(), true).await?,
         };
-        Ok(choice.confirm_again(session.lease.connection()?).await?.then_some(outcome))
+        Ok(choice.confirm_again(session.checkout.connection()?).await?.then_some(outcome))
     }
 }
 
@@ -180,7 +180,7 @@ impl Session<'_> {
     #[inline]
     pub(in crate::db) fn track_writes(&mut self) -> Result<()> {
         if self.shared.replicas.get().is_some() {
-            self.lease.connection()?.tracks_writes =
+            self.checkout.connection()?.tracks_writes =
                 self.builder.view.as_ref().is_none_or(|view| matches!(view.usage, Use::Program));
         }
         Ok(())

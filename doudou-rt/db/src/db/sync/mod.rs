@@ -19,7 +19,7 @@ use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions};
 use doudou_schema::release::history::Entry;
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Locking, Mode, Release, Role, Survey, Turn, Verdict, Version,
+    DEVELOPMENT, Difference, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict, Version,
 };
 use doudou_schema::{Connection, Fill};
 
@@ -197,9 +197,9 @@ impl Db {
             let foreign = connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
             messages::refuse_foreign(&foreign, settings)?;
         }
-        let mut turn = Turn::new(Locking::Patient);
-        sync.release.enrol(&mut connection, &mut turn, &mut Log).await.map_err(failed)?;
-        let changed = self.change(sync, connection, &mut turn, steps).await;
+        let mut migration_lock = MigrationLock::new(Locking::Patient);
+        sync.release.enrol(&mut connection, &mut migration_lock, &mut Log).await.map_err(failed)?;
+        let changed = self.change(sync, connection, &mut migration_lock, steps).await;
         let has_failed = changed.is_err();
         let (mut connection, survey) = match changed {
             Ok(changed) => changed,
@@ -241,13 +241,13 @@ impl Db {
         &self,
         sync: &mut Sync,
         mut connection: Connection,
-        turn: &mut Turn,
+        migration_lock: &mut MigrationLock,
         mut steps: Vec<Step>,
     ) -> Result<(Connection, Survey)> {
         let settings = &self.0.shared.options;
         let mut late_doubts = None;
         loop {
-            let pass = sync.release.prepare(&mut connection, turn, &[], &mut Log).await;
+            let pass = sync.release.prepare(&mut connection, migration_lock, &[], &mut Log).await;
             for warning in connection.take_warnings() {
                 doudou_text::log!(WARN, "{warning}");
             }
@@ -256,7 +256,7 @@ impl Db {
             messages::log_foreign_steps(&steps, &pass.survey, &sync.release);
             steps.retain(|step| !pass.survey.has_finished(&step.key));
             if let Some(step) =
-                steps.first().filter(|_| !sync.release.is_recorded() || !turn.is_taken())
+                steps.first().filter(|_| !sync.release.is_recorded() || !migration_lock.is_taken())
             {
                 return Err(messages::refuse_step(&step.name, sync.production.as_deref()));
             }
@@ -278,7 +278,7 @@ impl Db {
             }
             let run = sync
                 .release
-                .run(&mut connection, turn, pass, &ApplyOptions::default(), &mut Log)
+                .run(&mut connection, migration_lock, pass, &ApplyOptions::default(), &mut Log)
                 .await;
             let (report, rest) = run.map_err(failed)?;
             if let Some(failure) = report.failed {

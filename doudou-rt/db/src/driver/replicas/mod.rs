@@ -301,7 +301,7 @@ impl Choice<'_> {
     /// with a bookmark always asks. Another read asks there unless the server has just answered,
     /// because the watchdog can't tell a frozen server from a full pool.
     pub(crate) async fn confirm(&self, connection: &mut Connection) -> Result<bool> {
-        if connection.link()?.keeps_session() {
+        if connection.physical()?.keeps_session() {
             return self.has_commits(connection, true).await;
         }
         let is_alive = lock(&self.node.answered).is_some_and(|time| time.elapsed() < RECENT);
@@ -311,15 +311,15 @@ impl Choice<'_> {
     }
 
     async fn has_commits(&self, connection: &mut Connection, may_remember: bool) -> Result<bool> {
-        let link = connection.link()?;
-        if may_remember && link.tenure().and_then(|tenure| tenure.reached) > Some(self.needed) {
+        let physical = connection.physical()?;
+        if may_remember && physical.tenure().and_then(|tenure| tenure.reached) > Some(self.needed) {
             return Ok(true);
         }
         let mut own = connection.position().await?;
         own.recognize(&self.reached.position);
         let has_all = own.replication != Replication::Restoring
             && own.lacks(&self.reached.position).is_none();
-        if let Some(tenure) = connection.link()?.tenure() {
+        if let Some(tenure) = connection.physical()?.tenure() {
             tenure.reached = has_all.then_some(self.reached.time);
         }
         Ok(has_all)
@@ -328,10 +328,10 @@ impl Choice<'_> {
     /// Returns whether a read has run on the server that [`Self::confirm`] has accepted.
     pub(crate) async fn confirm_again(&self, connection: &mut Connection) -> Result<bool> {
         // A connection that was lost may have logged in again by itself.
-        let link = connection.link()?;
-        let is_same_login = link.tenure().is_some_and(|it| it.reached.is_some());
-        let may_remember = link.keeps_session() || !self.has_bookmark;
-        if !link.keeps_session() {
+        let physical = connection.physical()?;
+        let is_same_login = physical.tenure().is_some_and(|it| it.reached.is_some());
+        let may_remember = physical.keeps_session() || !self.has_bookmark;
+        if !physical.keeps_session() {
             *lock(&self.node.answered) = Some(Instant::now());
         }
         Ok(is_same_login && self.has_commits(connection, may_remember).await?)

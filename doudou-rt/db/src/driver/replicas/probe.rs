@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use super::Sample;
-use crate::driver::link::{Damage, Link};
+use crate::driver::physical::{Damage, PhysicalConnection};
 use crate::driver::pool::Pool;
 use crate::driver::remote::{Activity, SessionId};
 use crate::error::{Error, Result};
@@ -21,7 +21,7 @@ pub(super) const LIMIT: Duration = Duration::from_secs(2);
 /// A connection beyond the pool's size, so that a busy pool doesn't look like lag.
 #[derive(Default)]
 pub(super) struct Probe {
-    link: Option<Box<dyn Link>>,
+    physical: Option<Box<dyn PhysicalConnection>>,
     latest: Option<Arc<ProcessList>>,
 }
 
@@ -29,36 +29,36 @@ pub(super) struct ProcessList {
     time: Instant,
     /// The session that has read the list.
     pub(super) observer: Option<SessionId>,
-    /// The result of [`Link::activity`], or `None` if the server refuses to tell.
+    /// The result of [`PhysicalConnection::activity`], or `None` if the server refuses to tell.
     pub(super) sessions: Option<Vec<Activity>>,
 }
 
 impl Probe {
     /// Returns the position of a server. If the kept connection fails, a new one is tried.
     pub(super) async fn sample(&mut self, pool: &Pool) -> Result<Sample> {
-        if let Some(mut link) = self.link.take() {
+        if let Some(mut physical) = self.physical.take() {
             // After a failover, these checks lead to the same server as the pool's connections.
-            let has_role = match link.test(MIN_PAUSE) {
+            let has_role = match physical.test(MIN_PAUSE) {
                 Some(test) => test.await,
                 None => true,
             };
             // A killed session retires all others, but its read needs to see that this one lives.
             let is_observer = self.latest.as_ref().is_some_and(|list| list.time.elapsed() < LIMIT);
-            if !has_role || !(is_observer || link.is_reusable(MIN_PAUSE)) {
-                link.close().await;
-            } else if let Ok(sample) = self.ask(link).await {
+            if !has_role || !(is_observer || physical.is_reusable(MIN_PAUSE)) {
+                physical.close().await;
+            } else if let Ok(sample) = self.ask(physical).await {
                 return Ok(sample);
             }
         }
         self.ask(pool.source.connect(LIMIT, &Notify::new()).await?).await
     }
 
-    async fn ask(&mut self, mut link: Box<dyn Link>) -> Result<Sample> {
+    async fn ask(&mut self, mut physical: Box<dyn PhysicalConnection>) -> Result<Sample> {
         let time = Instant::now();
         let late = |_| Error::Connection(format!("no answer within {LIMIT:?}"));
-        let answer = timeout(LIMIT, link.position()).await.map_err(late)?;
+        let answer = timeout(LIMIT, physical.position()).await.map_err(late)?;
         let position = answer.map_err(|failure| failure.error)?;
-        self.link = Some(link);
+        self.physical = Some(physical);
         Ok(Sample { time, position })
     }
 
@@ -69,15 +69,15 @@ impl Probe {
         max_age: Duration,
     ) -> Option<Arc<ProcessList>> {
         if self.latest.as_ref().is_none_or(|list| list.time.elapsed() >= max_age) {
-            let mut link = match self.link.take() {
-                Some(link) => link,
+            let mut physical = match self.physical.take() {
+                Some(physical) => physical,
                 None => pool.source.connect(LIMIT, &Notify::new()).await.ok()?,
             };
-            let sessions = match timeout(LIMIT, link.activity()).await.ok()? {
+            let sessions = match timeout(LIMIT, physical.activity()).await.ok()? {
                 Err(failure) if failure.damage == Damage::Connection => return None,
                 answer => answer.ok(),
             };
-            let observer = self.link.insert(link).tenure()?.session;
+            let observer = self.physical.insert(physical).tenure()?.session;
             self.latest = Some(Arc::new(ProcessList { time: Instant::now(), observer, sessions }));
         }
         self.latest.clone()
@@ -86,8 +86,8 @@ impl Probe {
 
 impl Drop for Probe {
     fn drop(&mut self) {
-        if let Some((link, runtime)) = self.link.take().zip(Handle::try_current().ok()) {
-            runtime.spawn(link.close());
+        if let Some((physical, runtime)) = self.physical.take().zip(Handle::try_current().ok()) {
+            runtime.spawn(physical.close());
         }
     }
 }

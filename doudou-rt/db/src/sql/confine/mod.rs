@@ -271,8 +271,7 @@ impl Edits<'_> {
                 if let Some(update) = update.filter(|_| may_meet(false)) {
                     // The sum overflows for another tenant's row, which is an error even with `IGNORE`.
                     // An `IF` around each value would change its type, and lose the write silently.
-                    let sum =
-                        format!("~0 + length(IF({condition}, '', '{OTHER_TENANT}'))");
+                    let sum = format!("~0 + length(IF({condition}, '', '{OTHER_TENANT}'))");
                     let guard = format!(" {stored} = IF({sum}, {stored}, NULL), ");
                     self.insertions.push((tokens[update].range().end, guard));
                 }

@@ -12,7 +12,7 @@ use doudou_schema::connection::Waits;
 use doudou_schema::declared::{Column, Table, Type};
 use doudou_schema::plan::rendered::Statement;
 use doudou_schema::plan::{self, Allow, ApplyOptions, Options, Progress, Report};
-use doudou_schema::release::{Locking, Release, Role, Turn, Version};
+use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_test_support::mysql_server::on_a_thread;
 
 use super::database::wait;
@@ -151,12 +151,12 @@ async fn sync(
         _ => Vec::new(),
     };
     let apply = ApplyOptions { allow, ..ApplyOptions::default() };
-    let mut turn = Turn::new(Locking::Within(apply.wait));
+    let mut migration_lock = MigrationLock::new(Locking::Within(apply.wait));
     if role == Role::Recorded {
-        release.enrol(&mut connection, &mut turn, steps).await?;
+        release.enrol(&mut connection, &mut migration_lock, steps).await?;
     }
-    let pass = release.prepare(&mut connection, &mut turn, &apply.allow, steps).await?;
-    let (report, rest) = release.run(&mut connection, &turn, pass, &apply, steps).await?;
+    let pass = release.prepare(&mut connection, &mut migration_lock, &apply.allow, steps).await?;
+    let (report, rest) = release.run(&mut connection, &migration_lock, pass, &apply, steps).await?;
     if let Some(failure) = report.failed {
         panic!("the sync fails: {}, in: {}", failure.message, failure.statement.sql);
     }

@@ -100,7 +100,9 @@ impl Compared {
                 table.checks.retain(|own| !checks().any(|check| check.name == own.name));
                 if table.bound.is_some() {
                     let keys = &parent.new.foreign_keys;
-                    table.foreign_keys.retain(|own| !keys.iter().any(|key| key.link == own.link));
+                    table
+                        .foreign_keys
+                        .retain(|own| !keys.iter().any(|key| key.reference == own.reference));
                 }
             }
             let mut own: Vec<_> =

@@ -17,7 +17,7 @@ impl Compared {
             names.filter(|(old, new)| old != new).map(|(old, new)| (old.clone(), new.clone()));
         let renames: HashMap<Name, Name> = names.collect();
         for table in self.existing_mut() {
-            let referenced = table.foreign_keys.iter_mut().map(|key| &mut key.link.parent);
+            let referenced = table.foreign_keys.iter_mut().map(|key| &mut key.reference.parent);
             for name in referenced.chain(&mut table.parents).chain([&mut table.name]) {
                 if let Some(new) = renames.get(name) {
                     *name = new.clone();
@@ -59,8 +59,8 @@ impl Compared {
             }
         }
         for key in self.existing_mut().flat_map(|table| &mut table.foreign_keys) {
-            if let Some(renames) = all.get(&key.link.parent) {
-                key.link.references.iter_mut().for_each(|name| rename(name, renames));
+            if let Some(renames) = all.get(&key.reference.parent) {
+                key.reference.references.iter_mut().for_each(|name| rename(name, renames));
             }
         }
     }
@@ -89,7 +89,7 @@ fn rename_in(table: &mut Table, renames: &Renames) {
         expressions.extend(&mut shape.condition);
     }
     for key in &mut table.foreign_keys {
-        names.extend(key.link.columns.iter_mut().chain(&mut key.link.on_delete_sets));
+        names.extend(key.reference.columns.iter_mut().chain(&mut key.reference.on_delete_sets));
     }
     names.into_iter().for_each(|name| rename(name, renames));
     for sql in expressions.into_iter().chain(table.checks.iter_mut().map(|it| &mut it.condition)) {

@@ -6,7 +6,7 @@
 use super::Lower;
 use crate::declared::{self, Action, Deferral, IndexKey, IndexKind, IndexPart, Nulls};
 use crate::postgres::model::{
-    Check, ForeignKey, Index, Link, Name, Part, PartKey, Role, Shape, Sql, Table, read,
+    Check, ForeignKey, Index, Name, Part, PartKey, Reference, Role, Shape, Sql, Table, read,
 };
 use crate::postgres::names::{Key, clip, identifier, range_check};
 use crate::postgres::search;
@@ -153,7 +153,7 @@ impl Lower<'_> {
         if !key.on_delete_sets.is_empty() {
             self.require(15, &name, "on_delete_sets");
         }
-        let mut link = Link {
+        let mut reference = Reference {
             columns: clipped(&key.columns),
             parent: Name::of(&key.parent, self.home),
             references: clipped(&key.references),
@@ -164,12 +164,12 @@ impl Lower<'_> {
             deferral: key.deferral,
             is_enforced: !key.not_enforced,
         };
-        self.follow_plain_key(key, &mut link);
+        self.follow_plain_key(key, &mut reference);
         let is_valid = !key.not_valid && !key.not_enforced;
         (!self.skips(&name, key.not_enforced)).then_some(ForeignKey {
             oid: 0,
             name,
-            link,
+            reference,
             is_valid,
             index: 0,
         })
@@ -177,7 +177,7 @@ impl Lower<'_> {
 
     /// Lets a key that adds the tenant to another one accept that key's `SET NULL` or `SET DEFAULT`.
     /// The server runs the two in the order of their creation, and this one could refuse first.
-    fn follow_plain_key(&self, key: &declared::ForeignKey, link: &mut Link) {
+    fn follow_plain_key(&self, key: &declared::ForeignKey, reference: &mut Reference) {
         let Some((first, columns)) = key.columns.split_first() else { return };
         if key.on_delete.is_some() || self.table.tenant().is_none_or(|tenant| tenant.name != *first)
         {
@@ -190,11 +190,11 @@ impl Lower<'_> {
             .find(|plain| plain.columns == columns && plain.parent == key.parent);
         match plain.and_then(|plain| plain.on_delete) {
             Some(action @ (Action::SetNull | Action::SetDefault)) if self.version >= 15 => {
-                link.on_delete = action;
-                link.on_delete_sets = clipped(columns);
+                reference.on_delete = action;
+                reference.on_delete_sets = clipped(columns);
             }
             Some(Action::SetNull | Action::SetDefault) => {
-                link.deferral = Deferral::Deferred;
+                reference.deferral = Deferral::Deferred;
             }
             _ => {}
         }

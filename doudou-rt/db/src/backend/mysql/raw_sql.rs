@@ -9,9 +9,9 @@ use sea_query::{Expr, Value};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqlSafeStr as _};
 
 use super::dialect::encode;
-use super::link::MySqlLink;
+use super::physical::MySqlPhysical;
 use super::{errors, state};
-use crate::driver::{Damage, Failure, Link as _, Outcome, Script, Step};
+use crate::driver::{Damage, Failure, Outcome, PhysicalConnection as _, Script, Step};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Purpose, coerce};
@@ -57,32 +57,35 @@ pub(super) fn only_reads(sql: &str) -> bool {
     is_at(&tokens, 0, "SELECT WITH VALUES TABLE SHOW DO (") && !tokens::writes(&tokens)
 }
 
-pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome, Failure> {
+pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<Outcome, Failure> {
     let Script { text, arguments, fetch, is_pinned, .. } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
-    link.check_size(&text, &values)?;
+    physical.check_size(&text, &values)?;
     let mut tokens = tokens::split(&text, syntax);
     while tokens.pop_if(|last| last.is(";")).is_some() {}
     // A prepared statement cannot have a comment after its `;`.
     let sql = &text[..tokens.last().map_or(text.len(), |last| last.range().end)];
     let has_gate = tokens.iter().any(|token| token.kind == Kind::Gate);
-    let is_inside = link.is_in_transaction();
+    let is_inside = physical.is_in_transaction();
     let is_plain = !has_gate
         && (is_at(&tokens, 0, PLAIN)
             || is_at(&tokens, 0, "SHOW")
             || is_inside && tokens::is_own_savepoint(&tokens));
     if is_inside && !is_plain {
-        if is_at(&tokens, 0, "EXECUTE") || commits(&tokens) || calls_commit(link, &tokens).await? {
+        if is_at(&tokens, 0, "EXECUTE")
+            || commits(&tokens)
+            || calls_commit(physical, &tokens).await?
+        {
             return Err(Failure::refused(tokens::would_end_transaction(sql)));
         }
-        link.send("SAVEPOINT doudou_guard").await?;
+        physical.send("SAVEPOINT doudou_guard").await?;
     }
-    link.is_distrusted |= !is_plain;
-    state::note(link, &tokens, is_pinned);
+    physical.is_distrusted |= !is_plain;
+    state::note(physical, &tokens, is_pinned);
     // These hold locks until the session ends.
-    link.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
-    let result = send(link, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;
-    let result = result.map_err(|error| link.failure(error, None));
+    physical.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
+    let result = send(physical, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;
+    let result = result.map_err(|error| physical.failure(error, None));
     let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
         Damage::Statement => true,
         Damage::Transaction => !is_inside,
@@ -90,11 +93,11 @@ pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome,
     });
     if is_testable && !is_plain {
         if is_inside {
-            require_transaction(link, sql).await?;
-        } else if is_open(link).await? {
+            require_transaction(physical, sql).await?;
+        } else if is_open(physical).await? {
             let mut failure =
                 result.err().unwrap_or_else(|| tokens::left_transaction_open(sql).into());
-            if link.control(Step::Rollback).await.is_err() {
+            if physical.control(Step::Rollback).await.is_err() {
                 failure.damage = Damage::Connection;
             }
             return Err(failure);
@@ -104,7 +107,7 @@ pub(super) async fn run(link: &mut MySqlLink, script: Script) -> Result<Outcome,
 }
 
 async fn send(
-    link: &mut MySqlLink,
+    physical: &mut MySqlPhysical,
     sql: &str,
     values: Vec<Value>,
     fetch: bool,
@@ -113,42 +116,42 @@ async fn send(
     let text = AssertSqlSafe(sql.to_owned()).into_sql_str();
     if !is_query && values.is_empty() {
         // The attempt also proves that the text is a single statement.
-        match link.prepare(text.clone()).await {
+        match physical.prepare(text.clone()).await {
             Err(error) if errors::number(&error) == Some(errors::NOT_PREPARABLE) => {
-                return link.collect(text, fetch).await;
+                return physical.collect(text, fetch).await;
             }
             result => result?,
         }
     }
-    let is_kept = link.admit(sql, values.len()).await?;
-    if is_kept && link.inner.cached_statements_size() > 0 {
-        link.prepare(text.clone()).await?;
+    let is_kept = physical.admit(sql, values.len()).await?;
+    if is_kept && physical.inner.cached_statements_size() > 0 {
+        physical.prepare(text.clone()).await?;
     }
-    link.run_prepared((text, &values), is_kept, fetch).await
+    physical.run_prepared((text, &values), is_kept, fetch).await
 }
 
 /// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.
-async fn is_open(link: &mut MySqlLink) -> Result<bool, Failure> {
+async fn is_open(physical: &mut MySqlPhysical) -> Result<bool, Failure> {
     let test = async {
-        link.inner.execute("SAVEPOINT doudou_guard").await?;
-        link.inner.execute("RELEASE SAVEPOINT doudou_guard").await
+        physical.inner.execute("SAVEPOINT doudou_guard").await?;
+        physical.inner.execute("RELEASE SAVEPOINT doudou_guard").await
     };
     match test.await {
-        Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
+        Err(error) if error.as_database_error().is_none() => Err(physical.failure(error, None)),
         Err(error) => Ok(errors::number(&error) != Some(errors::NO_SUCH_SAVEPOINT)),
         Ok(_) => Ok(true),
     }
 }
 
 /// Fails unless the transaction is the one in which the guard was set, and will end as usual.
-async fn require_transaction(link: &mut MySqlLink, sql: &str) -> Result<(), Failure> {
+async fn require_transaction(physical: &mut MySqlPhysical, sql: &str) -> Result<(), Failure> {
     let test = async {
-        link.inner.execute("RELEASE SAVEPOINT doudou_guard").await?;
-        link.inner.fetch_all("SELECT 1 FROM DUAL WHERE @@autocommit").await
+        physical.inner.execute("RELEASE SAVEPOINT doudou_guard").await?;
+        physical.inner.fetch_all("SELECT 1 FROM DUAL WHERE @@autocommit").await
     };
     match test.await {
         Ok(rows) if !rows.is_empty() => Ok(()),
-        Err(error) if error.as_database_error().is_none() => Err(link.failure(error, None)),
+        Err(error) if error.as_database_error().is_none() => Err(physical.failure(error, None)),
         _ => Err(Failure {
             error: Error::Unsupported(format!(
                 "`{sql:.200}` interfered with the open transaction, whose earlier writes may be \
@@ -192,7 +195,7 @@ fn commits(tokens: &[Token<'_>]) -> bool {
 }
 
 /// Returns whether a statement calls a procedure that commits, as far as their texts are visible.
-async fn calls_commit(link: &mut MySqlLink, tokens: &[Token<'_>]) -> Result<bool, Failure> {
+async fn calls_commit(physical: &mut MySqlPhysical, tokens: &[Token<'_>]) -> Result<bool, Failure> {
     let callees = |tokens: &[Token<'_>]| -> Vec<(Option<String>, String)> {
         let calls = statements(tokens).filter(|rest| is_at(rest, 0, "CALL"));
         let callee = |rest: &[Token<'_>]| match is_at(rest, 2, ".") {
@@ -209,8 +212,8 @@ async fn calls_commit(link: &mut MySqlLink, tokens: &[Token<'_>]) -> Result<bool
         let sql = "SELECT routine_definition FROM information_schema.routines \
                    WHERE routine_type = 'PROCEDURE' AND routine_name = ? \
                    AND lower(routine_schema) = coalesce(?, lower(DATABASE()))";
-        let found = link.inner.fetch_all(sqlx::query(sql).bind(name).bind(&schema)).await;
-        for row in found.map_err(|error| link.failure(error, None))? {
+        let found = physical.inner.fetch_all(sqlx::query(sql).bind(name).bind(&schema)).await;
+        for row in found.map_err(|error| physical.failure(error, None))? {
             let body = tokens::split(row.try_get_unchecked(0).unwrap_or_default(), SYNTAX);
             if commits(&body) {
                 return Ok(true);

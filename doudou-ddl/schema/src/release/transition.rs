@@ -1,12 +1,12 @@
-//! Links: the temporary triggers and views that let an old and a new version share a table.
+//! Transitions: the temporary triggers and views that let an old and a new version share a table.
 //!
-//! A link is recorded before its column is added, and marked as closing before its trigger is
+//! A transition is recorded before its column is added, and marked as closing before its trigger is
 //! removed. If a sync is killed between two such steps, the next one can tell from the record how
 //! to continue.
 
 use serde::{Deserialize, Serialize};
 
-use super::expression::{mentions};
+use super::expression::mentions;
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
 use crate::dialect::trigger::Filling;
@@ -14,9 +14,9 @@ use crate::dialect::trigger::Filling;
 /// The record of a temporary trigger, view or backfill of a migration. It is stored before the
 /// trigger or view is created, and deleted only after that is removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Link {
-    /// The link's id, which is part of the names of its database objects. It is 0 until a newly
-    /// planned link is given its number.
+pub(super) struct Transition {
+    /// The transition's id, which is part of the names of its database objects. It is 0 until a newly
+    /// planned transition is given its number.
     pub(super) number: u32,
     /// The table's name, including its namespace. After the table is renamed, the next pass updates
     /// this.
@@ -25,7 +25,7 @@ pub(super) struct Link {
     pub(super) target: String,
     pub(super) purpose: Purpose,
     pub(super) stage: Stage,
-    /// Whether the link has a trigger. A backfill needs none if no other version writes to the
+    /// Whether the transition has a trigger. A backfill needs none if no other version writes to the
     /// table.
     pub(super) has_trigger: bool,
     /// The old columns that the backfill's trigger also keeps up to date, using their `down`
@@ -68,7 +68,7 @@ pub(super) enum Stage {
     Closed,
 }
 
-impl Link {
+impl Transition {
     pub(super) fn new(table: &Table, target: &str, purpose: Purpose) -> Self {
         Self {
             number: 0,
@@ -94,12 +94,12 @@ impl Link {
         matches!(self.purpose, Purpose::Fill { is_new: true, .. })
     }
 
-    /// Returns the prefix of the names of the link's database objects, such as its triggers.
+    /// Returns the prefix of the names of the transition's database objects, such as its triggers.
     pub(super) fn name(&self) -> String {
         format!("doudou_link_{:06}", self.number)
     }
 
-    /// Returns the old column's name if this link is a column rename.
+    /// Returns the old column's name if this transition is a column rename.
     pub(super) fn twin(&self) -> Option<&str> {
         match &self.purpose {
             Purpose::Rename { from } => Some(from),
@@ -107,7 +107,7 @@ impl Link {
         }
     }
 
-    /// Whether the link's trigger or view depends on `column`, and would break if that were
+    /// Whether the transition's trigger or view depends on `column`, and would break if that were
     /// dropped.
     pub(super) fn reads(&self, column: &str) -> bool {
         match &self.purpose {
@@ -124,14 +124,14 @@ impl Link {
     }
 }
 
-/// Work on a link's trigger, view or backfill, which runs after the pass's schema changes.
+/// Work on a transition's trigger, view or backfill, which runs after the pass's schema changes.
 #[derive(Debug, Clone)]
 pub(super) struct Task {
     /// The table's name in the database.
     pub(super) table: TableName,
-    pub(super) link: Link,
+    pub(super) transition: Transition,
     pub(super) action: Action,
-    /// The name of a later link whose trigger reads this link's column. When this link's trigger is
+    /// The name of a later transition whose trigger reads this transition's column. When this transition's trigger is
     /// recreated, it must still fire before that one.
     pub(super) precedes: Option<String>,
 }
@@ -159,12 +159,12 @@ pub(super) enum Action {
     DropAlias,
     /// Removes the trigger of a column rename or backfill that was rolled back.
     Abandon,
-    /// Verifies that both columns of a rename are equal, and marks the link as closing, so that
+    /// Verifies that both columns of a rename are equal, and marks the transition as closing, so that
     /// versions which use the old name can no longer start.
     Close,
     /// Removes the trigger of a column rename that is being finished.
     Detach,
-    /// Removes any remaining trigger or view of the link, and then deletes its record.
+    /// Removes any remaining trigger or view of the transition, and then deletes its record.
     Forget,
 }
 
@@ -188,15 +188,18 @@ impl Task {
 
     /// Describes the task for a plan or a log. Returns `None` for internal steps that aren't shown.
     pub(super) fn describe(&self) -> Option<String> {
-        let Link { target, .. } = &self.link;
-        let twin = self.link.twin().unwrap_or_default();
+        let Transition { target, .. } = &self.transition;
+        let twin = self.transition.twin().unwrap_or_default();
         let what = match &self.action {
             Action::Copy => {
                 format!("copy `{twin}` to `{target}`, and keep them equal with a trigger")
             }
             Action::Fill(Filling { value, down, .. }) => {
-                let later =
-                    if self.link.has_trigger { ", and later rows with a trigger" } else { "" };
+                let later = if self.transition.has_trigger {
+                    ", and later rows with a trigger"
+                } else {
+                    ""
+                };
                 let down = down
                     .iter()
                     .map(|old| format!(", which sets `{}` to `{}`", old.column, old.sql));
@@ -214,10 +217,10 @@ impl Task {
                     "finish the rename to `{target}`: compare the values, and remove its trigger and `{twin}`"
                 )
             }
-            Action::Abandon if !self.link.is_fill() => {
+            Action::Abandon if !self.transition.is_fill() => {
                 format!("give up the rename of `{twin}`, and remove its copy `{target}`")
             }
-            Action::Abandon | Action::Forget if self.link.is_fill() => {
+            Action::Abandon | Action::Forget if self.transition.is_fill() => {
                 format!("remove the trigger of `{target}`")
             }
             Action::Abandon | Action::Detach | Action::Forget => return None,

@@ -8,15 +8,15 @@ use crate::driver::Connection;
 use crate::error::{Error, Result};
 
 /// The connection of a transaction or of `Db::connection`. It is `None` once the transaction ends.
-pub(super) type Slot = Arc<Mutex<Option<Lease>>>;
+pub(super) type Slot = Arc<Mutex<Option<Checkout>>>;
 
-pub(super) enum Lease {
+pub(super) enum Checkout {
     Pooled(Connection),
     /// Borrowed from an enclosing transaction, whose other users wait meanwhile.
     Nested(OwnedMutexGuard<Option<Self>>),
 }
 
-impl Lease {
+impl Checkout {
     pub(super) fn connection(&mut self) -> Result<&mut Connection> {
         match self {
             Self::Pooled(connection) => Ok(connection),

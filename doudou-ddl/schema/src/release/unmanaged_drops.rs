@@ -6,11 +6,11 @@
 
 use std::collections::HashMap;
 
-use super::rule_text::RuleKind;
+use super::expression::mentions;
 use super::meaning::of_rule;
 use super::removal::Removal;
-use super::expression::{mentions};
-use super::rule::{Rule};
+use super::rule::Rule;
+use super::rule_text::RuleKind;
 use super::store::Records;
 use super::unmanaged::{TableStatements, describe};
 use super::{Pass, Release, Role, Survey, history};
@@ -64,7 +64,7 @@ pub(super) async fn review(
                 // Don't let `--allow-drop` permit a change that existing rows or dependent objects block.
                 if !change.is_refused(&[])
                     && change.allow.is_none()
-                    && let Some(what) = origins.handmade(connection, change).await?
+                    && let Some(what) = origins.unmanaged_part(connection, change).await?
                 {
                     (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
                     change.is_permitted = release.allows_drop(table, change);
@@ -160,7 +160,7 @@ impl Origins<'_> {
     }
 
     /// Names what a change drops, if no struct is known to have made it.
-    async fn handmade(
+    async fn unmanaged_part(
         &self,
         connection: &mut Connection,
         change: &Change,
@@ -172,15 +172,15 @@ impl Origins<'_> {
         if connection.kind().checks_unmanaged() {
             return Ok(None);
         }
-        let is_handmade = match removal {
+        let is_unmanaged = match removal {
             Removal::Partitions => {
-                let names = records.handmade_partitions(planned, actual);
+                let names = records.unmanaged_partitions(planned, actual);
                 return Ok(names.map(|names| format!("the partitions {names}")));
             }
             Removal::Collation(name) => {
-                let is_handmade = self.has_records
+                let is_unmanaged = self.has_records
                     && self.survey.facts.has_undeclared_collation(planned, actual, name);
-                return Ok(is_handmade.then(|| "the collation".to_owned()));
+                return Ok(is_unmanaged.then(|| "the collation".to_owned()));
             }
             Removal::PrimaryKey => planned.primary_key.is_none(),
             // Any other column needs the permission for its values.
@@ -212,7 +212,7 @@ impl Origins<'_> {
             }
             Removal::Rule(None) | Removal::Constraints(_) => false,
         };
-        Ok(is_handmade.then(|| "it".to_owned()))
+        Ok(is_unmanaged.then(|| "it".to_owned()))
     }
 
     fn is_declared(&self, rule: Rule<'_>) -> bool {

@@ -9,7 +9,7 @@ use crate::{Connection, Kind};
 
 /// An unmanaged trigger, view, routine, policy or grant that depends on a table.
 #[derive(Debug, Clone)]
-pub(super) struct Attachment {
+pub(super) struct UnmanagedObject {
     /// The object's kind and name, for messages: ``the view `sales` ``.
     pub(super) title: String,
     pub(super) tie: Tie,
@@ -50,9 +50,9 @@ pub(super) async fn read(
     connection: &mut Connection,
     table: &TableName,
     next_name: &str,
-) -> Result<Vec<Attachment>, Error> {
-    let query = connection.dialect().attachments(table, next_name);
-    let mut attachments = Vec::new();
+) -> Result<Vec<UnmanagedObject>, Error> {
+    let query = connection.dialect().unmanaged_objects(table, next_name);
+    let mut unmanaged_objects = Vec::new();
     for row in connection.query(&format!("reading the objects that use `{table}`"), &query).await? {
         let [kind, name, tie, text] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
         let tie = match &*tie {
@@ -76,7 +76,7 @@ pub(super) async fn read(
             } else {
                 text
             };
-            attachments.push(Attachment {
+            unmanaged_objects.push(UnmanagedObject {
                 title: format!("the {kind} `{name}`"),
                 tie,
                 is_grant: kind == "grant",
@@ -84,7 +84,7 @@ pub(super) async fn read(
             });
         }
     }
-    Ok(attachments)
+    Ok(unmanaged_objects)
 }
 
 /// Removes from an object's SQL the column references that are known not to belong to `table`.
@@ -133,7 +133,7 @@ pub(super) fn fires(name: &str, definition: &str, column: &str) -> bool {
     }
 }
 
-impl Attachment {
+impl UnmanagedObject {
     /// Whether the object's SQL contains `text` as a quoted string, ignoring case.
     pub(super) fn quotes(&self, text: &str) -> bool {
         let (code, text) = (self.text.to_lowercase(), text.to_lowercase());

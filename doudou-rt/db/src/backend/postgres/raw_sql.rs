@@ -9,7 +9,7 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 use super::arguments::flag;
 use super::dialect::CAPABILITIES;
 use super::forms::encode;
-use super::link::PostgresLink;
+use super::physical::PostgresPhysical;
 use super::request::Request;
 use super::state::State;
 use crate::driver::errors::warn_once;
@@ -114,11 +114,11 @@ pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
 
 /// Returns an error if raw SQL must not run: it would begin a transaction, end the open one, or
 /// `COPY` from or to the client.
-fn refusal(link: &PostgresLink, sql: &str, tokens: &[Token<'_>]) -> Option<Error> {
+fn refusal(physical: &PostgresPhysical, sql: &str, tokens: &[Token<'_>]) -> Option<Error> {
     let is = |at, list| is_at(tokens, at, list);
     let is_client = |at| is(at - 1, "FROM TO") && is(at, "STDIN STDOUT");
     let is_control = is(0, CONTROL) || is(0, "PREPARE") && is(1, "TRANSACTION");
-    if link.is_in_transaction() && is_control && !tokens::is_own_savepoint(tokens) {
+    if physical.is_in_transaction() && is_control && !tokens::is_own_savepoint(tokens) {
         Some(tokens::would_end_transaction(sql))
     } else if is(0, "BEGIN START") {
         Some(tokens::left_transaction_open(sql))
@@ -145,14 +145,14 @@ pub(super) fn refuse_state(request: &Request) -> Result<()> {
 /// would inherit.
 ///
 /// A pinned connection gets that warning only for `LISTEN`. It is reset or closed after use.
-fn note_state(link: &mut PostgresLink, request: &Request, is_pinned: bool) {
+fn note_state(physical: &mut PostgresPhysical, request: &Request, is_pinned: bool) {
     let tokens = tokens::split(request.text.as_str(), NUMBERED);
     let Some(state) = State::of(&tokens, &request.values) else { return };
-    link.has_state |= is_pinned;
+    physical.has_state |= is_pinned;
     let problem = match state {
         State::Listener => "`LISTEN` on a `Db` receives no notifications",
         _ if is_pinned => {
-            link.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");
+            physical.tenure.is_spoiled |= state == State::Lock || is_at(&tokens, 0, "PREPARE LOAD");
             return;
         }
         _ => "a statement changed one session of the pool, which any later operation may get",
@@ -160,7 +160,10 @@ fn note_state(link: &mut PostgresLink, request: &Request, is_pinned: bool) {
     warn_once(format!("{problem}; {}", state.cure()));
 }
 
-pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outcome, Failure> {
+pub(super) async fn run(
+    physical: &mut PostgresPhysical,
+    script: Script,
+) -> Result<Outcome, Failure> {
     let Script { text, arguments, fetch, is_pinned, settings } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
     CAPABILITIES.check_size(&text, &values).map_err(Failure::refused)?;
@@ -171,7 +174,7 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
     while tokens.pop_if(|last| last.is(";")).is_some() {}
     let ends = tokens.first().zip(tokens.last());
     let sql = ends.map_or("", |(first, last)| &text[first.start..last.range().end]);
-    if let Some(error) = refusal(link, sql, &tokens) {
+    if let Some(error) = refusal(physical, sql, &tokens) {
         return Err(Failure::refused(error));
     }
     let numbered = replace_marks(sql, syntax, |mark, at| match arguments.get(at).map(type_of) {
@@ -197,20 +200,20 @@ pub(super) async fn run(link: &mut PostgresLink, script: Script) -> Result<Outco
         conflict: None,
         settings,
     };
-    if !link.is_pooled {
-        note_state(link, &request, is_pinned);
+    if !physical.is_pooled {
+        note_state(physical, &request, is_pinned);
     }
     let is = |at, list| is_at(&tokens, at, list);
-    let outcome = if link.is_in_transaction() && is(0, "SET") && is(1, "TRANSACTION") {
-        link.perform_unguarded(&request).await?
+    let outcome = if physical.is_in_transaction() && is(0, "SET") && is(1, "TRANSACTION") {
+        physical.perform_unguarded(&request).await?
     } else {
-        link.perform(&request).await?
+        physical.perform(&request).await?
     };
     if is(0, "SAVEPOINT ROLLBACK") {
-        link.cover_savepoint();
+        physical.cover_savepoint();
     }
     if !fetch && is(0, "ALTER") {
-        link.server.forget_statements();
+        physical.server.forget_statements();
     }
     Ok(outcome.of_script(&tokens))
 }

@@ -19,8 +19,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, mem};
 
-use doudou_model::lexer::Syntax;
 use doudou_connect::postgres::{self, SharedSocket};
+use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
 use sqlx::{Connection as _, PgConnection};
 use tokio::sync::Notify;
@@ -34,12 +34,12 @@ use super::messages::Messages;
 use super::request::Request;
 use super::server::{self, Identity, Server};
 use super::statements::Statements;
-use super::{errors, handwritten, position, settings};
+use super::{errors, position, raw_sql, settings};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Damage, Failure, Link, Outcome, Script, Source as _, Step, kill,
+    Attempt, Cancel, Damage, Failure, Outcome, PhysicalConnection, Script, Source as _, Step, kill,
 };
 use crate::error::{Error, Index};
 use crate::options::Isolation;
@@ -51,7 +51,7 @@ const RELEASE_GUARD: &str = "RELEASE doudou_0";
 /// The longest time to wait for the server while closing or abandoning a connection.
 const PARTING: Duration = Duration::from_secs(1);
 
-pub(super) struct PostgresLink {
+pub(super) struct PostgresPhysical {
     pub(super) inner: PgConnection,
     /// The socket that the pipeline shares with `inner`, or `None` if the pipeline is off.
     pub(super) shared_socket: Option<SharedSocket>,
@@ -84,7 +84,7 @@ pub(super) struct PostgresLink {
     /// Whether application code has had direct access to the sqlx connection since the ORM's last
     /// round trip. The session's state is then uncertain.
     pub(super) is_lent: bool,
-    /// See [`Link::needs_reset`].
+    /// See [`PhysicalConnection::needs_reset`].
     pub(super) has_state: bool,
     reset_sql: Option<String>,
     pub(super) memory: Memory,
@@ -122,7 +122,7 @@ pub(super) async fn close(connection: PgConnection, shared_socket: Option<Shared
     remote::close(connection).await;
 }
 
-impl PostgresLink {
+impl PostgresPhysical {
     pub(super) fn new(
         (inner, shared_socket): (PgConnection, Option<SharedSocket>),
         server: Arc<Server>,
@@ -205,8 +205,10 @@ impl PostgresLink {
     /// sure that nothing has taken effect on the old one.
     pub(super) async fn reconnect(&mut self, limit: Duration) -> io::Result<()> {
         self.server.remote.note(&Error::Connection(String::new()), &mut self.tenure);
-        let link = self.server.connect(limit, &Notify::new()).await.map_err(io::Error::other)?;
-        let new: Self = *(link as Box<dyn Any>).downcast().expect("a server has one type of link");
+        let physical =
+            self.server.connect(limit, &Notify::new()).await.map_err(io::Error::other)?;
+        let new: Self =
+            *(physical as Box<dyn Any>).downcast().expect("a server has one type of connection");
         self.statements.move_to(&new.statements);
         self.inner = new.inner;
         self.shared_socket = new.shared_socket;
@@ -259,7 +261,7 @@ impl PostgresLink {
     pub(super) async fn perform(&mut self, request: &Request) -> Result<Outcome, Failure> {
         let is_read = request.effect == Effect::None;
         if self.is_pooled && !is_read {
-            handwritten::refuse_state(request).map_err(Failure::refused)?;
+            raw_sql::refuse_state(request).map_err(Failure::refused)?;
         }
         if request.settings.iter().any(|(name, value)| name.contains('\0') || value.contains('\0'))
         {
@@ -390,7 +392,7 @@ impl PostgresLink {
     }
 }
 
-impl Link for PostgresLink {
+impl PhysicalConnection for PostgresPhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         let is_tentative = statement.is_tentative;
         let request = Request::new(statement, fetch);
@@ -421,7 +423,7 @@ impl Link for PostgresLink {
     }
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
-        Box::pin(handwritten::run(self, script))
+        Box::pin(raw_sql::run(self, script))
     }
 
     fn driver(&mut self) -> &mut dyn Any {
@@ -486,8 +488,8 @@ impl Link for PostgresLink {
     }
 
     fn syntax(&self) -> Syntax {
- handwritten::PLAIN
-}
+        raw_sql::PLAIN
+    }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
@@ -575,7 +577,7 @@ impl Link for PostgresLink {
         self.inner.shrink_buffers();
     }
 
-    fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
+    fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn PhysicalConnection>>> {
         Box::pin(async move {
             #[cfg(feature = "pipeline")]
             if self.shared_socket.is_some() && self.trip.awaits_identity() {

@@ -20,10 +20,10 @@ use sqlx::{
 use super::errors::{classify, may_have_committed};
 use super::file::{File, Origin};
 use super::state::State;
-use super::{collations, handwritten};
+use super::{collations, raw_sql};
 use crate::driver::errors::warn_of_session;
 use crate::driver::{
-    Attempt, Damage, Failure, Keep, Link, ONLY_READS, Outcome, Prepared, Script, Step,
+    Attempt, Damage, Failure, Keep, ONLY_READS, Outcome, PhysicalConnection, Prepared, Script, Step,
 };
 use crate::error::{BoxError, Error};
 use crate::sql::Statement;
@@ -33,7 +33,7 @@ use crate::value::Fetched;
 /// The number of instructions after which a statement looks whether it should stop.
 const STOP_INTERVAL: i32 = 10_000;
 
-pub(super) struct SqliteLink {
+pub(super) struct SqlitePhysical {
     /// `None` only while this value is being dropped.
     inner: Option<PoolConnection<Sqlite>>,
     pub(super) file: Arc<File>,
@@ -50,7 +50,7 @@ pub(super) struct SqliteLink {
 /// The rows of a script, and the number of changed rows after each of its statements.
 pub(super) type Results = (Vec<SqliteRow>, Vec<u64>);
 
-impl SqliteLink {
+impl SqlitePhysical {
     pub(super) async fn new(
         mut inner: PoolConnection<Sqlite>,
         file: Arc<File>,
@@ -191,7 +191,7 @@ fn bind(values: Vec<Value>) -> Result<SqliteArguments, BoxError> {
     Ok(arguments)
 }
 
-impl Link for SqliteLink {
+impl PhysicalConnection for SqlitePhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
             match self.execute(statement.text, statement.values, (1, true), fetch).await {
@@ -205,7 +205,7 @@ impl Link for SqliteLink {
     }
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
-        Box::pin(handwritten::run(self, script))
+        Box::pin(raw_sql::run(self, script))
     }
 
     fn driver(&mut self) -> &mut dyn Any {
@@ -236,8 +236,8 @@ impl Link for SqliteLink {
     }
 
     fn syntax(&self) -> Syntax {
- handwritten::SYNTAX
-}
+        raw_sql::SYNTAX
+    }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
@@ -292,7 +292,7 @@ impl Link for SqliteLink {
     }
 
     /// Keeps the connection if it can, since a database in memory would end with it.
-    fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
+    fn stop(mut self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn PhysicalConnection>>> {
         self.is_stopping.store(true, Ordering::Relaxed);
         Box::pin(async move {
             // The driver's thread answers when the statement has ended.
@@ -315,7 +315,7 @@ impl Link for SqliteLink {
 }
 
 /// Closes the connection, whose transaction may still be open.
-impl Drop for SqliteLink {
+impl Drop for SqlitePhysical {
     fn drop(&mut self) {
         drop(self.inner.take().map(PoolConnection::detach));
     }

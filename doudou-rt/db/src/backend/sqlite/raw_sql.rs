@@ -5,9 +5,9 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 
 use super::catalogue::Catalogue;
 use super::dialect::CAPABILITIES;
-use super::link::{Results, SqliteLink};
+use super::physical::{Results, SqlitePhysical};
 use super::{arguments, state};
-use crate::driver::{Access, Damage, Failure, Link as _, Outcome, Script, Step};
+use crate::driver::{Access, Damage, Failure, Outcome, PhysicalConnection as _, Script, Step};
 use crate::error::Result;
 use crate::sql::tokens::{self, Syntax, Token, is_at};
 use crate::value::{Bound, Fetched};
@@ -73,15 +73,15 @@ pub(super) fn access(sql: &str) -> Access {
     }
 }
 
-pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome, Failure> {
+pub(super) async fn run(physical: &mut SqlitePhysical, script: Script) -> Result<Outcome, Failure> {
     let Script { text, arguments, fetch, is_pinned, .. } = script;
     let tokens = split(&text).map_err(Failure::refused)?;
-    let bound = arguments::bind(&text, &tokens, &arguments, &link.file.catalogue(), None);
+    let bound = arguments::bind(&text, &tokens, &arguments, &physical.file.catalogue(), None);
     let (sql, values) = bound.map_err(Failure::refused)?;
     CAPABILITIES.check_size(&sql, &values).map_err(Failure::refused)?;
     let statements = statements(&tokens);
     let starts = |list| statements.iter().filter(move |statement| is_at(statement, 0, list));
-    let is_inside = link.is_in_transaction;
+    let is_inside = physical.is_in_transaction;
     if is_inside && starts(CONTROL).any(|statement| !tokens::is_own_savepoint(statement)) {
         return Err(Failure::refused(tokens::would_end_transaction(&text)));
     }
@@ -102,42 +102,42 @@ pub(super) async fn run(link: &mut SqliteLink, script: Script) -> Result<Outcome
     };
     let result: sqlx::Result<Results> = async {
         if !is_plain && statements.iter().any(|statement| state::may_change(statement)) {
-            Box::pin(link.save_state()).await?;
+            Box::pin(physical.save_state()).await?;
         }
         if is_wrapped {
-            link.send(format!("{begin}; SELECT 1 FROM sqlite_master LIMIT 1")).await?;
+            physical.send(format!("{begin}; SELECT 1 FROM sqlite_master LIMIT 1")).await?;
         }
         let (text, keep) = (AssertSqlSafe(sql).into_sql_str(), is_plain && !has_star);
-        let results = link.execute(text, values, (statements.len(), keep), fetch).await?;
+        let results = physical.execute(text, values, (statements.len(), keep), fetch).await?;
         if is_wrapped {
-            link.send(end).await?;
+            physical.send(end).await?;
         }
         Ok(results)
     }
     .await;
     if !is_plain {
-        link.file.forget();
+        physical.file.forget();
     }
     let mut result = match result {
         Ok(results) => Ok(results),
         Err(error) => {
             if is_wrapped {
                 // This fails if the error has ended the transaction already.
-                let _ = link.send(undo).await;
+                let _ = physical.send(undo).await;
             }
-            Err(link.failure(error, None).await)
+            Err(physical.failure(error, None).await)
         }
     };
     if !is_inside && (has_control || is_wrapped && result.is_err()) {
-        if link.probe().await && result.is_ok() {
+        if physical.probe().await && result.is_ok() {
             result = Err(tokens::left_transaction_open(&text).into());
         }
-        let ended = link.control(Step::Rollback).await;
+        let ended = physical.control(Step::Rollback).await;
         ended.map_err(|failure| Failure { damage: Damage::Connection, ..failure })?;
     }
     let (rows, changed) = result?;
     if !is_plain && !is_pinned {
-        Box::pin(link.keep_state()).await;
+        Box::pin(physical.keep_state()).await;
     }
     // After any other statement, SQLite repeats the number of the last write.
     let writes = statements.iter().zip(changed).filter(|(statement, _)| changes_rows(statement));

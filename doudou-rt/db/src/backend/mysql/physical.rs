@@ -21,17 +21,19 @@ use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, handwritten, position, rows, state};
+use super::{errors, position, raw_sql, rows, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
-use crate::driver::{Attempt, Cancel, Failure, Keep, Link, Outcome, Prepared, Script, Step, kill};
+use crate::driver::{
+    Attempt, Cancel, Failure, Keep, Outcome, PhysicalConnection, Prepared, Script, Step, kill,
+};
 use crate::error::{BoxError, Error};
 use crate::options::Isolation;
 use crate::sql::Statement;
 use crate::table::Shape;
 
-pub(super) struct MySqlLink {
+pub(super) struct MySqlPhysical {
     pub(super) inner: MySqlConnection,
     server: Arc<Server>,
     pub(super) variables: Variables,
@@ -53,7 +55,7 @@ pub(super) struct MySqlLink {
     lent_at: Option<Vec<String>>,
 }
 
-impl MySqlLink {
+impl MySqlPhysical {
     pub(super) fn new(
         inner: MySqlConnection,
         server: Arc<Server>,
@@ -245,7 +247,7 @@ pub(super) fn bind(values: &[Value]) -> Result<MySqlArguments, BoxError> {
     Ok(arguments)
 }
 
-impl Link for MySqlLink {
+impl PhysicalConnection for MySqlPhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
             let result = self.run_built(&statement, fetch).await;
@@ -254,7 +256,7 @@ impl Link for MySqlLink {
     }
 
     fn run_script(&mut self, script: Script) -> Attempt<'_, Outcome> {
-        Box::pin(handwritten::run(self, script))
+        Box::pin(raw_sql::run(self, script))
     }
 
     fn driver(&mut self) -> &mut dyn Any {
@@ -291,8 +293,8 @@ impl Link for MySqlLink {
     }
 
     fn syntax(&self) -> Syntax {
- handwritten::SYNTAX
-}
+        raw_sql::SYNTAX
+    }
 
     fn control(&mut self, step: Step) -> Attempt<'_, ()> {
         Box::pin(async move {
@@ -316,7 +318,7 @@ impl Link for MySqlLink {
     }
 
     fn only_reads(&self, sql: &str, is_query: bool) -> bool {
-        is_query || handwritten::only_reads(sql)
+        is_query || raw_sql::only_reads(sql)
     }
 
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {
@@ -397,7 +399,7 @@ impl Link for MySqlLink {
         self.inner.shrink_buffers();
     }
 
-    fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>> {
+    fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn PhysicalConnection>>> {
         let Self { server, identity, tenure, .. } = *self;
         Box::pin(async move { kill::stop(server, identity?, tenure).await })
     }

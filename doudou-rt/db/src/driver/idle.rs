@@ -15,46 +15,46 @@ use tokio::sync::{Notify, oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::errors::closed;
-use super::link::{Link, Source};
+use super::physical::{PhysicalConnection, Source};
 use crate::error::{Error, Result};
 
 pub(super) struct Idle {
-    pub(super) link: Box<dyn Link>,
+    pub(super) physical: Box<dyn PhysicalConnection>,
     pub(super) since: Instant,
     runtime: Handle,
 }
 
 impl Idle {
-    pub(super) fn new(link: Box<dyn Link>, runtime: Handle) -> Self {
-        Self { link, since: Instant::now(), runtime }
+    pub(super) fn new(physical: Box<dyn PhysicalConnection>, runtime: Handle) -> Self {
+        Self { physical, since: Instant::now(), runtime }
     }
 
     /// Returns the connection if it still works.
-    pub(super) async fn revive(self) -> Option<Box<dyn Link>> {
-        let Self { mut link, since, .. } = self;
-        if !link.is_reusable(since.elapsed()) {
-            link.close().await;
+    pub(super) async fn revive(self) -> Option<Box<dyn PhysicalConnection>> {
+        let Self { mut physical, since, .. } = self;
+        if !physical.is_reusable(since.elapsed()) {
+            physical.close().await;
             return None;
         }
-        let works = match link.test(since.elapsed()) {
+        let works = match physical.test(since.elapsed()) {
             Some(test) => test.await,
             None => true,
         };
-        works.then_some(link)
+        works.then_some(physical)
     }
 
     /// Closes the connection in the background.
     pub(super) fn discard(self) {
         let runtime = Handle::try_current().unwrap_or(self.runtime);
         let _entered = runtime.enter();
-        runtime.spawn(self.link.close());
+        runtime.spawn(self.physical.close());
     }
 }
 
 /// A connection, or the error of a login with the time at which that began.
 type Delivery = Result<Idle, (Error, Instant)>;
 
-pub(super) struct Stock {
+pub(super) struct IdleConnections {
     source: Arc<dyn Source>,
     state: Mutex<State>,
     /// Ends the running logins.
@@ -89,7 +89,7 @@ impl State {
 }
 
 /// A connection on its way. It delivers its result on drop, and so also if its runtime ends.
-struct Coming(Arc<Stock>, Option<Delivery>);
+struct Coming(Arc<IdleConnections>, Option<Delivery>);
 
 impl Drop for Coming {
     fn drop(&mut self) {
@@ -109,7 +109,7 @@ impl Drop for Coming {
 }
 
 /// Returns the connection of a caller that is dropped just after its delivery.
-struct Waiter<'a>(&'a Stock, oneshot::Receiver<Delivery>);
+struct Waiter<'a>(&'a IdleConnections, oneshot::Receiver<Delivery>);
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
@@ -120,7 +120,7 @@ impl Drop for Waiter<'_> {
     }
 }
 
-impl Stock {
+impl IdleConnections {
     pub(super) fn new(source: Arc<dyn Source>) -> Arc<Self> {
         Arc::new(Self { source, state: Mutex::default(), closing: watch::Sender::new(false) })
     }
@@ -142,17 +142,20 @@ impl Stock {
     }
 
     /// Returns an idle connection that needs no test.
-    pub(super) fn try_take(&self, now: Instant) -> Option<Box<dyn Link>> {
-        let is_fresh = |Idle { link, since, .. }: &mut Idle| {
+    pub(super) fn try_take(&self, now: Instant) -> Option<Box<dyn PhysicalConnection>> {
+        let is_fresh = |Idle { physical, since, .. }: &mut Idle| {
             // Zero would skip the check of its age.
             let idle = now.saturating_duration_since(*since).max(Duration::from_nanos(1));
-            link.is_reusable(idle) && link.test(idle).is_none()
+            physical.is_reusable(idle) && physical.test(idle).is_none()
         };
-        Some(self.state().idle.pop_if(is_fresh)?.link)
+        Some(self.state().idle.pop_if(is_fresh)?.physical)
     }
 
     /// Waits for the next connection that is free, tested or new. A login may take until `limit`.
-    pub(super) async fn take(self: &Arc<Self>, limit: Duration) -> Result<Box<dyn Link>> {
+    pub(super) async fn take(
+        self: &Arc<Self>,
+        limit: Duration,
+    ) -> Result<Box<dyn PhysicalConnection>> {
         let start = Instant::now();
         while !*self.closing.borrow() {
             let (sender, receiver) = oneshot::channel();
@@ -168,7 +171,7 @@ impl Stock {
                 }
             }
             match (&mut waiter.1).await {
-                Ok(Ok(idle)) => return Ok(idle.link),
+                Ok(Ok(idle)) => return Ok(idle.physical),
                 // The login of an earlier caller had less time left.
                 Ok(Err((error, began))) if began >= start => return Err(error),
                 _ => {}
@@ -202,7 +205,7 @@ impl Stock {
     fn supply(
         self: &Arc<Self>,
         mut state: MutexGuard<'_, State>,
-        work: impl Future<Output = Option<Result<Box<dyn Link>>>> + Send + 'static,
+        work: impl Future<Output = Option<Result<Box<dyn PhysicalConnection>>>> + Send + 'static,
     ) -> JoinHandle<()> {
         state.coming += 1;
         drop(state);
@@ -215,7 +218,7 @@ impl Stock {
                 _ = closing.wait_for(|is_closed| *is_closed) => None,
             };
             coming.1 = result.map(|result| match result {
-                Ok(link) => Ok(Idle::new(link, Handle::current())),
+                Ok(physical) => Ok(Idle::new(physical, Handle::current())),
                 Err(error) => Err((error, began)),
             });
             drop(coming);
@@ -225,15 +228,15 @@ impl Stock {
     /// Closes the idle connections that cannot be used again, and shrinks the buffers of the others.
     pub(super) fn sweep(&self) {
         let mut state = self.state();
-        let is_spent = |idle: &mut Idle| !idle.link.is_reusable(idle.since.elapsed());
+        let is_spent = |idle: &mut Idle| !idle.physical.is_reusable(idle.since.elapsed());
         state.idle.extract_if(.., is_spent).for_each(Idle::discard);
-        state.idle.iter_mut().for_each(|idle| idle.link.shrink());
+        state.idle.iter_mut().for_each(|idle| idle.physical.shrink());
     }
 
     pub(super) async fn close_idle(&self) {
         let idle = mem::take(&mut self.state().idle);
-        for Idle { link, .. } in idle {
-            link.close().await;
+        for Idle { physical, .. } in idle {
+            physical.close().await;
         }
     }
 

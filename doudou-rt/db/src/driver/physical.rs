@@ -4,8 +4,8 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use doudou_model::lexer::Syntax;
 use doudou_model::declared::TableName;
+use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
@@ -24,9 +24,9 @@ pub(crate) trait Source: Any + Send + Sync {
         &'a self,
         limit: Duration,
         stalled: &'a Notify,
-    ) -> BoxFuture<'a, Result<Box<dyn Link>>>;
+    ) -> BoxFuture<'a, Result<Box<dyn PhysicalConnection>>>;
 
-    /// Returns the builder of statements, as of the last [`Link::refresh`].
+    /// Returns the builder of statements, as of the last [`PhysicalConnection::refresh`].
     fn builder(&self) -> Builder;
 
     /// Returns the numbers of open and of idle connections, if the source has a pool of its own.
@@ -48,7 +48,7 @@ pub(crate) trait Source: Any + Send + Sync {
     /// Ends the source after its connections were closed.
     fn close(&self) -> BoxFuture<'_, ()>;
 
-    /// Returns whether its connections implement [`Link::run_together`].
+    /// Returns whether its connections implement [`PhysicalConnection::run_together`].
     #[cfg(feature = "pipeline")]
     fn shares_reads(&self) -> bool {
         false
@@ -65,7 +65,7 @@ pub(crate) trait Source: Any + Send + Sync {
     }
 
     /// Returns whether a constraint is checked only at the commit, as of the last
-    /// [`Link::refresh`]. It is asked only if writers take turns.
+    /// [`PhysicalConnection::refresh`]. It is asked only if writers take turns.
     fn defers_checks(&self) -> bool {
         false
     }
@@ -97,9 +97,9 @@ pub(crate) enum Access {
     Alone,
 }
 
-/// A connection. After a future of it was dropped, only [`Link::may_commit`] and [`Link::stop`]
+/// A connection. After a future of it was dropped, only [`PhysicalConnection::may_commit`] and [`PhysicalConnection::stop`]
 /// may be called.
-pub(crate) trait Link: Any + Send {
+pub(crate) trait PhysicalConnection: Any + Send {
     /// Runs a statement, and returns its rows if `fetch` is set.
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome>;
 
@@ -124,7 +124,7 @@ pub(crate) trait Link: Any + Send {
     /// Returns sqlx's connection.
     fn driver(&mut self) -> &mut dyn Any;
 
-    /// Brings the session up to date before other code uses [`Link::driver`].
+    /// Brings the session up to date before other code uses [`PhysicalConnection::driver`].
     fn lend(&mut self) -> Attempt<'_, ()> {
         Box::pin(async { Ok(()) })
     }
@@ -158,7 +158,7 @@ pub(crate) trait Link: Any + Send {
         None
     }
 
-    /// Returns whether a dropped write outside a transaction may commit in spite of [`Link::stop`].
+    /// Returns whether a dropped write outside a transaction may commit in spite of [`PhysicalConnection::stop`].
     fn may_commit(&self) -> bool;
 
     /// Returns whether the reads of the open transaction take shared locks.
@@ -169,7 +169,7 @@ pub(crate) trait Link: Any + Send {
     /// Notes a query of the program in the open transaction, which may lock rows.
     fn note_query(&mut self, _query: &Statement) {}
 
-    /// Returns whether [`Link::refresh`] is due.
+    /// Returns whether [`PhysicalConnection::refresh`] is due.
     fn is_outdated(&self) -> bool {
         false
     }
@@ -204,7 +204,7 @@ pub(crate) trait Link: Any + Send {
     /// Returns whether the pool may keep the connection, which has been unused for `idle`.
     fn is_reusable(&self, idle: Duration) -> bool;
 
-    /// Returns whether [`Link::reset`] must run before the next user gets the connection.
+    /// Returns whether [`PhysicalConnection::reset`] must run before the next user gets the connection.
     fn needs_reset(&self) -> bool;
 
     /// Undoes the session state of the last user, outside a transaction.
@@ -218,7 +218,7 @@ pub(crate) trait Link: Any + Send {
 
     /// Ends the running statement and the open transaction. The future completes when the database
     /// has done so or is out of reach, and returns the connection if it can be used again.
-    fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn Link>>>;
+    fn stop(self: Box<Self>) -> BoxFuture<'static, Option<Box<dyn PhysicalConnection>>>;
 
     /// Gives up a connection that is idle and outside a transaction. Needs a runtime.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
@@ -227,7 +227,7 @@ pub(crate) trait Link: Any + Send {
 /// Cancels the statement of one session from another connection.
 pub(crate) trait Cancel: Send + Sync {
     /// Returns whether the server got the request.
-    fn cancel<'a>(&'a self, through: &'a mut dyn Link) -> BoxFuture<'a, bool>;
+    fn cancel<'a>(&'a self, through: &'a mut dyn PhysicalConnection) -> BoxFuture<'a, bool>;
 }
 
 pub(crate) type Attempt<'a, T> = BoxFuture<'a, Result<T, Failure>>;

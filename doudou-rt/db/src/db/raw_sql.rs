@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use super::checkout::Checkout;
 use super::handle::Db;
-use super::lease::Lease;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::replica::routing::Reading;
 use super::session::Session;
@@ -133,7 +133,7 @@ impl Session<'_> {
     pub(super) async fn find_name(&mut self, (text, arguments): Search) -> Result<Option<String>> {
         let settings = self.settings(false)?;
         let script = Script { text, arguments, fetch: true, is_pinned: false, settings };
-        self.lease.connection()?.run_script(script).await?.rows.first()
+        self.checkout.connection()?.run_script(script).await?.rows.first()
     }
 
     /// Warns of the views through which raw SQL reaches the rows of all tenants.
@@ -148,12 +148,12 @@ impl Session<'_> {
             is_pinned: false,
             settings: Vec::new(),
         };
-        let outcome = self.lease.connection()?.run_script(script).await;
+        let outcome = self.checkout.connection()?.run_script(script).await;
         match outcome.and_then(|outcome| outcome.rows.all::<(String, String)>()) {
             Ok(views) => known.reports.warn_of_views(&self.builder, &views, &known.all()),
             Err(error @ Error::Connection(_)) => return Err(error),
             Err(error) => {
-                doudou_text::log!(WARN, "cannot look for views of tenant tables: {error}");
+                doudou_text::log!(target: "doudou_db::db::handwritten", WARN, "cannot look for views of tenant tables: {error}");
             }
         }
         Ok(())
@@ -165,21 +165,21 @@ impl Session<'_> {
         mut arguments: Vec<Bound>,
         fetch: bool,
     ) -> Result<Outcome> {
-        let is_pinned = matches!(self.lease, Lease::Nested(_));
+        let is_pinned = matches!(self.checkout, Checkout::Nested(_));
         let known = &self.shared.tenant_tables;
         known.warn_if_unknown(&self.builder, sql);
         let text = self.builder.bind_tenant(sql, &mut arguments, &known.all(), None)?.into_owned();
         // In a transaction, the query could fix the snapshot too early.
         if known.reports.has_new_name.load(Ordering::Relaxed)
             && !is_pinned
-            && self.lease.connection()?.depth == 0
+            && self.checkout.connection()?.depth == 0
         {
             Box::pin(self.report_views()).await?;
         }
         let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
         let start = Instant::now();
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
-        let result = self.lease.connection()?.run_script(script).await;
+        let result = self.checkout.connection()?.run_script(script).await;
         self.record("", sql, start, result.is_ok());
         result
     }

@@ -13,7 +13,7 @@ doudou-rt/db/src/* doudou-rt/jobs/src/* tests/fixtures/tables/*: orm orm-sqlx re
 doudou-rt/src/grpc/* doudou-build/src/proto/* tests/grpc/*: grpc runtime command doc
 doudou-rt/src/* doudou-rt/context/src/*: runtime contract processes distributed orm apps tokens grpc command typescript clients schemathesis defaults doc timed
 doudou-rt/tests/*: runtime timed
-doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases growth orm orm-sqlx distributed contract processes command doc timed
+doudou-ddl/connect/src/* doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases growth orm orm-sqlx distributed contract processes command doc timed
 doudou-build/src/emit/typescript/*: typescript
 doudou-build/src/*: contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
 doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy

@@ -1,5 +1,23 @@
 //! Verifies the undocumented behaviour of sqlx on which a [`SharedSocket`] relies.
 //!
+//! With the pipeline, sqlx runs no typed query. It still logs in, constructs errors and serves
+//! `db.sqlx()`, on the same session:
+//!
+//! ```text
+//! doudou-db ────────────────────────▶ shared socket ──▶ PostgreSQL
+//! sqlx ──▶ local socket ──▶ relay task ──▶┘
+//! ```
+//!
+//! | assumption | needed to |
+//! |---|---|
+//! | A socket path and `application_name` pass through unchanged. | recognise sqlx on the local socket |
+//! | `ping` sends one message, and accepts a replayed error and transaction status in response. | return sqlx's own error type |
+//! | `ping` reads all pending responses before its own. | take the socket back after a failed query, and replay one error after another |
+//! | An idle connection sends nothing. | keep the two writers apart |
+//!
+//! A patch release of sqlx may change any of these. So each pool tests them before its first
+//! connection, and falls back to plain sqlx with a warning if one fails.
+//!
 //! The test runs the real sqlx against a scripted server in memory. So it costs no network round
 //! trip, leaves no error in the database's log, and never mistakes a network failure for a change
 //! in sqlx.

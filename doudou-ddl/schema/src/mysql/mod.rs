@@ -1,4 +1,7 @@
-//! MySQL and MariaDB: the comparison of tables, and a session. The model is in doudou-model.
+//! Reads and changes the tables of MySQL and MariaDB.
+//!
+//! The model is in doudou-model. `diff` needs no server, except for `diff::live`. `database` lists
+//! the released interface.
 
 #[cfg(feature = "mysql")]
 mod apply;

@@ -1,8 +1,8 @@
-//! PostgreSQL: its column types and names, its catalogue, its comparison, and a session.
+//! Reads and changes the tables of PostgreSQL.
 //!
-//! A plan is made in four steps. `lower` and `catalog` bring the structs and the database into one
-//! `model`. `compare` pairs them, and lets the server decide which types and expressions are the
-//! same. `diff` chooses the statements and counts the rows at stake, and `run` executes them.
+//! `model::lower` and `inspect` bring the structs and the database into one `model`.
+//! `diff::compare` pairs them, and lets the server decide which types and expressions are the same.
+//! `diff` then chooses the statements and counts the rows at stake, and `apply` executes them.
 
 #[cfg(feature = "postgres")]
 mod apply;

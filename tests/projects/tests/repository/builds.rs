@@ -81,7 +81,7 @@ fn assert_shared(arguments: &str, crates: &str, manifest: &str) {
 
 #[test]
 fn the_suite_reuses_the_generators_and_the_orm_of_cargo_test() {
-    let crates = "doudou_build doudou_db doudou_ddl doudou_jobs doudou_macros doudou_schema quick";
+    let crates = "doudou_build doudou_connect doudou_db doudou_ddl doudou_jobs doudou_macros doudou_schema quick";
     assert_shared("test", crates, "tests/features/workspace/Cargo.toml");
 }
 

@@ -1,6 +1,7 @@
-//! Checks that code names a database only in its own folder, and in the places that select one.
+//! Checks the shape of the database code.
 //!
-//! Identifiers and paths count. Comments, messages and tests may name any database.
+//! Code names a database only in its own folder, and in the places that select one. Identifiers and
+//! paths count. Comments, messages and tests may name any database.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +10,15 @@ use super::source::{Sources, code, crates, paths};
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
 /// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
 /// released functions, which take MySQL's model. `production` chooses a Compose container.
-const SELECTORS: [(&str, &[&str]); 7] = [
+const SELECTORS: [(&str, &[&str]); 8] = [
     ("doudou", &["new/database/source", "production/compose", "production/database"]),
+    ("doudou-connect", &["", "flags", "target", "variables"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit"]),
     ("doudou-ddl-codegen", &["parse", "parse/manifest"]),
     ("doudou-jobs", &["store/dialect"]),
     ("doudou-model", &["", "kind"]),
-    ("doudou-schema", &["", "connection", "storage", "target", "target/flags", "target/variables"]),
+    ("doudou-schema", &["", "connection", "storage"]),
 ];
 
 /// Parts of identifiers, with the folder of the database that they name.
@@ -75,6 +77,35 @@ fn a_database_is_named_only_in_its_folder_and_where_it_is_selected() {
         found.extend(violations(&crates[name], selectors).iter().map(|it| format!("{name}: {it}")));
     }
     assert!(found.is_empty(), "move this into the database's folder: {found:#?}");
+}
+
+#[test]
+fn only_the_sync_code_of_the_orm_uses_the_migration_crate() {
+    let mut users = BTreeSet::new();
+    for (name, sources) in &crates() {
+        let code = code(sources);
+        let modules = code.iter().filter(|(_, tokens)| tokens.contains(&"doudou_schema"));
+        users.extend(modules.map(|(module, _)| format!("{name}/{module}/")));
+    }
+    let syncs = |user: &str| {
+        user.starts_with("doudou-db/db/sync/")
+            || user.starts_with("doudou-db/backend/") && user.contains("/admin/")
+    };
+    assert!(users.iter().any(|user| syncs(user)));
+    users.retain(|user| {
+        !syncs(user) && !user.starts_with("doudou/") && !user.starts_with("doudou-ddl/")
+    });
+    assert!(users.is_empty(), "use doudou-connect or doudou-model instead: {users:#?}");
+}
+
+#[test]
+fn each_database_has_the_same_parts_in_the_migration_crate() {
+    let sources = &crates()["doudou-schema"];
+    for database in ["mysql", "postgres", "sqlite"] {
+        for part in ["inspect", "diff", "apply", "describe", "connection", "dialect"] {
+            assert!(sources.contains_key(&format!("{database}/{part}")), "{database} lacks {part}");
+        }
+    }
 }
 
 #[test]

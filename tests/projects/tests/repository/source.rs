@@ -27,8 +27,6 @@ fn sources(folder: &Path) -> Sources {
     for file in files(folder, "rs") {
         let path = file.strip_prefix(folder).unwrap().with_extension("");
         let path = path.to_str().unwrap().replace('\\', "/");
-        // No folder can have the name of the module `target`.
-        let path = path.replace("target_parts/", "target/");
         let module = if path == "lib" || path == "main" { "" } else { &path };
         *sources.entry(module.trim_end_matches("/mod").to_owned()).or_default() += &read(&file);
     }

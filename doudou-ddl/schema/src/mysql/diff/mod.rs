@@ -1,7 +1,7 @@
 //! Compares two schemas and produces a [`Plan`].
 //!
-//! A table is *declared* as its struct spells it, *desired* in canonical form, and *actual* as it
-//! exists in the database.
+//! A table is *declared* as its struct spells it, *desired* in canonical form, *actual* as it
+//! exists in the database, and *original* before its renames.
 
 mod columns;
 mod complete;

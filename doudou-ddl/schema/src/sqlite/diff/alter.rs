@@ -1,7 +1,7 @@
 //! Plans the changes of one existing table.
 
 use super::changes::{ask_for_example, change, guard, removal, rows_where, statement};
-use super::convert::{Conversion, convert, zero};
+use super::conversion::{Conversion, convert, zero};
 use super::dependents::{Dependents, ROWID};
 use super::impact::Converted;
 use super::undeclared::Comparison;

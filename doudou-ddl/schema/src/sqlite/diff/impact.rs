@@ -1,7 +1,7 @@
 //! Finds the SQL whose meaning a column's conversion would change.
 
 use super::changes::{guard, rows_where};
-use super::convert::Conversion;
+use super::conversion::Conversion;
 use super::write::storage;
 use crate::mysql::model::ColumnType;
 use crate::plan::{Change, Object};

@@ -2,7 +2,7 @@
 
 mod alter;
 mod changes;
-mod convert;
+mod conversion;
 pub(super) mod dependents;
 mod impact;
 mod indexes;

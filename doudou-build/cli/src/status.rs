@@ -70,7 +70,7 @@ fn key(finding: &Value) -> Value {
     KEY.iter().map(|name| finding[name].clone()).collect()
 }
 
-/// Returns the subject and the text. Older services repeat the advice there.
+/// Returns the subject and the text. The advice gets a line of its own.
 fn sentence(finding: &Value) -> String {
     let [subject, rest, advice] = ["subject", "text", "advice"].map(|key| text(&finding[key]));
     format!("{subject} {}", rest.trim_end_matches(&format!("; {advice}")))

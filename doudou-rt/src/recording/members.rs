@@ -8,7 +8,7 @@ use doudou_context::recording::{Kind, Origin};
 use serde::{Deserialize, Serialize};
 
 use super::part::{Part, Span, caller};
-use super::peers::{listens_at, member_at};
+use super::peers::{Silence, listens_at, member_at};
 use super::{Filter, Peers, Question, Records, Summary};
 
 /// Up to this size all members are asked, which also finds jobs and nodes behind a proxy.
@@ -43,7 +43,7 @@ pub(super) struct Gathered {
     pub(super) parts: Vec<Part>,
     members: Option<Arc<Members>>,
     /// For each member that was asked, the reason why it may lack a part.
-    asked: BTreeMap<Arc<str>, &'static str>,
+    asked: BTreeMap<Arc<str>, Silence>,
 }
 
 impl Records {
@@ -153,7 +153,8 @@ fn limited(names: BTreeSet<String>, noun: &str) -> impl Iterator<Item = String> 
     names.into_iter().take(MAX_NEIGHBOURS).chain((rest > 0).then(|| format!("{rest} more {noun}")))
 }
 
-const FORGOTTEN: &str = "has no record: the request still runs, or newer ones have displaced it";
+const FORGOTTEN: Silence =
+    Silence("has no record: the request still runs, or newer ones have displaced it", None);
 
 impl Gathered {
     /// Returns a sentence for each reason why parts may be absent.
@@ -179,9 +180,9 @@ impl Gathered {
             return (false, format!("no record from {origin}: it is not a member of this cluster"));
         };
         let reason = match self.asked.get(&member.name) {
-            Some(reason) => reason,
-            None if member.state.is_active() => "wasn't asked",
-            None => "is no longer running",
+            Some(reason) => *reason,
+            None if member.state.is_active() => Silence("wasn't asked", None),
+            None => Silence("is no longer running", None),
         };
         (true, format!("{} {reason}", member.name))
     }

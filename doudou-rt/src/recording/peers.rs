@@ -1,6 +1,7 @@
 //! Sends questions to the other members of the cluster, and finds the member behind an address.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,6 +14,17 @@ use tokio::task::JoinSet;
 
 use crate::Config;
 use crate::registry::Registry;
+
+/// The reason why a member gave no reply, worded to follow its name, and the cure.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) struct Silence(pub(crate) &'static str, pub(crate) Option<&'static str>);
+
+impl fmt::Display for Silence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)?;
+        self.1.map_or(Ok(()), |cure| write!(f, "; {cure}"))
+    }
+}
 
 /// The time that a member has to answer.
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -93,15 +105,17 @@ impl Peers {
         &self,
         members: &[&Member],
         question: &Question,
-    ) -> BTreeMap<Arc<str>, Result<T, &'static str>> {
+    ) -> BTreeMap<Arc<str>, Result<T, Silence>> {
         let unable = match question {
-            Question::Status => {
-                "doesn't answer for its state; update its doudou, or set GDD_MANAGE_ENABLE=on"
-            }
-            Question::List(_) => {
-                "doesn't answer for its requests; update its doudou, or set GDD_RECORD=on"
-            }
-            _ => "doesn't record; update it, or set GDD_RECORD=on",
+            Question::Status => Silence(
+                "doesn't answer for its state",
+                Some("update its doudou, or set GDD_MANAGE_ENABLE=on"),
+            ),
+            Question::List(_) => Silence(
+                "doesn't answer for its requests",
+                Some("update its doudou, or set GDD_RECORD=on"),
+            ),
+            _ => Silence("doesn't record", Some("update it, or set GDD_RECORD=on")),
         };
         let question: Arc<[u8]> = serde_json::to_vec(question).unwrap_or_default().into();
         let mut tasks = JoinSet::new();
@@ -111,13 +125,17 @@ impl Peers {
             let question = question.clone();
             tasks.spawn(async move {
                 if index >= MAX_MEMBERS {
-                    return (name, Err("wasn't asked, because the cluster is too large"));
+                    return (
+                        name,
+                        Err(Silence("wasn't asked, because the cluster is too large", None)),
+                    );
                 }
                 let reply = match questions.ask(address, &question, TIMEOUT).await.as_deref() {
-                    None => Err("doesn't answer"),
-                    Some(REFUSED) => {
-                        Err("answers only members with a key; set GDD_MEM_SECRET_KEY on all nodes")
-                    }
+                    None => Err(Silence("doesn't answer", None)),
+                    Some(REFUSED) => Err(Silence(
+                        "answers only members with a key",
+                        Some("set GDD_MEM_SECRET_KEY on all nodes"),
+                    )),
                     Some(answer) => serde_json::from_slice(answer).map_err(|_| unable),
                 };
                 (name, reply)

@@ -42,10 +42,9 @@ pub(super) async fn answer(
         return match (records.waterfall(id.trim()).await, as_json) {
             (Some(found), true) => json_response(&json!(found)),
             (Some(found), false) => page(frame, "requests", &waterfall::html(&found)),
-            (None, true) => crate::Problem::new(404)
-                .with_detail(UNKNOWN)
-                .with_code("unknown_request")
-                .into_response(),
+            (None, true) => {
+                Problem::new(404).with_detail(UNKNOWN).with_code("unknown_request").into_response()
+            }
             (None, false) => note(&capitalized(UNKNOWN)),
         };
     }

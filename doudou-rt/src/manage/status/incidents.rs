@@ -68,8 +68,8 @@ impl Finding {
     }
 
     fn next_step(&self) -> Option<&str> {
-        if let Some(advice) = &self.advice {
-            return Some(advice);
+        if let Some(cure) = &self.cure {
+            return Some(cure);
         }
         Some(match (&*self.kind, &*self.clues.variant) {
             ("earlier", _) => "look again in a minute, when its symptoms no longer count",
@@ -85,7 +85,6 @@ impl Finding {
             ("failed", _) => "fix the cause of the error, and retry the jobs",
             ("late", _) => "add workers, or raise the job's concurrency",
             ("slower", PARTLY) => "compare these nodes with the other replicas",
-            ("stuck", LOCKED) => "its table or row may be locked, so look for a long transaction",
             ("slower" | "stuck", _) => "open the example request to see where its time goes",
             ("repeats", _) => "load the rows with one query",
             ("database", _) => "check the database and the connection pool",
@@ -229,7 +228,7 @@ pub(super) fn group(mut findings: Vec<Finding>) -> Vec<Finding> {
                 root.seconds = root.seconds.max(symptom.seconds);
             }
             // Advice for a symptom would mislead.
-            symptom.advice = None;
+            symptom.cure = None;
             symptom.caused_by = Some(root.key().map(str::to_owned));
         }
         root.advice = root.next_step().map(str::to_owned);

@@ -162,9 +162,13 @@ impl Status {
         let mut reports = Vec::new();
         for (name, reply) in peers.ask::<Report>(&Peers::servers(&members), &Question::Status).await
         {
-            let Ok(mut report) = reply.map_err(|reason| self.add(absent("silent", &name, reason)))
-            else {
-                continue;
+            let mut report = match reply {
+                Ok(report) => report,
+                Err(silence) => {
+                    let cure = silence.1.map(str::to_owned);
+                    self.add(Finding { cure, ..absent("silent", &name, silence.0) });
+                    continue;
+                }
             };
             let base = members
                 .get(&name)

@@ -29,7 +29,7 @@ impl Onsets {
             };
             let text = format!("{trouble} {} ago", Span(now - *last));
             let kind = "earlier".into();
-            findings.push(Finding { kind, text, advice: None, note: true, ..old.clone() });
+            findings.push(Finding { kind, text, cure: None, note: true, ..old.clone() });
         }
     }
 }

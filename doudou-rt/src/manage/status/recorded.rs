@@ -140,7 +140,9 @@ fn add_stuck(records: &Records, running: &[Arc<Recording>], report: &mut Report)
             };
             let text = format!("hangs for {} {place}", Span(entry.took()));
             let finding = Finding::new("stuck", &title, text, &list_url(&report.service, &title));
-            let finding = finding.variant(variant).lasting(entry.took());
+            let cure = variant
+                .map(|_| "its table or row may be locked, so look for a long transaction".into());
+            let finding = Finding { cure, ..finding.variant(variant).lasting(entry.took()) };
             report.findings.push(Finding { note: !is_problem, ..finding.with(example) });
         }
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use doudou_context::recording::Tally;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::context::blame::Dependency;
 
@@ -24,7 +24,7 @@ pub(super) struct Report {
 
 /// A line of the status.
 #[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, remote = "Self")]
 pub(super) struct Finding {
     /// Empty for a job that the node sees in its database, but doesn't run.
     pub(super) service: String,
@@ -34,6 +34,9 @@ pub(super) struct Finding {
     pub(super) subject: String,
     /// The rest of the sentence that begins with the subject.
     pub(super) text: String,
+    /// The advice for this very finding. In JSON it follows the text, after a semicolon.
+    #[serde(skip)]
+    pub(super) cure: Option<String>,
     /// Whether it is only worth knowing. A note doesn't count as a problem.
     pub(super) note: bool,
     /// The error, or the statement or call that took the time.
@@ -48,12 +51,39 @@ pub(super) struct Finding {
     pub(super) seconds: u64,
     /// The known start of an incident, in RFC 3339. Only its root cause has it.
     pub(super) since: Option<String>,
-    /// The next step. In the overview, only a root cause has it.
+    /// The next step. Only a root cause has it.
     pub(super) advice: Option<String>,
     /// The service, the kind and the subject of the root cause, if this is a symptom.
     pub(super) caused_by: Option<[String; 3]>,
     #[serde(skip_serializing_if = "Clues::is_empty")]
     pub(super) clues: Clues,
+}
+
+/// Joins the text and the cure in the released JSON.
+const BEFORE_CURE: &str = "; ";
+
+impl Serialize for Finding {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut released = self.clone();
+        for text in [&mut released.text, &mut released.clues.pattern] {
+            if let Some(cure) = self.cure.as_deref().filter(|_| !text.is_empty()) {
+                text.extend([BEFORE_CURE, cure]);
+            }
+        }
+        Self::serialize(&released, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Finding {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut finding = Self::deserialize(deserializer)?;
+        for text in [&mut finding.text, &mut finding.clues.pattern] {
+            if let Some(end) = text.find(BEFORE_CURE) {
+                finding.cure = Some(text.split_off(end).split_off(BEFORE_CURE.len()));
+            }
+        }
+        Ok(finding)
+    }
 }
 
 /// The facts by which findings are merged and grouped. Only nodes see them.
@@ -109,7 +139,7 @@ impl Finding {
     }
 
     pub(super) fn advising(self, advice: &str) -> Self {
-        Self { advice: Some(advice.to_owned()), ..self }
+        Self { cure: Some(advice.to_owned()), ..self }
     }
 
     pub(super) fn lasting(self, time: Duration) -> Self {

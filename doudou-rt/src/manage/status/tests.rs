@@ -264,3 +264,13 @@ fn the_findings_of_an_older_release_are_kept() {
     assert_eq!(cards(&status), ["stock overload GET /items", "stock failing Requests"]);
     assert!(status.findings.iter().any(|finding| finding.text == "7 requests shed"));
 }
+
+#[test]
+fn a_finding_keeps_its_released_json() {
+    let finding =
+        Finding::new("overload", "GET /", "sheds {}", "").advising("wait").counting([7, 0]);
+    let json = serde_json::to_value(&finding).unwrap();
+    assert_eq!([&json["text"], &json["clues"]["pattern"]], ["sheds 7; wait", "sheds {}; wait"]);
+    let read: Finding = serde_json::from_value(json).unwrap();
+    assert!(read.is_like(&finding) && read.text == "sheds 7" && read.cure == finding.cure);
+}

@@ -7,11 +7,21 @@ use crate::lexer::{self, Kind, Syntax, Token, is_at};
 /// The keywords and functions whose results change, apart from calls without arguments.
 const VOLATILE: &str = "select nextval now sysdate current_timestamp current_date current_time \
                         localtime localtimestamp utc_timestamp utc_date utc_time rand random \
-                        randomblob random_bytes gen_random_bytes gen_salt pgp_sym_encrypt 'now'";
+                        randomblob random_bytes gen_random_bytes gen_salt pgp_sym_encrypt \
+                        'now' \"now\"";
 
 /// Returns the tokens with the strings, but without the comments.
-fn tokens(sql: &str) -> Vec<Token<'_>> {
-    lexer::with_comments(sql, Syntax::COMMON).filter(|token| token.kind != Kind::Comment).collect()
+fn tokens(sql: &str, syntax: Syntax) -> Vec<Token<'_>> {
+    lexer::with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment).collect()
+}
+
+/// Whether `test` holds for the tokens of SQL. The databases disagree on where a string with a
+/// backslash or a dollar quote ends, so each reading counts.
+fn in_any_reading(sql: &str, test: impl Fn(&[Token<'_>]) -> bool) -> bool {
+    let dollars = Syntax { has_dollar_quotes: true, ..Syntax::COMMON };
+    [Syntax::COMMON, Syntax::BACKTICKS, dollars]
+        .into_iter()
+        .any(|syntax| test(&tokens(sql, syntax)))
 }
 
 /// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
@@ -27,23 +37,24 @@ pub(super) fn mentions(sql: &str, name: &str) -> bool {
 
 /// Whether SQL has an operator of several characters, such as `::`.
 pub(super) fn has_operator(sql: &str, operator: &str) -> bool {
-    tokens(sql)
-        .iter()
-        .any(|token| token.kind == Kind::Symbol && sql[token.start..].starts_with(operator))
+    let is_it =
+        |token: &Token<'_>| token.kind == Kind::Symbol && sql[token.start..].starts_with(operator);
+    in_any_reading(sql, |tokens| tokens.iter().any(is_it))
 }
 
 /// Whether SQL begins with a call of `function`.
 pub(super) fn begins_with_call(sql: &str, function: &str) -> bool {
-    matches!(&tokens(sql)[..], [name, next, ..] if name.is(function) && next.is("("))
+    matches!(&tokens(sql, Syntax::COMMON)[..], [name, next, ..] if name.is(function) && next.is("("))
 }
 
 fn has_call_without_arguments(sql: &str) -> bool {
-    tokens(sql).windows(2).any(|pair| pair[0].is("(") && pair[1].is(")"))
+    in_any_reading(sql, |tokens| tokens.windows(2).any(|pair| pair[0].is("(") && pair[1].is(")")))
 }
 
 /// Whether an expression may give another result for the same row.
 pub(super) fn is_volatile(sql: &str) -> bool {
-    has_call_without_arguments(sql) || tokens(sql).iter().any(|token| token.is(VOLATILE))
+    has_call_without_arguments(sql)
+        || in_any_reading(sql, |tokens| tokens.iter().any(|token| token.is(VOLATILE)))
 }
 
 /// Whether a `fill` expression is a constant, such as a literal or a cast of one: it has no
@@ -65,7 +76,7 @@ pub(super) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
     if !mentions(sql, "select") {
         return sql.to_owned();
     }
-    let (tokens, mut kept, mut end) = (tokens(sql), String::new(), 0);
+    let (tokens, mut kept, mut end) = (tokens(sql, Syntax::COMMON), String::new(), 0);
     let mut rest = &tokens[..];
     while !rest.is_empty() {
         let path;
@@ -84,31 +95,31 @@ pub(super) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
 /// does. Strings count too, because they may run as dynamic SQL.
 pub(super) fn copies_rows(code: &str, table: &str) -> bool {
     let copies = |statement: &[Token<'_>]| {
-        let into = statement.iter().position(|token| token.is("INTO"))?;
-        let mut depth = 0;
-        let nested = Vec::from_iter(statement[into..].iter().map(|token| {
-            depth += i32::from(token.is("(")) - i32::from(token.is(")"));
-            (depth, *token)
-        }));
-        // Only the outermost select list gives the inserted rows.
-        let selects = nested.iter().enumerate().filter(|(_, (_, token))| token.is("SELECT"));
-        let (start, &(level, _)) = selects.min_by_key(|(_, (depth, _))| *depth)?;
-        let outer = nested[start..].iter().filter(|(depth, _)| *depth == level);
-        let outer = Vec::from_iter(outer.map(|(_, token)| *token));
-        let takes_all = |query: &[Token<'_>]| {
-            let from = query.iter().position(|token| token.is("FROM"))?;
-            let source = query.get(from + 1..).filter(|source| !source.is_empty())?;
-            let has_star = (0..from).any(|at| query[at].is("*") && is_at(query, at + 1, ", FROM"));
-            Some(has_star && same_name(&source[path_length(source) - 1].name()?, table))
+        let into = statement.iter().position(|token| token.is("INTO")).unwrap_or(statement.len());
+        // The rows that `EXISTS` tests are not inserted.
+        let gives_rows = |at: &usize| {
+            statement[*at].is("SELECT") && !is_at(statement, at.saturating_sub(2), "EXISTS")
         };
-        let mut queries = outer.split(|token| token.is("SELECT"));
-        let is_test =
-            nested[..start].iter().any(|(depth, token)| *depth < level && token.is("EXISTS"));
-        Some(!is_test && queries.any(|query| takes_all(query) == Some(true)))
+        let mut queries = (into..statement.len()).filter(gives_rows);
+        queries.any(|at| takes_all_of(&statement[at..], table) == Some(true))
     };
-    [code, &code.replace('\'', " ")].iter().any(|code| {
-        tokens(code).split(|token| token.is(";")).any(|statement| copies(statement) == Some(true))
-    })
+    [code, &code.replace(['\'', '$'], " ")]
+        .iter()
+        .any(|code| in_any_reading(code, |tokens| tokens.split(|token| token.is(";")).any(copies)))
+}
+
+/// Whether the query at the start selects `*` from `table`.
+fn takes_all_of(query: &[Token<'_>], table: &str) -> Option<bool> {
+    let mut depth = 0;
+    let outer = query.iter().map_while(|token| {
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+        (depth >= 0).then_some((depth == 0).then_some(*token))
+    });
+    let outer = Vec::from_iter(outer.flatten());
+    let from = outer.iter().position(|token| token.is("FROM"))?;
+    let source = outer.get(from + 1..).filter(|source| !source.is_empty())?;
+    let has_star = (0..from).any(|at| outer[at].is("*") && is_at(&outer, at + 1, ", FROM"));
+    Some(has_star && same_name(&source[path_length(source) - 1].name()?, table))
 }
 
 #[cfg(test)]
@@ -128,7 +139,9 @@ mod tests {
 
     #[test]
     fn strings_and_comments_are_no_code() {
-        for sql in ["uuid( )", "now(6)", "datetime('NOW')"] {
+        for sql in
+            ["uuid( )", "now(6)", "datetime('NOW')", r"concat('it\'s', uuid())", "$$it's$$ || f()"]
+        {
             assert!(is_volatile(sql), "{sql}");
         }
         for sql in ["':-()'", "lower('a') /* now() */"] {
@@ -148,6 +161,8 @@ mod tests {
             "insert into selection select i.*, valid_from from item i",
             "INSERT INTO copy SELECT extract(year FROM at), item.* FROM item",
             "INSERT INTO copy WITH one AS (SELECT 1) SELECT * FROM item",
+            "INSERT INTO copy WITH old AS (SELECT * FROM item) SELECT * FROM old",
+            "EXECUTE $q$INSERT INTO copy SELECT * FROM item$q$",
             "EXECUTE 'INSERT INTO copy (SELECT * FROM item)'",
         ] {
             assert!(copies_rows(sql, "item"), "{sql}");

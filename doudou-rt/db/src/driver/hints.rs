@@ -13,10 +13,10 @@ pub(super) struct Hints {
     pub(super) has_state: bool,
 }
 
-/// Whether all strings are data, and end where the lexer thinks. A session's mode decides what a
-/// backslash means, and a further statement may run a string.
+/// Whether all strings end where the lexer thinks, and no further statement can run one. A session's
+/// mode decides what a backslash means, and its version whether `/*!` begins a comment.
 fn has_plain_strings(sql: &str) -> bool {
-    !sql.contains(['\\', ';'])
+    !sql.contains(['\\', ';']) && !sql.contains("/*!") && !sql.contains("/*M!")
 }
 
 impl Hints {
@@ -31,13 +31,15 @@ impl Hints {
             commits: begins("CALL COMMIT"),
             has_state: !is_plain,
         };
-        // Otherwise the words in strings and comments count, which only makes a connection careful.
-        let skips_text = is_plain && has_plain_strings(sql);
+        // A function or another statement may run a string. Its words then count, which only makes a
+        // connection more careful.
+        let skips_text = is_plain
+            && (!sql.contains('\'') && has_plain_strings(sql) || calls_nothing(sql, syntax));
         let is_text =
             |token: &Token<'_>| token.kind == Kind::Comment || token.text.starts_with('\'');
         for token in tokens.filter(|token| !(skips_text && is_text(token))) {
             hints.is_pure &= !token.text.contains(['(', ';']);
-            hints.has_state |= sql[token.start..].starts_with(":=");
+            hints.has_state |= token.text.contains(":=") || sql[token.start..].starts_with(":=");
             for text in token.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
             {
                 let word = Token { text, ..token };
@@ -84,7 +86,15 @@ mod tests {
         assert!(hints("/* report */ SELECT 'update (all)' FROM t").is_pure);
         assert!(hints("EXECUTE IMMEDIATE 'commit'").commits);
         assert!(!hints(r"SELECT 'a\' INTO @b -- '").is_query);
-        assert!(hints("SELECT `get_lock`('a', 1)").has_state && hints("SELECT @a := 1").has_state);
+        for sql in [
+            "SELECT `get_lock`('a', 1)",
+            "SELECT @a := 1",
+            r"SELECT 'C:\', @a := 1",
+            "SELECT /*!99999 it's */ get_lock('a', 1)",
+            "SELECT query_to_xml('select pg_advisory_lock(1)', true, true, '')",
+        ] {
+            assert!(hints(sql).has_state, "{sql}");
+        }
     }
 
     #[test]

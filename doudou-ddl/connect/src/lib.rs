@@ -29,6 +29,8 @@ mod variables;
 pub use error::Error;
 #[cfg(feature = "mysql")]
 pub use flags::TlsFlags;
+#[cfg(feature = "mysql")]
+pub use mysql::Tls;
 pub use replicas::Replicas;
 pub use target::Target;
 pub use variables::{Chosen, Lookup, Variable};

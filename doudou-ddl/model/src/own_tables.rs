@@ -63,7 +63,7 @@ impl Index {
 pub enum Feature {
     /// Jobs, schedules and idempotency keys.
     Jobs,
-    /// Sessions, API keys and failed logins.
+    /// Sessions, API keys, failed logins and quotas.
     Logins,
     /// Events and subscriptions.
     Topics,

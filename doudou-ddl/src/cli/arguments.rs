@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use doudou_connect::mysql::Tls;
+use doudou_connect::Tls;
 use doudou_ddl::Allow;
 use doudou_ddl::database::{Algorithm, Error, Lock};
 use doudou_schema::plan::{Waits, Wrapper};

@@ -235,7 +235,7 @@ pub(crate) trait Dialect: Sync {
     }
 
     /// Returns a query for unmanaged objects that use a table, which is to be called
-    /// `next_name`. Its columns are the kind, the name, the tie and the text of an attachment.
+    /// `next_name`. Its columns are the kind, the name, the tie and the text of an object.
     fn unmanaged_objects(&self, table: &TableName, next_name: &str) -> String;
 
     /// Returns a query for the unmanaged triggers that an update of a table may run: the name, and

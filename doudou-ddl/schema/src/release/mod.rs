@@ -16,14 +16,14 @@
 //! - *Running version*: one whose last heartbeat is within the *rollback window*. It either runs,
 //!   or a rollback may start it again.
 //! - *External reader*: another program, such as a report, whose columns were registered by hand.
-//! - *Link*: a temporary trigger or view that doudou creates to serve two versions at once,
+//! - *Transition*: a temporary trigger or view that doudou creates to serve two versions at once,
 //!   together with its record. A backfill without a trigger also has such a record.
 //! - *Twins*: the old and the new column of an unfinished rename.
 //! - *Backfill*: a batched update of the existing rows. The attribute `fill` computes a new column
 //!   from old ones, and `down` computes an old column from new ones.
 //! - *Step*: a data migration in the program's own code, which runs once.
 //! - *Rule*: an index or a constraint.
-//! - *Unmanaged object* (`UnmanagedObject`): a trigger, view, routine, policy or grant that doudou
+//! - *Unmanaged object*: a trigger, view, routine, policy or grant that doudou
 //!   didn't create.
 //! - *Pass*: one round of reading the database, planning statements and running them.
 //!

@@ -173,7 +173,7 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
                             "a newer doudou has begun the change `{name}` in `{STEPS}` ({error}); \
                          update doudou, or let that version finish it"
                         ))
-                    })?)
+                    })?);
                 }
                 BASELINE => records
                     .baseline

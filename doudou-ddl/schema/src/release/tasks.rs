@@ -167,7 +167,7 @@ impl Task {
                 }
                 Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
                 Operation::Store(transition) => {
-                    store::update_transition(connection, &transition).await?
+                    store::update_transition(connection, &transition).await?;
                 }
                 Operation::Forget => store::remove_transition(connection, &self.transition).await?,
             }

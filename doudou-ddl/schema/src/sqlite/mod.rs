@@ -27,3 +27,4 @@ pub use describe::declared::describe as describe_declared;
 pub use describe::describe;
 use doudou_model::sqlite::{ambiguous, tokens};
 pub use error::Error;
+pub use tokens::SYNTAX;

@@ -25,7 +25,7 @@ pub(super) enum Update {
     /// Those of the new row.
     Given,
     /// Those of the new row. The lock on the owner of the link protects it.
-    PhysicalConnection,
+    Link,
     /// Those of the new row, except for the columns that the database maintains.
     WholeRow,
     With(Changes),

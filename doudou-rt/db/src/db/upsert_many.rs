@@ -88,7 +88,7 @@ impl Db {
         update: Update,
     ) -> Result<Vec<AnyRow>> {
         let mut session = self.session("upsert_many").await?;
-        session.locks_results = !matches!(update, Update::PhysicalConnection);
+        session.locks_results = !matches!(update, Update::Link);
         let layout = session.builder.layout(row_type.shape);
         let can = session.builder.can;
         rows.iter_mut().for_each(|row| omit_computed(row, &layout.columns));

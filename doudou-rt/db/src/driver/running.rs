@@ -90,9 +90,9 @@ impl<T: Send + 'static> Running<T> {
             let _ = is_undone.send(if is_lost { !physical.may_commit() } else { damage.is_some() });
         }
         if is_settled && !is_lost {
-            roll_back(physical, place).await
+            roll_back(physical, place).await;
         } else {
-            stop(physical, place).await
+            stop(physical, place).await;
         }
     }
 }

@@ -127,7 +127,7 @@ fn the_reference_lists_exactly_the_metrics_of_the_code() {
 
 #[test]
 fn the_reference_lists_every_setting_of_the_database() {
-    let mut names = literals("doudou-rt/db/src", |_| true);
+    let mut names = literals("doudou-ddl/connect/src", |_| true);
     names.retain(|it| (it.starts_with("DB_") || it == "DATABASE_URL") && !it.contains([' ', ':']));
     let listed = listed("docs/reference/settings.md");
     let missing: Vec<_> = names.difference(&listed).collect();

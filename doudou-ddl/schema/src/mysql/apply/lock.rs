@@ -10,7 +10,7 @@ use crate::mysql::session::Connection;
 use crate::mysql::sql;
 use crate::plan::{Error, Holder};
 
-/// Returns the holder of the lock that [`apply`](crate::mysql::apply()) takes, or `None` if it is free.
+/// Returns the holder of the lock that [`apply`](super::apply()) takes, or `None` if it is free.
 ///
 /// # Errors
 /// Fails if the query fails.

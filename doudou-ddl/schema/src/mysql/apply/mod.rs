@@ -37,7 +37,7 @@ const UNGUARDED: &str = "other sessions could write while a foreign key was drop
 /// riskier than the confirmed one. No statement has run in these cases. A failing statement is
 /// returned in [`Report::failed`] instead.
 ///
-/// [`plan()`]: super::diff::live()
+/// [`plan()`]: super::database::plan()
 pub async fn apply(
     connection: &mut Connection,
     desired: &Schema,

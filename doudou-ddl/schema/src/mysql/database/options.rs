@@ -13,7 +13,7 @@ use crate::plan::Error;
 /// # use doudou_schema::mysql::database::{ConnectOptions, Tls};
 /// let options: ConnectOptions = "mysql://jo:p%40ss@db.example:3307/shop?tls=required".parse()?;
 /// assert_eq!((&*options.host, options.port, options.tls), ("db.example", 3307, Tls::Required));
-/// # Ok::<(), crate::plan::Error>(())
+/// # Ok::<(), doudou_schema::mysql::database::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq)]
 pub struct ConnectOptions {

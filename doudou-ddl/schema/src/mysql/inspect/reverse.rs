@@ -43,7 +43,7 @@ pub async fn describe_declared(
     Ok(Described { tables, omitted, approximate: Vec::new() })
 }
 
-/// Like [`inspect`](crate::mysql::inspect()), for writing the structs of the tables that start with
+/// Like [`inspect`](super::inspect()), for writing the structs of the tables that start with
 /// `prefix`. `declared` holds the structs that exist already.
 ///
 /// A table with a foreign key that doesn't match the referenced table is moved to
@@ -51,7 +51,7 @@ pub async fn describe_declared(
 /// table is kept, with a [warning](Connection::take_warnings).
 ///
 /// # Errors
-/// As [`inspect`](crate::mysql::inspect()).
+/// As [`inspect`](super::inspect()).
 pub async fn inspect_for_structs(
     connection: &mut Connection,
     declared: &Schema,

@@ -25,7 +25,7 @@ impl Error {
 /// A connection to one database.
 ///
 /// The session is strict regardless of the server's defaults. Dropping the connection closes it and
-/// releases the lock of [`apply`](super::apply()).
+/// releases the lock of [`apply`](super::database::apply()).
 pub struct Connection {
     batcher: Batcher,
     pub(super) session: Session,

@@ -25,7 +25,7 @@ use crate::plan::Kept;
 /// A table that this crate created is described exactly, without its unmanaged rules.
 ///
 /// Any other table is scanned once, because SQLite does not enforce declared types. Its description
-/// is an approximation: do not [`apply`](super::apply) it to the same database. It lacks checks,
+/// is an approximation: do not [`apply`](super::apply()) it to the same database. It lacks checks,
 /// collations, partial and expression indexes, and keys that MySQL would reject. Dates and times
 /// remain text or numbers.
 ///

@@ -1,10 +1,11 @@
 //! Copies of the manual's Rust blocks that are no whole files, with the code that they need.
 //!
 //! `tests/examples.rs` compares them with the pages.
-#![allow(unused, reason = "the excerpts only have to compile")]
+#![allow(unused, reason = "most excerpts only have to compile")]
 
 mod http;
 mod migrations;
 mod operations;
 mod orm;
+mod reference;
 mod work;

@@ -1,9 +1,8 @@
 //! The tables that the pages on schema migrations declare.
 
-use doudou_rt as doudou_ddl;
 use serde::{Deserialize, Serialize};
 
-use doudou_ddl::Table;
+use doudou_rt::Table;
 
 /// Accounts.
 #[derive(Debug, Clone, Table)]

@@ -420,24 +420,28 @@ async fn the_readme_shows_what_happens() {
     needs!(MariaDb);
     let database = mariadb().database_with("readme", mariadb().inherited_default()).await;
     let project = Project::new(database, "");
+    project.folder.write(".env", "DB_PREFIX=biz_\n");
     run_code_blocks(include_str!("../../../docs/reference/doudou-ddl.md"), &project).await;
+    project.run("--pre check").ended(0);
 }
 
 #[tokio::test]
 async fn the_readme_of_the_project_shows_the_output_on_mysql() {
     needs!(MySql);
     let project = Project::new(mysql().database("readme").await, "");
-    let section = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap().1;
-    // The note and the progress, with its times, go to the standard error.
-    let is_output = |line: &&str| !line.starts_with("note: ") && !line.ends_with(" s\n");
+    let (top, section) = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap();
+    let table = top.split_once("// src/domain/mod.rs\n").unwrap().1;
+    project.write(table.split_once("```").unwrap().0);
+    // The progress, with its times, goes to the standard error.
+    let is_output = |line: &&str| !line.ends_with(" s\n");
     let section = String::from_iter(section.split_inclusive('\n').filter(is_output));
     run_code_blocks(&section, &project).await;
-    assert_eq!(project.database.column("SELECT count(pages) FROM biz_book").await, ["0"]);
+    project.run("check").ended(0);
+    assert_eq!(project.database.column("SELECT count(pages) FROM book").await, ["0"]);
 }
 
 /// Runs the code blocks of a README and compares the output.
 async fn run_code_blocks(readme: &str, project: &Project) {
-    project.folder.write(".env", "DB_PREFIX=biz_\n");
     let mut structs = false;
     for block in readme.split("\n```").skip(1).step_by(2) {
         let (language, text) = block.split_once('\n').unwrap();
@@ -457,7 +461,6 @@ async fn run_code_blocks(readme: &str, project: &Project) {
             _ => {}
         }
     }
-    project.run("--pre check").ended(0);
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ use doudou_rt::{Server, Settings, db::Db};
 
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
+    doudou_rt::init_logging();
     doudou_rt::exit_code(serve().await)
 }
 

@@ -30,6 +30,9 @@ pub struct Endpoint {
     pub zone: Arc<str>,
     /// State reported by the provider. Default: alive.
     pub state: EndpointState,
+    /// Identifies the cluster and the service that gossip has found at this address.
+    #[doc(hidden)]
+    pub callee: Option<u64>,
 }
 
 /// The state of an endpoint as reported by its provider.
@@ -58,6 +61,7 @@ impl Endpoint {
             weight: 1,
             zone: Arc::default(),
             state: EndpointState::Alive,
+            callee: None,
         }
     }
 }
@@ -78,6 +82,6 @@ impl fmt::Debug for Endpoint {
             .field("weight", &self.weight)
             .field("zone", &self.zone)
             .field("state", &self.state)
-            .finish()
+            .finish_non_exhaustive()
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use doudou_cluster::syntax::redact_url;
 use futures_util::future::BoxFuture;
+use http::HeaderValue;
 use tokio::time::Instant;
 
 use super::balance::{Outcome, Pick};
@@ -15,6 +16,7 @@ use super::spec::CallSpec;
 use super::{Answer, ClientError, exchange};
 use crate::Problem;
 use crate::context::X_REQUEST_TIMEOUT;
+use crate::context::callee::{self, X_CALLEE};
 
 /// An attempt in progress. Dropping it cancels the request.
 pub(super) struct Running<'a> {
@@ -41,19 +43,33 @@ impl CallSpec {
     ) -> Running<'_> {
         pick.is_expected = true;
         Running {
-            result: Box::pin(self.exchange(pick.base_url().clone(), now, connection)),
+            result: Box::pin(self.exchange(
+                pick.base_url().clone(),
+                pick.callee(),
+                now,
+                connection,
+            )),
             pick,
             began: now,
         }
     }
 
-    async fn exchange(&self, base_url: Arc<str>, now: Instant, connection: Connection) -> Attempt {
+    async fn exchange(
+        &self,
+        base_url: Arc<str>,
+        callee: Option<HeaderValue>,
+        now: Instant,
+        connection: Connection,
+    ) -> Attempt {
         // Consume the request before the first await, to keep the future small.
         let sending = match self.request.to(&base_url) {
             Ok(mut request) => {
                 if now != self.start {
                     let left = exchange::timeout_header(self.deadline - now);
                     request.headers_mut().insert(X_REQUEST_TIMEOUT, left);
+                }
+                if let Some(callee) = callee {
+                    request.headers_mut().insert(X_CALLEE, callee);
                 }
                 self.channel().send(request, connection)
             }
@@ -74,6 +90,7 @@ impl CallSpec {
                     Err(error) => return self.unanswered(error),
                 }
             }
+            Ok(response) if callee::is_refusal(&response) => return self.misdirected(&base_url),
             Ok(response) => response,
             Err(error) => return self.unanswered(self.request.failed(error)),
         };
@@ -84,6 +101,14 @@ impl CallSpec {
             failure = Some(Failure::of_body(error));
         }
         Attempt::new(answer, failure)
+    }
+
+    /// Treats a node whose address has a new owner like one that is gone.
+    #[cold]
+    fn misdirected(&self, base_url: &str) -> Attempt {
+        let reason = format!("{} now belongs to another cluster or service", redact_url(base_url));
+        let service = self.nodes.service.to_string();
+        Attempt::failed(ClientError::NoNode { service, reason }, Failure::Unreachable)
     }
 
     #[cold]

@@ -61,7 +61,7 @@ pub enum ClientError<E = Error> {
         /// Number of attempts. 0 means that nothing was sent.
         attempts: u32,
     },
-    /// No node of the service is known; nothing was sent.
+    /// No node of the service is known; none has processed the request.
     #[error("no node of `{service}` is known: {reason}")]
     NoNode {
         /// The name of the service.

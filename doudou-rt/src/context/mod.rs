@@ -3,6 +3,7 @@
 
 pub(crate) mod blame;
 pub(crate) mod bookmark;
+pub(crate) mod callee;
 #[cfg(feature = "quotas")]
 pub(crate) mod charges;
 pub(crate) mod forwarded;

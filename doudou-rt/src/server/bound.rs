@@ -216,6 +216,7 @@ impl Listening {
             only_manage: false,
             cors,
             fallback,
+            callees: cluster.as_ref().map(Cluster::callees).unwrap_or_default(),
         };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {

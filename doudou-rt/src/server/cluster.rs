@@ -97,6 +97,11 @@ impl Cluster {
         self.node.questions()
     }
 
+    /// Returns the header values with which discovered calls name this node.
+    pub(super) fn callees(&self) -> Vec<http::HeaderValue> {
+        self.node.callees().into_iter().map(Into::into).collect()
+    }
+
     /// Returns the address of the gossip sockets.
     pub(super) fn local_addr(&self) -> SocketAddr {
         self.node.local_addr()

@@ -10,6 +10,7 @@ mod imported;
 mod metrics;
 mod node;
 mod retries;
+mod reused_addresses;
 mod secrets;
 mod shutdown;
 mod single;

@@ -2,7 +2,7 @@
 
 mod joining;
 mod junk;
-mod node;
+pub(crate) mod node;
 pub(crate) mod readiness;
 mod records;
 mod refusals;

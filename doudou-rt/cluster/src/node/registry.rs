@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{broadcast, watch};
 
+use crate::hash::hash;
 use crate::{Endpoint, EndpointState, Endpoints, Event, Member, MemberState, Members};
 
 /// Number of events kept, and the maximum lag of a subscriber.
@@ -23,6 +24,8 @@ struct Shared {
     is_ready: watch::Sender<bool>,
     /// Watched endpoint lists, by lower-case service name.
     watched: Mutex<HashMap<String, watch::Sender<Endpoints>>>,
+    /// The fingerprint of the cluster, once the node gossips.
+    cluster: Mutex<Option<u64>>,
 }
 
 impl Registry {
@@ -35,7 +38,12 @@ impl Registry {
             recent: Mutex::default(),
             is_ready: watch::Sender::new(true),
             watched: Mutex::default(),
+            cluster: Mutex::default(),
         }))
+    }
+
+    pub(super) fn set_cluster(&self, fingerprint: Option<u64>) {
+        *lock(&self.0.cluster) = fingerprint;
     }
 
     /// Returns a function that yields the registry for as long as it has another owner.
@@ -81,7 +89,7 @@ impl Registry {
             if endpoints.is_closed() {
                 return false;
             }
-            let found = endpoints_of(&members, service);
+            let found = endpoints_of(&members, service, *lock(&self.0.cluster));
             endpoints.send_if_modified(|known| {
                 let is_new = *known != found;
                 *known = found;
@@ -107,18 +115,24 @@ impl Registry {
         let service = service.to_ascii_lowercase();
         let mut watched = lock(&self.0.watched);
         let members = self.members();
-        let sender = watched
-            .entry(service)
-            .or_insert_with_key(|service| watch::Sender::new(endpoints_of(&members, service)));
+        let sender = watched.entry(service).or_insert_with_key(|service| {
+            watch::Sender::new(endpoints_of(&members, service, *lock(&self.0.cluster)))
+        });
         sender.subscribe()
     }
 }
 
+/// Returns the value of [`Endpoint::callee`] for a service in the cluster with a fingerprint.
+pub(super) fn callee(cluster: u64, service: &str) -> u64 {
+    cluster ^ hash(service.to_ascii_lowercase().as_bytes())
+}
+
 /// Returns the endpoints of a service. They are `Unknown` before the node starts, and while none is
 /// found but an active member's record is still missing.
-fn endpoints_of(members: &Members, service: &str) -> Endpoints {
+fn endpoints_of(members: &Members, service: &str, cluster: Option<u64>) -> Endpoints {
+    let callee = cluster.map(|cluster| callee(cluster, service));
     let found: Arc<[Endpoint]> =
-        members.active().filter_map(|member| endpoint_of(member, service)).collect();
+        members.active().filter_map(|member| endpoint_of(member, service, callee)).collect();
     let is_awaited = || members.active().any(|member| member.record.is_none());
     if members.this.is_empty() || (found.is_empty() && is_awaited()) {
         return Endpoints::Unknown;
@@ -126,7 +140,7 @@ fn endpoints_of(members: &Members, service: &str) -> Endpoints {
     Endpoints::Known(found)
 }
 
-fn endpoint_of(member: &Member, service: &str) -> Option<Endpoint> {
+fn endpoint_of(member: &Member, service: &str, callee: Option<u64>) -> Option<Endpoint> {
     let record = member.record.as_ref().filter(|record| record.serves(service))?;
     let state = match member.state {
         // These take precedence over suspicion.
@@ -140,6 +154,7 @@ fn endpoint_of(member: &Member, service: &str) -> Option<Endpoint> {
         weight: record.weight,
         zone: record.zone.as_str().into(),
         state,
+        callee,
         ..Endpoint::new(&record.base_url(member.address)?)
     })
 }

@@ -80,8 +80,12 @@ impl Record {
     /// Returns whether the node offers the named service, ignoring ASCII case.
     #[must_use]
     pub fn serves(&self, service: &str) -> bool {
-        let names = self.services.iter().map(|service| &service.name).chain([&self.service]);
-        names.into_iter().any(|name| name.eq_ignore_ascii_case(service))
+        self.names().any(|name| name.eq_ignore_ascii_case(service))
+    }
+
+    /// Returns the names under which clients find the node.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.services.iter().map(|service| &*service.name).chain([&*self.service])
     }
 
     /// Maximum size of an encoded record, in bytes.

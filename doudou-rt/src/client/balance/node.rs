@@ -58,6 +58,8 @@ pub(super) struct Node<E: Environment> {
     pub(super) id: NodeId,
     pub(super) endpoint_id: Arc<str>,
     pub(super) base_url: Arc<str>,
+    /// The cluster and the service that the provider has found at this address.
+    pub(super) callee: Option<http::HeaderValue>,
     pub(super) env: E,
     pub(super) shared: Weak<Shared<E>>,
     /// The client's shared in-flight counter.
@@ -82,6 +84,7 @@ impl<E: Environment> Node<E> {
             id: NodeId::next(),
             endpoint_id: endpoint.id.clone(),
             base_url: endpoint.base_url.clone(),
+            callee: endpoint.callee.map(Into::into),
             env: shared.env.clone(),
             shared: shared.this.clone(),
             total: shared.total.clone(),

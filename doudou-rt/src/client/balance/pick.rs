@@ -85,6 +85,11 @@ impl<E: Environment> Pick<E> {
         &self.node.base_url
     }
 
+    /// Returns the header value that names the node's cluster and service, if they are known.
+    pub(crate) fn callee(&self) -> Option<http::HeaderValue> {
+        self.node.callee.clone()
+    }
+
     /// Returns the id for [`PickRequest::avoid`](super::PickRequest::avoid).
     pub(crate) fn node(&self) -> NodeId {
         self.node.id

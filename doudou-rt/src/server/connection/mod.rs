@@ -26,6 +26,7 @@ use http::{Request, Version};
 
 use super::pipeline::headers::Present;
 use crate::body::ServerConnection;
+use crate::context::callee;
 use crate::service::Router;
 use crate::{Config, Problem};
 use activity::Activity;
@@ -110,17 +111,21 @@ impl Connection {
             && present.hosts == 1
             && !present.transfer_encoding
             && !present.public
+            && !present.callee
             && request.version() == Version::HTTP_11
     }
 
-    /// Returns the problem for a head that is too large, malformed or ambiguous, or that asks the
-    /// public address for a private route.
+    /// Returns the problem for a head that is too large, malformed or ambiguous, that asks the
+    /// public address for a private route, or that was meant for another node.
     #[inline]
     pub(super) fn check_head(
         &self,
         request: &Request<hyper::body::Incoming>,
         present: Present,
     ) -> Option<Box<Problem>> {
+        if present.callee {
+            return Some(callee::refusal());
+        }
         if present.public && !self.shared.is_public(request.method(), request.uri().path()) {
             return Some(Box::new(Problem::new(404).with_detail("this route is not public")));
         }

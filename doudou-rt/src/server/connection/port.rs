@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use http::{HeaderMap, HeaderValue};
 use hyper::server::conn::http1;
 use tokio::sync::watch;
 
@@ -11,6 +12,7 @@ use super::http2::Http2;
 use super::limit::ConnectionLimit;
 use super::tls::Tls;
 use crate::Config;
+use crate::context::callee::X_CALLEE;
 use crate::manage::{Endpoints, Health};
 use crate::server::pipeline::Pipeline;
 use crate::server::pipeline::cors::Cors;
@@ -36,6 +38,7 @@ pub(crate) struct Shared {
     pub(crate) is_direct: bool,
     pub(crate) cors: Option<Cors>,
     pub(crate) fallback: Option<Fallback>,
+    callees: Vec<HeaderValue>,
     #[cfg(feature = "mcp")]
     pub(crate) tools: Option<Arc<crate::mcp::Endpoint>>,
     #[cfg(feature = "grpc")]
@@ -59,6 +62,8 @@ pub(crate) struct PortOptions {
     pub(crate) only_manage: bool,
     pub(crate) cors: Option<Cors>,
     pub(crate) fallback: Option<Fallback>,
+    /// The values of [`X_CALLEE`] that mean this node.
+    pub(crate) callees: Vec<HeaderValue>,
 }
 
 impl Shared {
@@ -75,8 +80,15 @@ impl Shared {
         let http2 = Http2::new(options.http2_streams, HeadLimit::of(&config));
         let (draining, connection_limit) =
             (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
-        let PortOptions { only_manage, cors, fallback, per_core, cancel_on_disconnect, .. } =
-            options;
+        let PortOptions {
+            only_manage,
+            cors,
+            fallback,
+            per_core,
+            cancel_on_disconnect,
+            callees,
+            ..
+        } = options;
         // A copy slows down files, and the access log would count copied bytes as sent.
         let has_files = !pipeline.router.sends_only_json || fallback.is_some();
         let may_copy = (per_core || !has_files) && !config.access_log;
@@ -99,6 +111,7 @@ impl Shared {
             is_direct,
             cors,
             fallback,
+            callees,
             #[cfg(feature = "mcp")]
             tools: None,
             #[cfg(feature = "grpc")]
@@ -124,6 +137,13 @@ impl Shared {
         let is_route = |path: &String| self.pipeline.router.has_path(&http::Method::POST, path);
         self.is_direct &= !rpcs.as_ref().is_some_and(|rpcs| rpcs.paths().any(is_route));
         Self { rpcs: rpcs.map(Arc::new), ..self }
+    }
+
+    /// Whether a discovered call was meant for this node. Removes its header, which a handler that
+    /// forwards its headers would send to another service.
+    #[inline(never)]
+    pub(crate) fn is_callee(&self, headers: &mut HeaderMap) -> bool {
+        headers.remove(X_CALLEE).is_some_and(|callee| self.callees.contains(&callee))
     }
 
     /// Returns `http` or `https`.

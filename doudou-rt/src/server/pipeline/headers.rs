@@ -19,6 +19,8 @@ pub(crate) struct Present {
     pub(crate) request_timeout: bool,
     /// Whether the request comes through the public address.
     pub(crate) public: bool,
+    /// Whether the request names its callee. The dispatcher clears this if that is this node.
+    pub(crate) callee: bool,
     /// Whether a header or a cookie has the bookmark of an earlier write.
     pub(crate) bookmark: bool,
 }
@@ -37,6 +39,7 @@ impl Present {
                 "traceparent" => present.traceparent = true,
                 "x-request-timeout" => present.request_timeout = true,
                 "x-doudou-public" => present.public = true,
+                "x-doudou-callee" => present.callee = true,
                 "x-doudou-bookmark" => present.bookmark = true,
                 "content-language" => {
                     present.bookmark |= bookmark::is_language_tag(value.as_bytes());

@@ -108,7 +108,10 @@ impl hyper::service::Service<Request> for Dispatcher {
     fn call(&self, mut request: Request) -> Exchange {
         let connection = &*self.steps.connection;
         let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
-        let (input, present) = pipeline.input(&request);
+        let (input, mut present) = pipeline.input(&request);
+        if present.callee {
+            present.callee = !connection.shared.is_callee(request.headers_mut());
+        }
         let Some(found) = self.steps.direct_route(&request, present) else {
             #[cfg(feature = "grpc")]
             if let Some((endpoint, target)) = self.steps.rpc_for(&request, present) {

@@ -124,6 +124,19 @@ impl Envelope {
         }
     }
 
+    /// Returns a fingerprint of the cluster for each key, or one if there is no key. A node accepts
+    /// the gossip of a peer if and only if it has the peer's first fingerprint.
+    pub(crate) fn fingerprints(&self) -> Vec<u64> {
+        let with_key = |key: &Key| {
+            // The key stream reveals nothing. This nonce has no other use, and the tag is dropped.
+            let (mut bytes, nonce) = (self.label_hash, XNonce::from([0xff; NONCE]));
+            let _ = key.cipher.encrypt_inout_detached(&nonce, &[], (&mut bytes[..]).into());
+            bytes
+        };
+        let plain = self.keys.is_empty().then_some(self.label_hash);
+        self.keys.iter().map(with_key).chain(plain).map(u64::from_be_bytes).collect()
+    }
+
     /// Whether an encryption key is configured.
     pub(crate) fn seals(&self) -> bool {
         !self.keys.is_empty()

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::hash::hash;
 use crate::syntax::redact_url;
 
 /// The discovery result for a service.
@@ -30,7 +31,7 @@ pub struct Endpoint {
     pub zone: Arc<str>,
     /// State reported by the provider. Default: alive.
     pub state: EndpointState,
-    /// Identifies the cluster and the service that gossip has found at this address.
+    /// Identifies the cluster and the service that the provider has found at this address.
     #[doc(hidden)]
     pub callee: Option<u64>,
 }
@@ -64,6 +65,11 @@ impl Endpoint {
             callee: None,
         }
     }
+}
+
+/// Returns the value of [`Endpoint::callee`] for a service in the cluster with a fingerprint.
+pub(crate) fn callee(cluster: u64, service: &str) -> u64 {
+    cluster ^ hash(service.to_ascii_lowercase().as_bytes())
 }
 
 /// Omits credentials and queries from the URLs.

@@ -1,6 +1,6 @@
 //! The header with which a discovered call names its cluster and its service.
 //!
-//! Gossip needs seconds to notice a dead node. By then, a node of another cluster or service may
+//! Discovery needs seconds to notice a dead node. By then, a node of another cluster or service may
 //! have its address, and would answer its calls.
 
 use http::{HeaderMap, HeaderName, HeaderValue};

@@ -25,7 +25,8 @@ use crate::config::{Config, Secret};
 /// `host` and `port` are required. `weight` defaults to 1 and the other fields to `false`, empty or
 /// 0. An IPv6 address may be in brackets. Unknown fields are ignored. Invalid values are skipped,
 /// logged and counted in `gdd_discover_failures_total`. While a readiness check of the node fails,
-/// its value also has `"unready":true`.
+/// its value also has `"unready":true`. [`announce`](Self::announce) adds the number `callee`,
+/// which clients send in the header `x-doudou-callee`, so that no other server answers them.
 ///
 /// Requests go to the first etcd member that responds. If it fails, a request is retried on the
 /// others for up to 5 s. The etcd client is not exposed for other keys.

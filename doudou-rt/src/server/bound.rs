@@ -169,7 +169,7 @@ impl Listening {
 
         let Services { descriptions, router } = &services;
         let metadata = options.metadata;
-        let cluster =
+        let (cluster, callees) =
             Cluster::bind(&config, descriptions, metadata, address, manage_address).await?;
         let observed = Observed {
             config: &config,
@@ -216,7 +216,7 @@ impl Listening {
             only_manage: false,
             cors,
             fallback,
-            callees: cluster.as_ref().map(Cluster::callees).unwrap_or_default(),
+            callees,
         };
         let (here, elsewhere) = match manage_listener {
             Some(listener) => {

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use doudou_cluster::node::Questions;
+use http::HeaderValue;
 use tokio::time::{Instant, sleep};
 
 use super::ServeError;
@@ -35,33 +36,35 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    /// Binds the gossip sockets and prepares the node's record; `None` in standalone mode.
+    /// Binds the gossip sockets and prepares the node's record; `None` in standalone mode. Also
+    /// returns the header values with which discovered calls name this server.
     pub(super) async fn bind(
         config: &Config,
         services: &[Description],
         metadata: NodeMetadata,
         address: SocketAddr,
         manage: Option<SocketAddr>,
-    ) -> Result<Option<Self>, ServeError> {
+    ) -> Result<(Option<Self>, Vec<HeaderValue>), ServeError> {
         let NodeMetadata { registry, data, build_user, build_time } = metadata;
         if config.mode == Mode::Mono && registry.is_none() {
-            return Ok(None);
+            return Ok((None, Vec::new()));
         }
         let plan = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
         let manage_port = config.manage_enable.then(|| manage.unwrap_or(address).port());
         let data = data.transpose().map_err(JoinError::Data)?.unwrap_or_default();
         let about = About { data, build_user, build_time };
         let record = describe(config, &plan, services, address.port(), manage_port, about);
+        let callees = plan.callees(&record).into_iter().map(Into::into).collect();
         match (config.mode, registry) {
             (Mode::Micro, registry) => {
                 let node = Node::bind(plan, record).await.map_err(JoinError::from)?;
-                Ok(Some(Self { node, registry: registry.unwrap_or_default() }))
+                Ok((Some(Self { node, registry: registry.unwrap_or_default() }), callees))
             }
             (Mode::Mono, registry) => {
                 if let Some(registry) = registry {
                     registry.stand_alone(&plan, record);
                 }
-                Ok(None)
+                Ok((None, callees))
             }
         }
     }
@@ -95,11 +98,6 @@ impl Cluster {
     /// Returns the means to ask other members, and to answer them.
     pub(super) fn questions(&self) -> Arc<Questions> {
         self.node.questions()
-    }
-
-    /// Returns the header values with which discovered calls name this node.
-    pub(super) fn callees(&self) -> Vec<http::HeaderValue> {
-        self.node.callees().into_iter().map(Into::into).collect()
     }
 
     /// Returns the address of the gossip sockets.

@@ -8,7 +8,7 @@ mod hedges;
 mod http2;
 mod imported;
 mod metrics;
-mod node;
+pub(crate) mod node;
 mod retries;
 mod reused_addresses;
 mod secrets;

@@ -64,7 +64,7 @@ async fn only_the_same_cluster_and_service_answers() {
         (false, Config { mem_secret_key: "".into(), ..production() }),
         (false, Config { mem_cluster: "staging".into(), ..production() }),
         (false, Config { service_name: "orders".into(), ..production() }),
-        (false, Config { mode: Mode::Mono, ..production() }),
+        (false, Config { mode: Mode::Mono, mem_secret_key: "".into(), ..production() }),
         (true, production()),
         (true, Config { mem_secret_key: format!("{OLD_KEY},{KEY}").into(), ..production() }),
     ] {

@@ -175,6 +175,36 @@ async fn a_server_is_announced_while_it_is_ready() {
     timeout(PATIENCE, announced).await.unwrap().unwrap();
 }
 
+#[cfg(feature = "client")]
+#[tokio::test]
+async fn another_cluster_at_an_announced_address_refuses_its_calls() {
+    use doudou_rt::client::{Client, ClientError};
+
+    use crate::client::node::{Manual, get};
+    use crate::registry::node::Node;
+
+    let process = Process::start().await;
+    let etcd = etcd(&process.address);
+    let start = |cluster: &str| {
+        let (host, mem_cluster) = ("127.0.0.1".to_owned(), cluster.to_owned());
+        Node::run(Server::new(Users), Config { host, port: 0, mem_cluster, ..Config::default() })
+    };
+    let production = start("production").await;
+    etcd.announce(production.handle.clone(), production.registry.clone()).unwrap();
+    let mut users = etcd.watch("users");
+    until(&mut users, &[production.address.port()]).await;
+    let Endpoints::Known(known) = users.borrow().clone() else { panic!() };
+    for cluster in ["production", "staging"] {
+        let (successor, mut endpoint) = (start(cluster).await, known[0].clone());
+        endpoint.base_url = format!("http://{}", successor.address).into();
+        let client = Client::builder("users").discover(Manual::of([endpoint])).build().unwrap();
+        let result = get(&client).await;
+        let is_refused =
+            result.is_err_and(|error| matches!(error.last(), ClientError::NoNode { .. }));
+        assert_eq!(is_refused, cluster == "staging");
+    }
+}
+
 #[tokio::test]
 async fn the_record_follows_the_readiness_checks() {
     let process = Process::start().await;

@@ -4,7 +4,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::{Seed, Settings};
+use crate::endpoint::callee;
+use crate::protocol::wire::Envelope;
+use crate::{Record, Seed, Settings};
 
 /// The addresses and settings that a node starts with.
 #[derive(Debug, Clone)]
@@ -29,6 +31,19 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
+    /// Returns the values of `Endpoint::callee` with which clients call a node that has a record.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn callees(&self, record: &Record) -> Vec<u64> {
+        let clusters = self.fingerprints();
+        let of_service = |name| clusters.iter().map(move |&cluster| callee(cluster, name));
+        record.names().flat_map(of_service).collect()
+    }
+
+    pub(super) fn fingerprints(&self) -> Vec<u64> {
+        Envelope::new(&self.settings.keys, &self.settings.cluster).fingerprints()
+    }
+
     /// Returns whether to try the default seed port before a free one.
     pub(super) fn prefers_seed_port(&self) -> bool {
         let seeds = &self.settings.seeds;

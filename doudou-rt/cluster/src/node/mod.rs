@@ -44,7 +44,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Record;
-use crate::protocol::wire::Envelope;
 
 /// Log target for node-level messages.
 pub const TARGET: &str = "doudou_rt::registry";
@@ -162,25 +161,12 @@ impl<S: Sockets> Node<S> {
     /// Starts the node, which joins its seeds and publishes its view to `registry`.
     pub fn start(self, registry: Registry) -> RunningNode {
         log::start(&self);
-        registry.set_cluster(self.fingerprints().first().copied());
+        registry.set_cluster(&self.config);
         let (commands, queue) = mpsc::channel(COMMANDS);
         let (local, drain) = (self.local.subscribe(), self.config.settings.timing.drain);
         let mut task = JoinSet::new();
         task.spawn(supervise(Arc::new(self), registry.clone(), queue));
         RunningNode { registry, local, drain, commands, task }
-    }
-
-    /// Returns the values of `Endpoint::callee` with which peers call this node.
-    #[doc(hidden)]
-    pub fn callees(&self) -> Vec<u64> {
-        let clusters = self.fingerprints();
-        let of_service =
-            |name| clusters.iter().map(move |&cluster| registry::callee(cluster, name));
-        self.record.names().flat_map(of_service).collect()
-    }
-
-    fn fingerprints(&self) -> Vec<u64> {
-        Envelope::new(&self.config.settings.keys, &self.config.settings.cluster).fingerprints()
     }
 }
 

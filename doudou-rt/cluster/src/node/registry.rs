@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{broadcast, watch};
 
-use crate::hash::hash;
+use super::NodeConfig;
+use crate::endpoint;
 use crate::{Endpoint, EndpointState, Endpoints, Event, Member, MemberState, Members};
 
 /// Number of events kept, and the maximum lag of a subscriber.
@@ -24,7 +25,7 @@ struct Shared {
     is_ready: watch::Sender<bool>,
     /// Watched endpoint lists, by lower-case service name.
     watched: Mutex<HashMap<String, watch::Sender<Endpoints>>>,
-    /// The fingerprint of the cluster, once the node gossips.
+    /// The fingerprint of the cluster, once the node has started.
     cluster: Mutex<Option<u64>>,
 }
 
@@ -42,8 +43,13 @@ impl Registry {
         }))
     }
 
-    pub(super) fn set_cluster(&self, fingerprint: Option<u64>) {
-        *lock(&self.0.cluster) = fingerprint;
+    pub(super) fn set_cluster(&self, config: &NodeConfig) {
+        *lock(&self.0.cluster) = config.fingerprints().first().copied();
+    }
+
+    /// Returns the value of [`Endpoint::callee`] for a service of this cluster.
+    pub(crate) fn callee(&self, service: &str) -> Option<u64> {
+        lock(&self.0.cluster).map(|cluster| endpoint::callee(cluster, service))
     }
 
     /// Returns a function that yields the registry for as long as it has another owner.
@@ -89,7 +95,7 @@ impl Registry {
             if endpoints.is_closed() {
                 return false;
             }
-            let found = endpoints_of(&members, service, *lock(&self.0.cluster));
+            let found = endpoints_of(&members, service, self.callee(service));
             endpoints.send_if_modified(|known| {
                 let is_new = *known != found;
                 *known = found;
@@ -116,21 +122,15 @@ impl Registry {
         let mut watched = lock(&self.0.watched);
         let members = self.members();
         let sender = watched.entry(service).or_insert_with_key(|service| {
-            watch::Sender::new(endpoints_of(&members, service, *lock(&self.0.cluster)))
+            watch::Sender::new(endpoints_of(&members, service, self.callee(service)))
         });
         sender.subscribe()
     }
 }
 
-/// Returns the value of [`Endpoint::callee`] for a service in the cluster with a fingerprint.
-pub(super) fn callee(cluster: u64, service: &str) -> u64 {
-    cluster ^ hash(service.to_ascii_lowercase().as_bytes())
-}
-
 /// Returns the endpoints of a service. They are `Unknown` before the node starts, and while none is
 /// found but an active member's record is still missing.
-fn endpoints_of(members: &Members, service: &str, cluster: Option<u64>) -> Endpoints {
-    let callee = cluster.map(|cluster| callee(cluster, service));
+fn endpoints_of(members: &Members, service: &str, callee: Option<u64>) -> Endpoints {
     let found: Arc<[Endpoint]> =
         members.active().filter_map(|member| endpoint_of(member, service, callee)).collect();
     let is_awaited = || members.active().any(|member| member.record.is_none());

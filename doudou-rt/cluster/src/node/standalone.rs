@@ -19,6 +19,7 @@ impl Registry {
     ///
     /// Panics outside a tokio runtime if the node has seeds.
     pub fn stand_alone(&self, config: NodeConfig, mut record: Record) {
+        self.set_cluster(&config);
         if config.settings.seeds.is_empty() {
             return self.publish_alone(&config, config.fallback, record);
         }

@@ -85,6 +85,7 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
         "SERVICE_NAME" | "WEIGHT" | "MEM_WEIGHT" | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => {
             (!has_record).then_some(STANDALONE)
         }
+        "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
         "MEM_JOIN_WAIT" if config.mode == Mode::Mono => Some(" without GDD_MODE=micro"),
         "MEM_JOIN_WAIT" if !has_seeds => Some(" without GDD_MEM_SEED or GDD_MEM_SNAPSHOT"),

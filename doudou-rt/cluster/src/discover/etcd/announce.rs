@@ -33,7 +33,8 @@ pub(super) async fn announce(
         }
         if announcement != announced {
             replaced = std::mem::take(&mut registrations);
-            registrations = announcement.as_ref().map_or_else(Vec::new, |it| it.register(&etcd));
+            registrations =
+                announcement.as_ref().map_or_else(Vec::new, |it| it.register(&etcd, &registry));
             announced = announcement;
         }
         let changed = async {
@@ -96,10 +97,11 @@ impl Announcement {
         })
     }
 
-    fn register(&self, etcd: &Etcd) -> Vec<Registration> {
+    fn register(&self, etcd: &Etcd, registry: &Registry) -> Vec<Registration> {
         let register = |service: &String| {
             let Self { node, endpoint, registered_at, .. } = self;
-            etcd.register_since(service, node, endpoint, *registered_at)
+            let endpoint = Endpoint { callee: registry.callee(service), ..endpoint.clone() };
+            etcd.register_since(service, node, &endpoint, *registered_at)
                 .inspect_err(|EtcdError(error)| {
                     tracing::error!(
                         target: TARGET, service, error,

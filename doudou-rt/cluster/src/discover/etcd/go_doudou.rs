@@ -60,6 +60,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
         draining: text("draining").is_some_and(|it| it == "true"),
         unready: text("unready").is_some_and(|it| it == "true"),
         registered_at: text("registered_at").and_then(|it| it.parse().ok()).unwrap_or_else(started),
+        callee: None,
     })
 }
 

@@ -35,6 +35,9 @@ pub(super) struct Value {
     /// Registration time in Unix milliseconds.
     #[serde(default)]
     pub(super) registered_at: u64,
+    /// See [`Endpoint::callee`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) callee: Option<u64>,
 }
 
 fn one() -> u32 {
@@ -73,6 +76,7 @@ pub(super) fn write(
         draining: endpoint.state == EndpointState::Draining,
         unready: endpoint.state == EndpointState::Unready,
         registered_at,
+        callee: endpoint.callee,
     };
     let text = match format {
         EtcdFormat::Doudou => serde_json::to_string(&value).map_err(|error| error.to_string())?,
@@ -124,6 +128,7 @@ pub(super) fn read(format: EtcdFormat, name: &str, value: &[u8]) -> Result<Endpo
     endpoint.id = format!("{name}#{}", value.registered_at).into();
     endpoint.weight = value.weight;
     endpoint.zone = value.zone.into();
+    endpoint.callee = value.callee;
     if value.draining {
         endpoint.state = EndpointState::Draining;
     } else if value.unready {

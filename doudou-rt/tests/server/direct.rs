@@ -122,6 +122,7 @@ async fn bad_heads_and_large_bodies_are_refused() {
         ("host: a\r\ncontent-length: 5\r\n\r\n12345", 413),
         ("\r\n", 400),
         ("host: a\r\nhost: b\r\n\r\n", 400),
+        ("host: a\r\nx-doudou-callee: 1\r\n\r\n", 421),
         // hyper refuses this head, but its substitute has a host and a route.
         (&format!("host: a\r\n{}\r\n", "b: c\r\n".repeat(100)), 431),
         ("host: a\r\ntransfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501),

@@ -1,6 +1,8 @@
 """Follows the guides from an empty folder to two deployed services, and then releases again.
 
-usage: check.py TARGET_FOLDER
+usage: check.py TARGET_FOLDER [NAME...]
+
+With names, only those scenarios of releases.py run, which need no compiler. `all` names each.
 
 `tests/run deploy` runs this as root in namespaces of its own, so nothing reaches another machine, and
 all servers end with it. The API server, its controllers, kubectl, buildah, Compose's parser, MariaDB
@@ -19,9 +21,10 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import releases
 from cluster import Cluster, Kubelet
 from images import Container, Images
-from machine import GATEWAY, MariaDb, create_host, create_network, run, wait_until
+from machine import GATEWAY, MariaDb, append, create_host, create_network, replace, run, shell, wait_until
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[2]
@@ -31,26 +34,6 @@ PORTS = {"orders": 6060, "stock": 6061}
 CALLS = {"orders": ("/quote?book=1&copies=3", 2970), "stock": ("/dozen?book=1", 11880)}
 # Each character of this value means something to YAML, to Compose or to a `.env` file.
 AWKWARD = "pa$word ${X} $(Y) \"q\" \\n # é\nsecond line"
-
-
-def shell(line, *parts, code=0):
-    """Runs a command line, and checks its exit code and parts of its output."""
-    result = subprocess.run(line, shell=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    missing = [part for part in parts if part not in result.stdout]
-    if result.returncode != code or missing:
-        raise SystemExit(f"$ {line}\n{result.stdout}\nexit code {result.returncode}; missing: {missing}")
-    return result.stdout
-
-
-def append(path, text):
-    with open(path, "a") as file:
-        file.write(text + "\n")
-
-
-def replace(path, old, new):
-    text = Path(path).read_text()
-    assert old in text, f"no `{old}` in {path}"
-    Path(path).write_text(text.replace(old, new, 1))
 
 
 def blocks(page, heading=None):
@@ -311,11 +294,12 @@ class Scenario:
 
     @step
     def shutdown_removes_both_kinds_and_accepts_what_is_gone(self):
+        secrets = self.kubectl("get secrets -o name")
         for _ in range(2):
             shell("doudou shutdown --all -y")
-            assert not self.kubectl("get deployments,statefulsets,services,configmaps -o name")
+            assert not self.kubectl("get deployments,statefulsets,services,configmaps,poddisruptionbudgets -o name")
         assert "stock-public" not in self.kubectl("get httproutes -o name || true")
-        assert self.kubectl("get secrets -o name").split() == ["secret/doudou-gossip", *(f"secret/{name}{end}" for name in PORTS for end in ["", ".keys"])]
+        assert self.kubectl("get secrets -o name") == secrets
         wait_until("all pods have ended", lambda: not self.kubelet.pods)
 
     @step
@@ -369,7 +353,7 @@ class Scenario:
             await_call(name, address)
 
 
-def main(target, home):
+def main(target, home, names):
     create_network()
     (home / "bin").mkdir()
     (home / "bin/doudou").symlink_to(target / "debug/doudou")
@@ -385,6 +369,8 @@ def main(target, home):
     )
     (home / "my work").mkdir()
     os.chdir(home / "my work")
+    if names:
+        return releases.check(Cluster(home), home, names)
     # The servers start while the images are built.
     pool = ThreadPoolExecutor()
     servers = [pool.submit(server, home) for server in [Cluster, MariaDb]]
@@ -394,6 +380,7 @@ def main(target, home):
         started = time.monotonic()
         method(scenario)
         print(f"ok: {method.__name__.replace('_', ' ')} ({time.monotonic() - started:.0f} s)")
+    releases.check(servers[0].result(), home, ["all"])
 
 
 if __name__ == "__main__":
@@ -401,7 +388,7 @@ if __name__ == "__main__":
     # The files are in memory, and end with the mount namespace.
     run("mount", "-t", "tmpfs", "tmpfs", folder)
     try:
-        main(Path(sys.argv[1]).resolve(), folder)
+        main(Path(sys.argv[1]).resolve(), folder, sys.argv[2:])
     except BaseException:
         for log in sorted(folder.glob("*.log"), key=os.path.getmtime)[-4:]:
             print(f"--- the end of {log.name}\n{log.read_text()[-800:]}")

@@ -15,7 +15,7 @@ from images import Container
 from machine import create_host, listens, run, start, wait_until
 
 SERVER = "https://127.0.0.1:6443"
-CONTROLLERS = "deployment,replicaset,statefulset,serviceaccount,garbagecollector,namespace"
+CONTROLLERS = "deployment,replicaset,statefulset,serviceaccount,garbagecollector,namespace,resourcequota"
 
 
 class Cluster:
@@ -58,10 +58,10 @@ class Cluster:
         options = [f"--kubeconfig={file.name}", "--secure-port=0", "--leader-elect=false", f"--controllers={CONTROLLERS}"]
         start(home / "controllers.log", "kube-controller-manager", *options)
 
-    def request(self, path, patch=None):
-        """Reads or patches an object. Returns `None` if it doesn't exist."""
+    def request(self, path, patch=None, method=None):
+        """Reads, patches or deletes an object. Returns `None` if it doesn't exist."""
         headers = {"authorization": f"Bearer {self.token}", "content-type": "application/merge-patch+json"}
-        request = urllib.request.Request(SERVER + path, patch and json.dumps(patch).encode(), headers, method="PATCH" if patch else "GET")
+        request = urllib.request.Request(SERVER + path, patch and json.dumps(patch).encode(), headers, method=method or ("PATCH" if patch else "GET"))
         try:
             with urllib.request.urlopen(request, context=self.tls) as response:
                 return json.load(response)
@@ -69,6 +69,35 @@ class Cluster:
             if error.code in (404, 409, 422, 503):
                 return None
             raise
+
+    def variables(self, namespace, container, address):
+        """Returns the variables that a container gets if it starts now."""
+        variables = {}
+        for source in container["envFrom"]:
+            [(key, reference)] = source.items()
+            kind = key.removesuffix("Ref").lower()
+            found = self.request(f"/api/v1/namespaces/{namespace}/{kind}s/{reference['name']}")
+            if not found:
+                raise LookupError(f'{kind} "{reference["name"]}" not found')
+            for name, value in found.get("data", {}).items():
+                variables[name] = base64.b64decode(value).decode() if kind == "secret" else value
+        for variable in container.get("env", []):
+            if reference := variable.get("valueFrom", {}).get("secretKeyRef"):
+                found = self.request(f"/api/v1/namespaces/{namespace}/secrets/{reference['name']}")
+                variables[variable["name"]] = base64.b64decode(found["data"][reference["key"]]).decode()
+                continue
+            field = variable.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
+            variables[variable["name"]] = {None: variable.get("value", ""), "status.podIP": address}[field]
+        return variables
+
+    def report(self, metadata, container, status):
+        """Writes the status of a pod with one container."""
+        ready = {"type": "Ready", "status": str(status["ready"]), "lastTransitionTime": "2020-01-01T00:00:00Z"}
+        container = {"name": container["name"], "image": container["image"], "imageID": "", "restartCount": 0} | status
+        status = {"phase": "Running", "conditions": [ready], "containerStatuses": [container]}
+        path = "/api/v1/namespaces/{namespace}/pods/{name}/status".format(**metadata)
+        # The id keeps the report from a new pod of the same name.
+        self.request(path, {"metadata": {"uid": metadata["uid"]}, "status": status})
 
 
 class Pod:
@@ -89,7 +118,7 @@ class Pod:
 
 
 class Kubelet(threading.Thread):
-    """Starts each pod with the variables of its specification, and reports its state. It restarts none."""
+    """Starts each pod of the namespace `shop` with its variables, and reports its state. It restarts none."""
 
     def __init__(self, cluster, images, home, hosts):
         super().__init__(daemon=True)
@@ -108,7 +137,7 @@ class Kubelet(threading.Thread):
             os._exit(1)
 
     def reconcile(self):
-        listed = self.cluster.request("/api/v1/pods")["items"]
+        listed = self.cluster.request("/api/v1/namespaces/shop/pods")["items"]
         listed = {pod["metadata"]["uid"]: pod for pod in listed if "deletionTimestamp" not in pod["metadata"]}
         for uid in self.pods.keys() - listed.keys():
             if container := self.pods.pop(uid).container:
@@ -118,21 +147,16 @@ class Kubelet(threading.Thread):
                 self.pods[uid] = Pod(listed[uid])
                 self.images.pull(self.pods[uid].spec["image"])
             self.images.publish_hosts(self.hosts + self.headless_services())
-        for uid, pod in self.pods.items():
+        for pod in self.pods.values():
             status = self.status(pod)
             if status != pod.status:
                 pod.status = status
-                ready = {"type": "Ready", "status": str(status["ready"]), "lastTransitionTime": "2020-01-01T00:00:00Z"}
-                container = {"name": pod.spec["name"], "image": pod.spec["image"], "imageID": "", "restartCount": 0} | status
-                status = {"phase": "Running", "conditions": [ready], "containerStatuses": [container]}
-                path = "/api/v1/namespaces/{namespace}/pods/{name}/status".format(**pod.metadata)
-                # The id keeps the report from a new pod of the same name.
-                self.cluster.request(path, {"metadata": {"uid": uid}, "status": status})
+                self.cluster.report(pod.metadata, pod.spec, status)
 
     def headless_services(self):
         return [
             (service["metadata"]["name"], pod.address)
-            for service in self.cluster.request("/api/v1/services")["items"]
+            for service in self.cluster.request("/api/v1/namespaces/shop/services")["items"]
             for pod in self.pods.values()
             if service["spec"]["clusterIP"] == "None" and service["spec"]["selector"].items() <= pod.labels.items()
         ]
@@ -140,7 +164,7 @@ class Kubelet(threading.Thread):
     def status(self, pod):
         if not pod.container:
             try:
-                variables = self.variables(pod)
+                variables = self.cluster.variables(pod.metadata["namespace"], pod.spec, pod.address)
             except LookupError as missing:
                 waiting = {"reason": "CreateContainerConfigError", "message": missing.args[0]}
                 return {"ready": False, "state": {"waiting": waiting}}
@@ -150,22 +174,3 @@ class Kubelet(threading.Thread):
             end = {"exitCode": code, "reason": "Error", "message": pod.container.log.read_text()[-2048:]}
             return {"ready": False, "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": end}}
         return {"ready": bool(pod.status and pod.status["ready"] or pod.is_ready()), "state": {"running": {}}}
-
-    def variables(self, pod):
-        variables = {}
-        for source in pod.spec["envFrom"]:
-            [(key, reference)] = source.items()
-            kind = key.removesuffix("Ref").lower()
-            found = self.cluster.request(f"/api/v1/namespaces/{pod.metadata['namespace']}/{kind}s/{reference['name']}")
-            if not found:
-                raise LookupError(f'{kind} "{reference["name"]}" not found')
-            for name, value in found.get("data", {}).items():
-                variables[name] = base64.b64decode(value).decode() if kind == "secret" else value
-        for variable in pod.spec["env"]:
-            if reference := variable.get("valueFrom", {}).get("secretKeyRef"):
-                found = self.cluster.request(f"/api/v1/namespaces/{pod.metadata['namespace']}/secrets/{reference['name']}")
-                variables[variable["name"]] = base64.b64decode(found["data"][reference["key"]]).decode()
-                continue
-            field = variable.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
-            variables[variable["name"]] = {None: variable.get("value", ""), "status.podIP": pod.address}[field]
-        return variables

@@ -4,6 +4,7 @@ import itertools
 import socket
 import subprocess
 import time
+from pathlib import Path
 
 # The address of the bridge, at which containers reach the check's own servers.
 GATEWAY = "10.244.0.1"
@@ -18,6 +19,26 @@ def run(*command, **options):
     if result.returncode:
         raise SystemExit(f"{command} ended with {result.returncode}:\n{result.stdout}{result.stderr}")
     return result.stdout.strip()
+
+
+def shell(line, *parts, code=0):
+    """Runs a command line, and checks its exit code and parts of its output."""
+    result = subprocess.run(line, shell=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    missing = [part for part in parts if part not in result.stdout]
+    if result.returncode != code or missing:
+        raise SystemExit(f"$ {line}\n{result.stdout}\nexit code {result.returncode}; missing: {missing}")
+    return result.stdout
+
+
+def append(path, text):
+    with open(path, "a") as file:
+        file.write(text + "\n")
+
+
+def replace(path, old, new):
+    text = Path(path).read_text()
+    assert old in text, f"no `{old}` in {path}"
+    Path(path).write_text(text.replace(old, new, 1))
 
 
 def start(log, *command):

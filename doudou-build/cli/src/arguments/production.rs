@@ -14,8 +14,10 @@ pub(crate) enum Command {
     Deploy(Deploy),
     /// Return to the release before the last deployment
     Rollback(Rollback),
-    /// Delete the resources of a manifest
+    /// Delete the resources of a manifest, except those that may hold data
     Shutdown(Shutdown),
+    /// Write the complete manifests of a profile, for Argo CD or Flux
+    Manifests(Manifests),
     /// Write a Compose file with all services and their databases
     Compose(Compose),
     /// Show the public routes; print them for an API gateway, or as one document or client
@@ -36,7 +38,7 @@ pub(crate) enum Svc {
 impl From<Svc> for Command {
     fn from(command: Svc) -> Self {
         match command {
-            Svc::Push(push) => Self::Push(push),
+            Svc::Push(push) => Self::Push(Push { stateful: true, ..push }),
             Svc::Deploy(mut deploy) => {
                 deploy.manifest.stateful = true;
                 Self::Deploy(deploy)
@@ -81,6 +83,9 @@ pub(crate) struct Push {
     /// Platform of the image, such as linux/amd64 [default: that of the cluster's nodes]
     #[arg(long)]
     pub(crate) platform: Option<String>,
+    /// Whether the next step is `svc deploy`.
+    #[arg(skip)]
+    pub(crate) stateful: bool,
 }
 
 #[derive(Args)]
@@ -107,10 +112,14 @@ pub(crate) struct Wait {
 #[command(after_help = "Examples:
   doudou deploy
   doudou deploy --all --env staging
+  doudou deploy --keep-image    only the settings and secrets of this checkout
   doudou deploy -k own.yaml --timeout 30m")]
 pub(crate) struct Deploy {
     #[command(flatten)]
     pub(crate) manifest: ManifestChoice,
+    /// Keep the running image, instead of the one that the manifest names
+    #[arg(long)]
+    pub(crate) keep_image: bool,
     /// Then replace the keys of all services, without a failed call
     #[arg(long, requires = "all", conflicts_with_all = ["package", "k8sfile"])]
     pub(crate) new_keys: bool,
@@ -139,6 +148,15 @@ pub(crate) struct Shutdown {
     /// Don't ask for confirmation on a terminal
     #[arg(short, long)]
     pub(crate) yes: bool,
+}
+
+#[derive(Args)]
+#[command(after_help = "Examples:
+  doudou manifests --all                  writes kubernetes/prod/NAME.yaml
+  doudou manifests --all --env staging")]
+pub(crate) struct Manifests {
+    #[command(flatten)]
+    pub(crate) scope: Scope,
 }
 
 #[derive(Args)]

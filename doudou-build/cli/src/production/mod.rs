@@ -22,6 +22,7 @@ pub(crate) fn execute(command: &Command) -> Result<Outcome> {
         Command::Deploy(arguments) => kubernetes::deploy(arguments),
         Command::Rollback(arguments) => kubernetes::rollback(arguments),
         Command::Shutdown(arguments) => kubernetes::shutdown(arguments),
+        Command::Manifests(arguments) => kubernetes::gitops::manifests(arguments),
         Command::Routes(arguments) => routes::routes(arguments),
         Command::Compose(arguments) => compose::compose(arguments),
     }

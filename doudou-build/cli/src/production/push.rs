@@ -2,7 +2,7 @@
 
 use super::database;
 use super::image::{self, Engine};
-use super::kubernetes::{self, manifest};
+use super::kubernetes::{self, gitops, manifest};
 use super::service::{self, Service, System};
 use crate::arguments::production::Push;
 use crate::outcome::{Result, failure};
@@ -43,9 +43,14 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
         manifest::plan(&system, &table, service, image)?
             .into_iter()
             .try_for_each(manifest::Edit::save)?;
+        if gitops::is_used(&system, service) {
+            gitops::write(&system, &table, service)?;
+        }
         let url = service.settings.value("DATABASE_URL");
         if database::preferred(service.package).is_some()
-            && url.is_none_or(|url| url.starts_with("sqlite:"))
+            && url.map_or(service.settings.value("DB_HOST").is_none(), |url| {
+                url.starts_with("sqlite:")
+            })
         {
             output::note(format_args!(
                 "a SQLite file would be lost with its pod: unless the secret `{}` names a database \
@@ -55,7 +60,15 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
             ));
         }
     }
-    output::line(format_args!("Next: doudou deploy{}", service::options(&arguments.scope)));
+    if images.iter().all(|(service, _)| gitops::is_used(&system, service)) {
+        output::line("Next: commit the manifests");
+    } else {
+        let group = if arguments.stateful { " svc" } else { "" };
+        output::line(format_args!(
+            "Next: doudou{group} deploy{}",
+            service::options(&arguments.scope)
+        ));
+    }
     Ok(())
 }
 

@@ -46,6 +46,9 @@ const FOR_DEVELOPMENT: [&str; 10] = [
     "RUST_",
 ];
 
+/// The exceptions to [`FOR_DEVELOPMENT`], whose absence in production shows only later.
+const EASILY_MISSED: [&str; 2] = ["GDD_MANAGE_PASS", "GDD_MEM_SEED"];
+
 /// The variables that configure this command and don't reach a service.
 const OWN: [&str; 5] =
     ["DOUDOU_CONTEXT", "DOUDOU_NAMESPACE", "DOUDOU_PLATFORM", "DOUDOU_GATEWAY", "DOUDOU_HOST"];
@@ -134,8 +137,10 @@ impl Settings {
         // A mistake in a developer's own file doesn't concern production.
         let local = Files::of_file(&base.with_file_name(".env.local"), &unset);
         let names = file.entries.keys().chain(local.entries.keys());
-        let development =
-            names.filter(|name| !FOR_DEVELOPMENT.iter().any(|it| name.starts_with(it)));
+        let development = names.filter(|name| {
+            EASILY_MISSED.contains(&name.as_str())
+                || !FOR_DEVELOPMENT.iter().any(|prefix| name.starts_with(prefix))
+        });
         let development = development.cloned().collect();
         let mut inherited = file.entries;
         inherited.retain(|name, _| INHERITED.contains(&&**name) && !public.contains_key(name));
@@ -169,6 +174,16 @@ impl Settings {
         let entry =
             [&self.secret, &self.public, &self.inherited].iter().find_map(|it| it.get(name));
         entry.map(|entry| &*entry.value).filter(|value| !value.is_empty())
+    }
+
+    /// Returns the names that `.env.PROFILE` sets, but whose values look confidential.
+    pub(super) fn confidential(&self) -> impl Iterator<Item = &String> {
+        let is_committed = |entry: &Entry| !files::has_extension(&entry.file, &["local"]);
+        let entries = self
+            .secret
+            .iter()
+            .filter(move |(_, entry)| is_committed(entry) && !entry.value.is_empty());
+        entries.map(|(name, _)| name)
     }
 
     /// Fails if a secret value is wrong. Only a command that stores the values checks them, so that

@@ -6,6 +6,11 @@
       terminationGracePeriodSeconds: @termination@ # GDD_SHUTDOWN_DELAY + GDD_GRACE_TIMEOUT + 5 s
       automountServiceAccountToken: false
       enableServiceLinks: false # otherwise a Service named `db` sets DB_PORT to a URL
+      topologySpreadConstraints: # prefers different nodes
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: @name@ } }
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -42,3 +47,11 @@ metadata: { name: @name@ } # for callers inside the Kubernetes cluster: lists re
 spec:
   selector: { app: @name@ }
   ports: [{ name: http, port: @port@, targetPort: http }@grpc@]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: @name@ }
+spec:
+  maxUnavailable: 1 # when nodes are drained
+  unhealthyPodEvictionPolicy: AlwaysAllow # a crashing pod doesn't block a drain
+  selector: { matchLabels: { app: @name@ } }

@@ -39,6 +39,9 @@ fn push_builds_tags_and_pushes() {
     folder.expect(0, "doudou push -r team/", &["SQLite file would be lost"]);
     let tag = calls_of(&folder, "docker")[2].replace("docker push team/my-shop:v", "");
     chrono::NaiveDateTime::parse_from_str(&tag, "%Y%m%d%H%M%S").unwrap();
+    folder.write(".env.prod", "DB_HOST=db.example.com");
+    let output = folder.run(0, "doudou svc push -r team");
+    assert!(output.contains("Next: doudou svc deploy") && !output.contains("SQLite"), "{output}");
 }
 
 #[test]
@@ -106,7 +109,7 @@ fn manifests_are_valid_and_follow_the_settings() {
     let validator = jsonschema::validator_for(&schema).unwrap();
     let all = folder.run(0, "for file in */*.yaml; do echo ---; cat $file; done");
     let documents = doudou_build::tooling::yaml_documents(&all).unwrap();
-    assert_eq!(documents.len(), 14);
+    assert_eq!(documents.len(), 18);
     let (settings, documents): (Vec<_>, _) =
         documents.into_iter().partition(|it| it["kind"] == "ConfigMap");
     assert_eq!(
@@ -124,7 +127,10 @@ fn manifests_are_valid_and_follow_the_settings() {
             "GDD_SHUTDOWN_DELAY": "5s",
         })
     );
-    for mut document in documents {
+    // The schema lacks this kind, which `tests/run deploy` gives to an API server.
+    for mut document in
+        documents.into_iter().filter(|document| document["kind"] != "PodDisruptionBudget")
+    {
         validator.validate(&document).unwrap();
         assert!(document["metadata"]["name"].is_string());
         document["spec"]["unknown"] = true.into();
@@ -198,7 +204,7 @@ fn deploy_and_shutdown_call_kubectl() {
             &folder.calls().join("\n"),
             &[
                 &format!("/shop_{kind}.yaml\nkubectl rollout status {kind}/shop --timeout 9s"),
-                &format!("kubectl delete -f shop_{kind}.yaml --ignore-not-found"),
+                &format!("/shop_{kind}.yaml --ignore-not-found"),
             ],
         );
     }

@@ -34,14 +34,20 @@ fn secret(values: &[(&str, &str)]) -> Value {
 #[test]
 fn only_the_files_of_the_profile_reach_a_pod() {
     let folder = Folder::project("shop");
-    folder.write(".env.local", "DB_PREFIX=ada_\nGDD_MODE=micro\nSTAFF_TOKEN=ada\nnot a setting");
+    folder.write(".env.local", "DB_PREFIX=ada_\nGDD_MODE=micro\nGDD_MEM_SEED=a\nGDD_MANAGE_PASS=ada\nSTAFF_TOKEN=ada\nnot a setting");
     folder.write(".env.prod", "GDD_WEIGHT=2\nQUEUE=amqp://a:hunter2@b\nDOUDOU_NAMESPACE=live");
     let exported = "export GDD_SERVICE_NAME=ada GDD_ENV=ada FROM_CI=ci";
     let private = "export DATABASE_URL=\"mysql://a\" # note\nA='pa$word'\nB=${FROM_CI}\n";
     for text in styles(private) {
         folder.write(".env.prod.local", &text);
         let output = folder.run(0, &format!("{exported}; {PUSH} && doudou deploy"));
-        assert_has(&output, &["namespace live", "development: DB_PREFIX, GDD_MODE, STAFF"]);
+        assert_has(
+            &output,
+            &[
+                "namespace live",
+                "development: DB_PREFIX, GDD_MANAGE_PASS, GDD_MEM_SEED, GDD_MODE, STAFF",
+            ],
+        );
         let values = [
             ("A", "pa$word"),
             ("B", "ci"),
@@ -71,8 +77,10 @@ fn only_the_files_of_the_profile_reach_a_pod() {
         json!([{"configMapRef": {"name": settings["metadata"]["name"]}}, {"secretRef": {"name": "shop"}}])
     );
     folder.replace("shop_deployment.yaml", "256Mi", "1Gi");
+    let before = folder.read("shop_deployment.yaml");
+    assert_has(&before, &["# From the Secret: QUEUE\n", "GDD_ENV: prod"]);
     folder.run(0, &format!("{PUSH} --env staging"));
-    assert_has(&folder.read("shop_deployment.yaml"), &["1Gi", "GDD_ENV: staging"]);
+    assert_eq!(folder.read("shop_deployment.yaml"), before);
 }
 
 #[test]
@@ -111,8 +119,13 @@ fn a_secret_loses_only_the_names_with_an_empty_value() {
     assert!(sent(&folder, "Secret").is_empty());
     live["metadata"]["labels"] = json!({"app.kubernetes.io/managed-by": "doudou"});
     exists(&folder, &live);
-    folder.expect(0, "doudou deploy", &["keeps OTHER", "Changed NEW, OLD"]);
-    assert_eq!(last(&folder, "Secret")["data"], secret(&[("NEW", "2"), ("OTHER", "1")]));
+    folder.expect(0, "doudou deploy", &["keeps OTHER"]);
+    let copy = last(&folder, "Secret");
+    assert_eq!(copy["data"], secret(&[("NEW", "2"), ("OTHER", "1")]));
+    assert_has(
+        &last(&folder, "Deployment")["spec"].to_string(),
+        &[&copy["metadata"]["name"].to_string()],
+    );
 }
 
 #[test]
@@ -213,4 +226,97 @@ fn a_callee_is_ready_before_its_caller_is_deployed() {
     );
     folder.run(0, "doudou link stock front");
     folder.expect(0, "doudou deploy --all", &["rolled out together, because they call each other"]);
+}
+
+#[test]
+fn a_switch_of_manifests_loses_no_edit() {
+    let folder = Folder::project("shop");
+    folder.run(0, &format!("{PUSH} && doudou deploy"));
+    exists(&folder, &last(&folder, "Deployment"));
+    let files = ["shop_deployment.yaml", "shop_statefulset.yaml"];
+    let unedited = files.map(|file| folder.read(file));
+    let variable = "- { name: DB_SYNC, value: check }\n            - { name: GDD_PORT";
+    let claim =
+        "---\nkind: PersistentVolumeClaim\nmetadata: { name: data }\n---\napiVersion: policy";
+    for (old, new, path) in [
+        ("256Mi", "2Gi", "containers[shop].resources.limits.memory"),
+        ("- { name: GDD_PORT", variable, "env[DB_SYNC].value"),
+        ("readOnlyRootFilesystem: true", "", "securityContext.readOnlyRootFilesystem"),
+        ("envFrom:", "envFrom:\n            - { secretRef: { name: mail } }", "envFrom[mail]"),
+        ("---\napiVersion: policy", claim, "persistentvolumeclaim/data"),
+    ] {
+        folder.write(files[0], &unedited[0].replace(old, new));
+        folder.write(files[1], &unedited[1]);
+        folder.calls();
+        for command in ["doudou svc deploy", "GDD_MODE=micro doudou deploy"] {
+            folder.expect(2, command, &["lacks its edits", path, "-k shop_deployment.yaml"]);
+        }
+        assert!(calls_of(&folder, "kubectl apply").is_empty());
+        folder.replace(files[1], old, new);
+        folder.expect(0, "doudou svc deploy", &["statefulset/shop replaces deployment/shop"]);
+    }
+
+    // The new manifest may have a value of its own, and the old one may be of an earlier version.
+    let (earlier, _) = unedited[0].split_once("---\napiVersion: policy").unwrap();
+    folder.write(files[0], &earlier.replace("256Mi", "2Gi"));
+    folder.write(files[1], &unedited[1].replace("256Mi", "4Gi"));
+    folder.run(0, "doudou svc deploy");
+
+    // The files for GitOps switch under the same rule.
+    folder.write(files[1], &unedited[1]);
+    folder.run(0, "doudou manifests");
+    folder.write(".env.prod", "GDD_MODE=micro");
+    folder.expect(2, "doudou manifests", &["lacks its edits"]);
+}
+
+#[test]
+fn shutdown_deletes_nothing_that_may_hold_data() {
+    let folder = Folder::project("shop");
+    folder.run(0, PUSH);
+    let mut manifest = folder.read("shop_deployment.yaml");
+    for (version, kind) in [
+        ("v1", "Namespace"),
+        ("v1", "PersistentVolume"),
+        ("v1", "PersistentVolumeClaim"),
+        ("v1", "Secret"),
+        ("bitnami.com/v1alpha1", "SealedSecret"),
+        ("postgresql.cnpg.io/v1", "Cluster"),
+        ("snapshot.storage.k8s.io/v1", "VolumeSnapshot"),
+        ("apiextensions.k8s.io/v1", "CustomResourceDefinition"),
+    ] {
+        manifest +=
+            &format!("---\napiVersion: {version}\nkind: {kind}\nmetadata: {{ name: kept }}\n");
+    }
+    manifest += "---\napiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: { name: web }\n";
+    for (file, command) in [("shop_deployment.yaml", ""), ("own.yaml", "-k own.yaml")] {
+        folder.write(file, &manifest);
+        folder.expect(0, &format!("doudou shutdown {command}"), &["hold data: namespace/kept, "]);
+        let deleted = folder.run(0, r#"cat "$CALLS.deleted""#);
+        assert!(!deleted.contains("kept"), "{deleted}");
+        assert_has(&deleted, &["Deployment", "Ingress", "PodDisruptionBudget"]);
+    }
+    let policy = "  persistentVolumeClaimRetentionPolicy: { whenDeleted: Delete }\n  serviceName";
+    folder.replace("shop_statefulset.yaml", "  serviceName", policy);
+    folder.calls();
+    folder.expect(2, "doudou svc shutdown", &["would delete its volume claims"]);
+    assert!(calls_of(&folder, "kubectl delete").is_empty());
+}
+
+#[test]
+fn each_profile_has_its_own_files_for_gitops() {
+    let folder = Folder::project("shop");
+    folder.write(".env.prod", "PARTITION_KEY=hunter2");
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://a:hunter2@b");
+    folder.write(".env.staging", "DOUDOU_NAMESPACE=staging");
+    folder.run(0, &format!("{PUSH} && doudou manifests --env staging"));
+    folder.expect(0, "doudou manifests", &["look confidential: PARTITION_KEY."]);
+    assert!(calls_of(&folder, "kubectl get deployment").is_empty());
+    let production = folder.read("kubernetes/prod/shop.yaml");
+    assert!(!production.contains("hunter2"));
+
+    folder.expect(0, "doudou push -r team --ver 3 --env staging", &["commit the manifests"]);
+    assert_has(&folder.read("kubernetes/staging/shop.yaml"), &["shop:3", "namespace: staging"]);
+    assert_eq!(folder.read("kubernetes/prod/shop.yaml"), production);
+    folder.write("kubernetes/prod/shop.yaml", "# Mine.");
+    folder.expect(2, "doudou manifests", &["didn't write it"]);
 }

@@ -8,36 +8,43 @@ use super::kubectl::Kubectl;
 use super::loaded::Manifest;
 use super::release::Release;
 use super::rollout::{self, Rollout};
-use super::workload::{self, Live};
-use super::{documents, gossip, order, routes};
-use crate::arguments::production::Deploy;
-use crate::outcome::Result;
-use crate::output;
+use super::workload;
+use super::{documents, gossip, order, routes, switch};
+use crate::arguments::production::{Deploy, ManifestChoice};
+use crate::outcome::{Result, failure};
 use crate::production::service::{self, Kind, Service, System};
+use crate::{files, output, tools};
 
 pub(in crate::production) fn deploy(arguments: &Deploy) -> Result<()> {
     let timeout = rollout::timeout(&arguments.wait)?;
     let way_back = format!("doudou rollback{}", service::options(&arguments.manifest.scope));
+    let at = chrono::Utc::now().timestamp_millis();
     let wait = |rollouts| rollout::wait(rollouts, &timeout, Some(&way_back));
     choice::with(&arguments.manifest, |choice| match choice {
         Choice::Services(system, services) => {
             let keys = Identities::plan(system, false)?;
             if !arguments.new_keys {
-                return apply_services(system, services, keys, &wait);
+                return apply_services(arguments, at, system, services, keys, &wait);
             }
             keys.check_replaceable()?;
             // Keys may shift only once all pods have the present ones.
-            apply_services(system, services, keys, &wait)?;
+            apply_services(arguments, at, system, services, keys, &wait)?;
             output::note("if the next rollout doesn't finish, deploy again without --new-keys");
             let wait = |rollouts| rollout::wait(rollouts, &timeout, None);
-            apply_services(system, services, Identities::plan(system, true)?, &wait)
+            apply_services(arguments, at, system, services, Identities::plan(system, true)?, &wait)
         }
+        Choice::File(path, _) if arguments.keep_image => Err(failure!(
+            "--keep-image needs a manifest that `doudou push` maintains, unlike {}",
+            files::shown(path)
+        )),
         Choice::File(path, kubectl) => wait(apply_file(path, &kubectl)?),
     })
 }
 
-/// Checks all services before it changes any.
+/// Checks all services before it changes any. `at` identifies the deployment.
 fn apply_services<'a>(
+    arguments: &Deploy,
+    at: i64,
     system: &System<'a>,
     services: &[(&Service<'a>, Kind)],
     keys: Identities<'_, '_>,
@@ -59,23 +66,31 @@ fn apply_services<'a>(
         };
         let (place, profile) = (manifest.own_kubectl().describe(), &system.profile);
         output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
-        let workload = &manifest.documents[manifest.position];
+        switch::check(&table, service, kind, &manifest)?;
+        let routes = routes::prepare(system, &table, service, &manifest)?;
+        let mut release = Release::prepare(system, service, kind, manifest, routes)?;
+        if arguments.keep_image {
+            release.keep_image();
+        }
+        release.check_image(&format!("{} --keep-image", command(&arguments.manifest)))?;
+        let workload = release.manifest.workload();
         workload::images(workload).iter().for_each(|image| output::line(format_args!("  {image}")));
-        if let Some(other) = &manifest.live.other {
+        if let Some(other) = &release.manifest.live.other {
             let [new, old] = [workload, other].map(documents::id);
             output::line(format_args!("  {new} replaces {old} once it is ready"));
         }
-        let routes = routes::prepare(system, &table, service, &manifest)?;
-        releases.push((service, Release::prepare(system, service, kind, manifest, routes)?));
+        releases.push((service, release));
     }
     gossip::warn(system, services)?;
     gossip::warn_of_lost_key(system, services)?;
     let versions = keys.save()?;
     for (service, release) in &mut releases {
-        release.use_keys(service, versions.get(&service.name));
+        if let Some(version) = versions.get(&service.name) {
+            release.use_keys(service, version);
+        }
     }
 
-    let (at, mut rollouts) = (chrono::Utc::now().timestamp_millis(), Vec::new());
+    let mut rollouts = Vec::new();
     for group in order::callees_first(releases) {
         wait(std::mem::take(&mut rollouts))?;
         for release in group {
@@ -89,6 +104,16 @@ fn apply_services<'a>(
     wait(rollouts)
 }
 
+/// Returns the command line that deploys the same manifests.
+fn command(choice: &ManifestChoice) -> String {
+    let group = if choice.stateful { " svc" } else { "" };
+    let file = choice
+        .k8sfile
+        .as_ref()
+        .map(|path| format!(" -k {}", tools::shell_word(&files::shown(path))));
+    format!("doudou{group} deploy{}{}", service::options(&choice.scope), file.unwrap_or_default())
+}
+
 /// Applies a manifest without settings and secrets.
 fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
     let mut documents = documents::read(path)?;
@@ -96,16 +121,15 @@ fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
     let place = first.map_or_else(|| kubectl.describe(), |it| kubectl.of(it).describe());
     output::bold(format_args!("Deploying to {place}"));
     let ids: Vec<String> = documents.iter().map(documents::id).collect();
-    for workload in documents.iter_mut().filter(|it| workload::is_scalable(it)) {
-        let kubectl = kubectl.of(workload);
-        let live = Live::read(&kubectl, workload)?;
+    workload::follow_cluster(kubectl, &mut documents, |live, workload| {
         live.keep_scale(workload);
-        if live.other.as_ref().is_some_and(|other| !ids.contains(&documents::id(other))) {
-            live.name_other(&kubectl);
+        if let Some(other) =
+            live.other.as_ref().filter(|other| !ids.contains(&documents::id(other)))
+        {
+            workload::warn_of_remaining(&kubectl.of(workload), other);
         }
-    }
+    })?;
     kubectl.create_namespace()?;
-    let name = path.file_name().filter(|_| path.is_file());
-    kubectl.apply(&name.map_or("manifests.yaml".into(), |it| it.to_string_lossy()), &documents)?;
+    kubectl.apply(&path.to_string_lossy(), &documents)?;
     Ok(Rollout::all(kubectl, &documents, None))
 }

@@ -1,7 +1,9 @@
 //! Reads the documents of manifests, and parts of Kubernetes objects.
 
+use std::hash::Hasher;
 use std::path::{Path, PathBuf};
 
+use fnv::FnvHasher;
 use serde_json::{Deserializer, Value};
 
 use super::kubectl::Kubectl;
@@ -66,6 +68,30 @@ pub(super) fn id(object: &Value) -> String {
 
 pub(super) fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     object["metadata"]["annotations"][key].as_str()
+}
+
+/// Whether deleting or reverting an object could lose data. Any custom resource could, because its
+/// operator may own a database or a secret.
+pub(super) fn may_hold_data(object: &Value) -> bool {
+    let kinds = [
+        "CustomResourceDefinition",
+        "Namespace",
+        "PersistentVolume",
+        "PersistentVolumeClaim",
+        "Secret",
+    ];
+    let group = text(&object["apiVersion"]).split('/').next().unwrap_or_default();
+    let is_custom = group.contains('.') && !group.ends_with(".k8s.io");
+    kinds.contains(&text(&object["kind"]))
+        || is_custom
+        || group.ends_with("snapshot.storage.k8s.io")
+}
+
+/// Returns a hash that is the same in every version. The value must not be secret.
+pub(super) fn digest(value: &Value) -> String {
+    let mut hasher = FnvHasher::default();
+    hasher.write(value.to_string().as_bytes());
+    format!("{:016x}", hasher.finish())
 }
 
 /// Sets a value below nested maps, and creates those that are missing. If the path leads through

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::documents::{self, items};
 use super::kubectl::Kubectl;
 use super::secret::Secret;
-use super::workload;
+use super::{template, workload};
 use crate::keys::{self, OWN_KEY, PUBLIC_KEYS, RING, Rings};
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -30,7 +30,7 @@ struct Holder<'s, 'a> {
 }
 
 /// No service has a dot in its name, so this is never a service's own secret.
-fn secret_name(service: &Service<'_>) -> String {
+pub(super) fn secret_name(service: &Service<'_>) -> String {
     format!("{}.keys", service.name)
 }
 
@@ -105,9 +105,7 @@ impl<'s, 'a> Holder<'s, 'a> {
     }
 
     fn has_own_key(&self) -> bool {
-        let containers = items(&self.workload["spec"]["template"]["spec"]["containers"]);
-        let mut variables = containers.flat_map(|container| items(&container["env"]));
-        self.given(OWN_KEY).is_some() || variables.any(|variable| variable["name"] == OWN_KEY)
+        self.given(OWN_KEY).is_some() || sets_key(&self.workload)
     }
 
     fn plan_ring(&mut self, shifts: bool) -> Result<String> {
@@ -159,8 +157,16 @@ impl<'s, 'a> Holder<'s, 'a> {
     }
 }
 
-/// Gives a container its two variables, and nothing else of the secret.
-pub(super) fn refer(service: &Service<'_>, container: &mut Value) {
+/// Whether a workload sets the service's own key in `env`.
+pub(super) fn sets_key(workload: &Value) -> bool {
+    let mut variables =
+        workload::containers(workload).flat_map(|container| items(&container["env"]));
+    variables.any(|variable| variable["name"] == OWN_KEY)
+}
+
+/// Gives a service's container its two variables, and nothing else of the secret.
+pub(super) fn refer(service: &Service<'_>, workload: &mut Value) {
+    let Some(container) = template::own_container(workload, &service.name) else { return };
     let reference = |key| {
         let source = json!({"secretKeyRef": {"name": secret_name(service), "key": key}});
         json!({"name": key, "valueFrom": source})

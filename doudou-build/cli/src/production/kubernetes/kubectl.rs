@@ -1,6 +1,7 @@
 //! Runs kubectl against one context and namespace.
 
 use std::io::Write;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
@@ -25,6 +26,10 @@ pub(super) enum Lookup {
 
 impl Lookup {
     pub(super) fn found(self) -> Option<Value> {
+        if let Self::Found(object) = self { Some(object) } else { None }
+    }
+
+    pub(super) fn as_found(&self) -> Option<&Value> {
         if let Self::Found(object) = self { Some(object) } else { None }
     }
 }
@@ -116,16 +121,27 @@ impl Kubectl {
         list["items"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Applies documents. `name` is that of their file, which kubectl's errors show.
-    pub(super) fn apply(&self, name: &str, documents: &[Value]) -> Result<()> {
+    /// Applies documents. kubectl's errors show the name of their `file`.
+    pub(super) fn apply(&self, file: &str, documents: &[Value]) -> Result<()> {
+        self.send("apply", &[], file, documents)
+    }
+
+    /// Deletes the objects of some documents, as far as they exist.
+    pub(super) fn delete(&self, file: &str, documents: &[Value]) -> Result<()> {
+        self.send("delete", &["--ignore-not-found"], file, documents)
+    }
+
+    fn send(&self, verb: &str, flags: &[&str], file: &str, documents: &[Value]) -> Result<()> {
+        let name = Path::new(file).file_name().filter(|_| !Path::new(file).is_dir());
+        let name = name.map_or("manifests.yaml".into(), |name| name.to_string_lossy());
         let scratch = files::temporary()?;
-        let path = scratch.path().join(name);
+        let path = scratch.path().join(&*name);
         let list = json!({"apiVersion": "v1", "kind": "List", "items": documents});
         files::write(&path, &list.to_string())?;
-        let mut command = self.command(&["apply", "-f", &path.to_string_lossy()]);
+        let mut command = self.command(&[&[verb, "-f", &path.to_string_lossy()], flags].concat());
         let status = command.status().map_err(|error| tools::not_started(&command, &error))?;
         if !status.success() {
-            return Err(failure!("`kubectl apply` failed for {name}; its message is above"));
+            return Err(failure!("`kubectl {verb}` failed for {name}; its message is above"));
         }
         Ok(())
     }

@@ -22,8 +22,18 @@ pub(super) struct Manifest {
 }
 
 impl Manifest {
-    /// Reads a manifest. Without a deployment or a stateful set in it, the result is `None`.
+    /// Reads a manifest, and its workload in the cluster. Without a deployment or a stateful set in
+    /// the manifest, the result is `None`.
     pub(super) fn read(service: &Service<'_>, kind: Kind, profile: &str) -> Result<Option<Self>> {
+        let Some(mut manifest) = Self::offline(service, kind)? else { return Ok(None) };
+        let own = manifest.own_kubectl();
+        manifest.live = Live::read(&own, manifest.workload())?;
+        manifest.live.check_profile(&own, profile)?;
+        Ok(Some(manifest))
+    }
+
+    /// Reads a manifest as if the cluster were empty.
+    pub(super) fn offline(service: &Service<'_>, kind: Kind) -> Result<Option<Self>> {
         let path = kind.path(service.package);
         let (file, documents) = (files::shown(&path), documents::read(&path)?);
         let Some(position) = workload::position(&documents, &service.name) else { return Ok(None) };
@@ -35,13 +45,22 @@ impl Manifest {
             return Err(failure!("{file} names the namespace `{written}`, the profile `{wanted}`")
                 .help("remove `namespace` from the manifest, so that it serves all profiles"));
         }
-        let live = Live::read(&own, &documents[position])?;
-        live.check_profile(&own, profile)?;
-        Ok(Some(Self { file, documents, position, kubectl, live }))
+        Ok(Some(Self { file, documents, position, kubectl, live: Live::default() }))
+    }
+
+    pub(super) fn workload(&self) -> &Value {
+        &self.documents[self.position]
+    }
+
+    /// Removes the documents that fail a test. The workload must pass it.
+    pub(super) fn retain(&mut self, is_kept: impl Fn(&Value) -> bool) {
+        let before = &self.documents[..self.position];
+        self.position = before.iter().filter(|document| is_kept(document)).count();
+        self.documents.retain(is_kept);
     }
 
     /// Returns the client for the namespace of the workload.
     pub(super) fn own_kubectl(&self) -> Kubectl {
-        self.kubectl.of(&self.documents[self.position])
+        self.kubectl.of(self.workload())
     }
 }

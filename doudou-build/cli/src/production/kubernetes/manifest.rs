@@ -6,11 +6,13 @@ use doudou_text::yaml::Node;
 use serde_json::json;
 
 use super::image_edit::replace_image;
+use super::routes;
 use crate::files::{self, TextFile};
 use crate::gateway::Table;
 use crate::outcome::Result;
 use crate::output;
 use crate::production::service::{GENERATED, Kind, Service, System, Variables};
+use crate::production::settings::PRODUCTION;
 use crate::template::{fill, quoted, template};
 
 /// The secret with the key that all nodes of a namespace share.
@@ -61,7 +63,18 @@ pub(in crate::production) fn plan<'a>(
         let mut file = TextFile::read(&path)?;
         let begin = file.text.find(GENERATED);
         let range = begin.and_then(|at| Some(at..at + file.text[at..].find(END)? + END.len()));
-        range.into_iter().for_each(|range| file.replace(range, settings.trim_end()));
+        if let Some(range) = range {
+            let old = &file.text[range.clone()];
+            // Another profile's push changes only the routes, which belong to the image.
+            let is_own =
+                system.profile == PRODUCTION || old.lines().next() == settings.lines().next();
+            let kept =
+                old.lines().filter(|line| !line.starts_with(routes::COMMENT) && *line != END);
+            let kept: String = kept.flat_map(|line| [line, "\n"]).collect();
+            let new =
+                if is_own { settings } else { kept + &routes::comments(table, service) + END };
+            file.replace(range, new.trim_end());
+        }
         replace_image(&mut file, &service.name, image)?;
         Ok(Edit::Update(file))
     };
@@ -96,16 +109,25 @@ pub(super) fn fixed(service: &Service<'_>, kind: Kind) -> Vec<(&'static str, Str
 
 fn config_map<'a>(system: &System<'a>, table: &Table, service: &Service<'a>, kind: Kind) -> String {
     let data = Node::from(json!({"data": settings(system, service, kind)})).to_yaml();
-    let routes = super::routes::comments(table, service);
+    let routes = routes::comments(table, service);
+    let secret = output::list(service.settings.confidential());
+    let secret = if secret.is_empty() { secret } else { format!("# From the Secret: {secret}\n") };
     format!(
-        "{GENERATED} Change them in .env.{}.\n\
+        "{GENERATED} Change them in .env.{}.\n{secret}\
          apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: {} }}\n{data}{routes}{END}\n",
         system.profile,
         service.settings_name()
     )
 }
 
-fn render(table: &Table, service: &Service<'_>, kind: Kind, image: &str, settings: &str) -> String {
+/// Returns a new manifest. `settings` is its generated part.
+pub(super) fn render(
+    table: &Table,
+    service: &Service<'_>,
+    kind: Kind,
+    image: &str,
+    settings: &str,
+) -> String {
     // kubectl reads YAML 1.1, in which these words are not strings.
     let keywords = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let name = &service.name;
@@ -140,7 +162,7 @@ fn render(table: &Table, service: &Service<'_>, kind: Kind, image: &str, setting
         Kind::StatefulSet => template!("kubernetes/statefulset.yaml"),
     };
     let has_rpcs = table.has_rpcs(&service.package.name);
-    let grpc = has_rpcs.then(|| format!(", {}", super::routes::grpc_entry(service)));
+    let grpc = has_rpcs.then(|| format!(", {}", routes::grpc_entry(service)));
     fill(
         &[template, template!("kubernetes/shared.yaml")].concat(),
         &[

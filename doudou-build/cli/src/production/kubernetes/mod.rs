@@ -2,10 +2,12 @@
 //!
 //! A manifest belongs to its user, apart from its image and one generated `ConfigMap`. `deploy`
 //! adapts a copy of it to the profile and to the cluster, so that one manifest serves all profiles.
+//! `profile` does the first step, which `gitops` shares, and `release` the second.
 
 mod choice;
 mod deploy;
 mod documents;
+pub(super) mod gitops;
 mod gossip;
 mod history;
 mod identity;
@@ -16,12 +18,15 @@ pub(super) mod manifest;
 mod nodes;
 mod order;
 mod pods;
+mod profile;
 mod release;
 mod rollback;
 mod rollout;
 pub(super) mod routes;
 mod secret;
 mod shutdown;
+mod switch;
+mod template;
 mod variables;
 mod workload;
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::documents::{annotation, items, name, text};
+use super::documents::{annotation, id, items, name, text};
 use super::kubectl::Kubectl;
 use super::workload;
 use crate::outcome::{Failure, failure};
@@ -17,10 +17,22 @@ const LASTING: [&str; 6] = [
     "RunContainerError",
 ];
 
+/// Whether waiting helps. A later variant is graver.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outlook {
+    /// The problem may pass.
+    Open,
+    /// The server refuses new pods, but other pods are starting or stopping, which may free a quota.
+    Crowded,
+    /// The server refuses new pods, and nothing is about to change that.
+    Refused,
+    /// Further waiting is useless.
+    Lasting,
+}
+
 pub(super) struct Problem {
     pub(super) failure: Failure,
-    /// Whether further waiting is useless.
-    pub(super) is_lasting: bool,
+    pub(super) outlook: Outlook,
     /// Whether the pod lacks a secret.
     pub(super) lacks_secret: bool,
 }
@@ -32,8 +44,9 @@ pub(super) fn diagnose(kubectl: &Kubectl, workload: &Value) -> Option<Problem> {
     let selector = labels.join(",");
     let kind = text(&workload["kind"]).to_lowercase();
     // The pods of the release that is being replaced may well be crashing.
-    let revision = match kubectl.get(&kind, name(workload)).ok()?.found() {
-        Some(live) => Some(revision(kubectl, &live, &selector)?),
+    let live = kubectl.get(&kind, name(workload)).ok()?.found();
+    let revision = match &live {
+        Some(live) => Some(revision(kubectl, live, &selector)?),
         None => None,
     };
     let mut pods = kubectl.list("pods", &selector);
@@ -42,7 +55,45 @@ pub(super) fn diagnose(kubectl: &Kubectl, workload: &Value) -> Option<Problem> {
             && revision.as_ref().is_none_or(|(key, it)| pod["metadata"]["labels"][key] == *it)
     });
     pods.sort_by_key(|pod| text(&pod["metadata"]["creationTimestamp"]).to_owned());
-    pods.iter().filter_map(|pod| problem(kubectl, pod)).max_by_key(|problem| problem.is_lasting)
+    let problems = pods.iter().filter_map(|pod| problem(kubectl, pod));
+    problems.max_by_key(|problem| problem.outlook).or_else(|| refusal(kubectl, &live?))
+}
+
+/// Returns the reason why the server refuses to create the pods, such as a quota or Pod Security.
+fn refusal(kubectl: &Kubectl, live: &Value) -> Option<Problem> {
+    let status = &live["status"];
+    let cause = if live["kind"] == "Deployment" {
+        items(&status["conditions"])
+            .find(|condition| condition["type"] == "ReplicaFailure")?
+            .clone()
+    } else {
+        // Other kinds report it only in events, which outlast their cause.
+        let wanted = status.get("desiredNumberScheduled").unwrap_or(&live["spec"]["replicas"]);
+        let existing = status.get("currentNumberScheduled").unwrap_or(&status["replicas"]);
+        let uid = text(&live["metadata"]["uid"]);
+        let fields = format!("--field-selector=reason=FailedCreate,involvedObject.uid={uid}");
+        let lacks_pods = existing.as_u64() < wanted.as_u64();
+        let events =
+            lacks_pods.then(|| kubectl.capture(&["get", "events", &fields, "-o", "json"]))?;
+        let events: Value = events.ok()?.parse().ok()?;
+        items(&events["items"]).max_by_key(|event| text(&event["lastTimestamp"]))?.clone()
+    };
+    let is_changing = |pod: &Value| {
+        let is_ready =
+            |condition: &Value| condition["type"] == "Ready" && condition["status"] == "True";
+        let is_settled = ["Succeeded", "Failed"].contains(&text(&pod["status"]["phase"]))
+            || items(&pod["status"]["conditions"]).any(is_ready)
+            || problem(kubectl, pod).is_some_and(|problem| problem.outlook == Outlook::Lasting);
+        !is_settled || !pod["metadata"]["deletionTimestamp"].is_null()
+    };
+    let is_crowded = kubectl.list("pods", "").iter().any(is_changing);
+    let failure =
+        failure!("{} can't create a pod: {}", id(live), text(&cause["message"])).help(format!(
+            "change the manifest, or the rules of the namespace: {}",
+            kubectl.advice("describe resourcequotas,limitranges")
+        ));
+    let outlook = if is_crowded { Outlook::Crowded } else { Outlook::Refused };
+    Some(Problem { failure, outlook, lacks_secret: false })
 }
 
 /// Returns the label that marks the pods of the latest revision, once the controller has made it.
@@ -72,7 +123,8 @@ fn problem(kubectl: &Kubectl, pod: &Value) -> Option<Problem> {
     let (name, status) = (name(pod), &pod["status"]);
     let problem = |reason: &str, help: String, is_lasting| {
         let failure = failure!("pod {name} is not ready: {}", reason.trim_end()).help(help);
-        Problem { failure, is_lasting, lacks_secret: false }
+        let outlook = if is_lasting { Outlook::Lasting } else { Outlook::Open };
+        Problem { failure, outlook, lacks_secret: false }
     };
     let describe = kubectl.advice(&format!("describe pod {name}"));
     let reason = |state: &Value| text(state.get("message").unwrap_or(&state["reason"])).to_owned();

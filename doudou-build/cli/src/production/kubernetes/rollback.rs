@@ -1,12 +1,13 @@
 //! `doudou rollback`.
 
-use super::documents::set;
-use super::history::History;
+use super::documents::{annotation, id, set};
+use super::history::{History, Record};
 use super::kubectl::Kubectl;
 use super::loaded::Manifest;
-use super::order;
 use super::rollout::{self, Rollout};
+use super::secret::{self, Secret};
 use super::workload::{self, Live};
+use super::{order, template};
 use crate::arguments::production::Rollback;
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -25,9 +26,8 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
             continue;
         }
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else { continue };
-        let kubectl = manifest.own_kubectl();
-        let history = History::read(&kubectl, &service.name, &manifest.live)?;
-        services.push((service, kubectl, history));
+        let history = History::read(&manifest.own_kubectl(), &service.name, &manifest.live)?;
+        services.push((service, manifest.kubectl, history));
     }
 
     if services.is_empty() {
@@ -40,7 +40,9 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
     let latest = services.iter().map(|(.., history)| time(history)).max().flatten();
     services.retain(|(.., history)| time(history) == latest);
     if services.iter().all(|(.., history)| history.previous().is_none()) {
-        let names = services.iter().map(|(own, it, _)| format!("{} ({})", own.name, it.describe()));
+        let names = services
+            .iter()
+            .map(|(own, _, history)| format!("{} ({})", own.name, history.kubectl.describe()));
         return Err(failure!("no earlier release is recorded for {}", output::list(names))
             .help("check out an earlier manifest and settings, and run `doudou deploy`"));
     }
@@ -62,13 +64,11 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
         }
         rollout::wait(rollouts, &timeout, None)?;
     }
-    output::note(
-        "secrets, tables and your files are unchanged: `doudou deploy` goes forward again",
-    );
+    output::note("tables and your files are unchanged: `doudou deploy` goes forward again");
     Ok(())
 }
 
-/// Applies the release before the latest one, if there is one.
+/// Applies the release before the latest one, if there is one. `kubectl` is the manifest's client.
 fn apply_previous(
     name: &str,
     kubectl: &Kubectl,
@@ -79,20 +79,53 @@ fn apply_previous(
         output::note(format_args!("{name} has no earlier release, and stays as it is"));
         return Ok(Vec::new());
     };
-    history.withdraw_routes(&history.records[position].routes)?;
-    history.records.truncate(position + 1);
-    let mut record = history.records[position].clone();
-    output::bold(format_args!("Rolling {name} back in {}", kubectl.describe()));
+    let (mut record, own) = (history.records[position].clone(), history.kubectl.clone());
+    output::bold(format_args!("Rolling {name} back in {}", own.describe()));
     for image in workload::images(&record.workload) {
         output::line(format_args!("  {image}"));
     }
-    let live = Live::read(kubectl, &record.workload)?;
-    live.copy_scale(&mut record.workload);
-    let profile = ["metadata", "annotations", workload::PROFILE];
-    set(&mut record.workload, &profile, own_profile);
-    let documents: Vec<_> = record.settings.into_iter().chain([record.workload]).collect();
+    let live = Live::read(&own, &record.workload)?;
+    set(&mut record.workload, &["metadata", "annotations", workload::PROFILE], own_profile);
+    let documents = record.settings.iter().chain(record.others()).chain([&record.workload]);
+    let mut documents = Vec::from_iter(documents.cloned());
+
+    // This notices another command. The latest record stays until the rollback is applied, so that
+    // a refused rollback can be repeated.
+    history.save()?;
+    history.withdraw_routes(&record.routes)?;
+    let undone = history.records.split_off(position + 1);
+    // Older releases read the service's secret itself.
+    history.publish_secret()?;
+    warn_of_shared_secret(name, &own, &record)?;
+    workload::follow_cluster(kubectl, &mut documents, Live::copy_scale)?;
     kubectl.apply(&format!("{name}-release.yaml"), &documents)?;
-    history.save();
-    let service = (documents.len() - 1, live, history);
-    Ok(Rollout::all(kubectl, &documents, Some(service)))
+    history.save()?;
+    let workloads = undone.iter().flat_map(Record::others).filter(|other| template::exists(other));
+    for added in workloads.filter(|other| !record.has(other)) {
+        if record.others.is_some() {
+            workload::remove(&kubectl.of(added), added)?;
+        } else {
+            output::warning(format_args!(
+                "{} has no earlier record, and stays as it is",
+                id(added)
+            ));
+        }
+    }
+    Ok(Rollout::all(kubectl, &documents, Some((live, history))))
+}
+
+/// Warns if a release has no copy of the service's secret, and that secret has changed since.
+fn warn_of_shared_secret(name: &str, kubectl: &Kubectl, record: &Record) -> Result<()> {
+    if record.secret().is_none() && template::reads_secret(&record.workload, name) {
+        let secret = Secret::read(kubectl, name)?;
+        let versions = annotation(&record.workload["spec"]["template"], secret::VERSIONS);
+        let mut versions = versions.unwrap_or_default().split(',');
+        if !versions.any(|version| secret.version() == Some(version)) {
+            output::warning(format_args!(
+                "the secret {name} is not rolled back, and may have changed since this release. \
+                 Check its values: every pod that starts from now on gets them"
+            ));
+        }
+    }
+    Ok(())
 }

@@ -1,6 +1,7 @@
 //! Waits for rollouts, and ends the wait at a problem that won't pass.
 
 use std::process::Child;
+use std::rc::Rc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use serde_json::Value;
 use super::documents::{id, text};
 use super::history::History;
 use super::kubectl::Kubectl;
-use super::pods;
+use super::pods::{self, Outlook};
 use super::workload::{self, Live};
 use crate::arguments::production::Wait;
 use crate::outcome::{Context, Failure, Result, failure};
@@ -18,6 +19,8 @@ use crate::{output, tools};
 const TICK: Duration = Duration::from_millis(50);
 /// Time between two looks at the pods of a rollout.
 const INSPECTION: Duration = Duration::from_secs(2);
+/// Time for which a problem that may pass is ignored.
+const PATIENCE: Duration = Duration::from_secs(6);
 
 /// A workload that was applied.
 pub(super) struct Rollout {
@@ -25,8 +28,9 @@ pub(super) struct Rollout {
     workload: Value,
     /// Whether an operator is about to create a secret from another document of the manifest.
     awaits_secret: bool,
-    /// For a service's own workload: the workloads that it replaces, and its releases.
-    pub(super) service: Option<(Live, History)>,
+    /// The workloads that a service's own one replaces, and its releases. All rollouts of its
+    /// manifest share them, and the last one to finish completes the release.
+    service: Option<Rc<(Live, History)>>,
 }
 
 /// A running `kubectl rollout status`, which is ended when this is dropped.
@@ -34,6 +38,16 @@ struct Watch {
     rollout: Rollout,
     child: Child,
     inspected: Instant,
+    problem: Option<Ongoing>,
+}
+
+/// A problem that successive inspections have found.
+struct Ongoing {
+    outlook: Outlook,
+    since: Instant,
+    /// The time by which a controller has tried again to create a refused pod.
+    retried: Instant,
+    is_reported: bool,
 }
 
 /// Returns the value of kubectl's `--timeout`.
@@ -45,22 +59,21 @@ pub(super) fn timeout(wait: &Wait) -> Result<String> {
 }
 
 impl Rollout {
-    /// Lists the rollouts that applying some documents starts. `service` is the position of a
-    /// service's own workload, with its state.
+    /// Lists the rollouts that applying some documents starts. `service` is the state of the
+    /// service that they belong to.
     pub(super) fn all(
         kubectl: &Kubectl,
         documents: &[Value],
-        mut service: Option<(usize, Live, History)>,
+        service: Option<(Live, History)>,
     ) -> Vec<Self> {
+        let service = service.map(Rc::new);
         let awaits_secret = documents.iter().any(|it| text(&it["kind"]).ends_with("Secret"));
-        let workloads = documents.iter().enumerate().filter(|(_, it)| workload::has_rollout(it));
-        let rollout = |(position, workload): (usize, &Value)| Self {
+        let workloads = documents.iter().filter(|document| workload::has_rollout(document));
+        let rollout = |workload: &Value| Self {
             kubectl: kubectl.of(workload),
             workload: workload.clone(),
             awaits_secret,
-            service: service
-                .take_if(|it| it.0 == position)
-                .map(|(_, live, history)| (live, history)),
+            service: service.clone(),
         };
         workloads.map(rollout).collect()
     }
@@ -73,19 +86,20 @@ impl Rollout {
         } else {
             output::line(format_args!("{id} is ready"));
         }
-        let Some((live, history)) = &mut self.service else { return Ok(()) };
-        history.complete();
-        live.remove_other(&self.kubectl)?;
+        let Some((live, mut history)) = self.service.take().and_then(Rc::into_inner) else {
+            return Ok(());
+        };
+        history.complete()?;
+        live.remove_other(&history.kubectl)?;
         history.publish_routes()
     }
 
     /// Adds the way back to a failure.
     fn explain(&self, mut failure: Failure, way_back: Option<&str>) -> Failure {
-        let has_previous = self.service.as_ref().is_some_and(|(_, it)| it.previous().is_some());
+        let has_previous = self.service.as_ref().is_some_and(|state| state.1.previous().is_some());
         if let Some(command) = way_back.filter(|_| has_previous) {
             let help = failure.help.get_or_insert_default();
-            *help += &format!("\n      `{command}` returns to the last good image and settings");
-            *help += "\n      it keeps the secret: correct a wrong value in its `.local` file, and deploy again";
+            *help += &format!("\n      `{command}` returns to the last good release");
         }
         failure
     }
@@ -98,7 +112,7 @@ pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>
         let status = ["rollout", "status", &id(&rollout.workload), "--timeout", timeout];
         let mut command = rollout.kubectl.command(&status);
         let child = command.spawn().map_err(|error| tools::not_started(&command, &error))?;
-        watches.push(Watch { rollout, child, inspected: Instant::now() });
+        watches.push(Watch { rollout, child, inspected: Instant::now(), problem: None });
     }
     while !watches.is_empty() {
         thread::sleep(TICK);
@@ -138,11 +152,35 @@ impl Watch {
             None => {
                 let problem = pods::diagnose(kubectl, workload);
                 self.inspected = Instant::now();
-                let lasting =
-                    problem.filter(|it| it.is_lasting && !(it.lacks_secret && *awaits_secret));
-                lasting.map_or(Ok(false), |problem| Err(problem.failure))
+                let Some(problem) =
+                    problem.filter(|problem| !(problem.lacks_secret && *awaits_secret))
+                else {
+                    self.problem = None;
+                    return Ok(false);
+                };
+                self.endure(problem).map(|()| false)
             }
         }
+    }
+
+    /// Fails at a problem that won't pass, and reports one that persists.
+    fn endure(&mut self, problem: pods::Problem) -> Result<()> {
+        let (now, outlook) = (self.inspected, problem.outlook);
+        let new = Ongoing { outlook, since: now, retried: now + PATIENCE, is_reported: false };
+        self.problem.take_if(|old| (old.outlook == Outlook::Open) != (outlook == Outlook::Open));
+        let ongoing = self.problem.get_or_insert(new);
+        if outlook == Outlook::Crowded {
+            // The controller doubles its delay after each refusal.
+            ongoing.retried = now + (now - ongoing.since) + PATIENCE;
+        }
+        if outlook == Outlook::Lasting || outlook == Outlook::Refused && now >= ongoing.retried {
+            return Err(problem.failure);
+        }
+        if !ongoing.is_reported && now - ongoing.since >= PATIENCE {
+            ongoing.is_reported = true;
+            output::note(format_args!("still waiting: {}", problem.failure.message));
+        }
+        Ok(())
     }
 }
 

@@ -20,6 +20,8 @@ use crate::production::routes::{host, is_dns_name, warn_of_untrusted_proxy};
 use crate::production::service::{GENERATED, Service, System};
 
 const KIND: &str = "httproutes.gateway.networking.k8s.io";
+/// The start of a comment that notes a public route.
+pub(super) const COMMENT: &str = "# Public: ";
 const SETTINGS: &str =
     "set DOUDOU_GATEWAY=NAMESPACE/NAME and DOUDOU_HOST=shop.example.com in the profile";
 
@@ -80,7 +82,7 @@ pub(in crate::production) fn objects(
 
 /// Returns the comments with which `push` notes the public routes of an image in its manifest.
 pub(super) fn comments(table: &Table, service: &Service<'_>) -> String {
-    let line = |route: &gateway::Route| format!("# Public: {} {}\n", route.verb, route.path.text);
+    let line = |route: &gateway::Route| format!("{COMMENT}{} {}\n", route.verb, route.path.text);
     table.of(&service.package.name).map(line).collect()
 }
 
@@ -91,18 +93,32 @@ pub(super) fn prepare(
     service: &Service<'_>,
     manifest: &Manifest,
 ) -> Result<Vec<Value>> {
+    let kubectl = manifest.own_kubectl();
+    let is_exposing = table.of(&service.package.name).next().is_some();
+    if is_exposing && service.settings.gateway.is_none() && exist(&kubectl, &service.name) {
+        let delete = kubectl.advice(&format!("delete httproutes -l {SERVICE}={}", service.name));
+        return Err(failure!("{} is published, but the profile has no Gateway", service.name)
+            .help(format!("{SETTINGS}, or withdraw its routes: {delete}")));
+    }
+    let objects = of_manifest(system, table, service, manifest)?;
+    if !objects.is_empty() {
+        live(&kubectl, &service.name)?;
+    }
+    Ok(objects)
+}
+
+/// Returns the routes that lead to the image of a manifest. This needs no cluster.
+pub(super) fn of_manifest(
+    system: &System<'_>,
+    table: &Table,
+    service: &Service<'_>,
+    manifest: &Manifest,
+) -> Result<Vec<Value>> {
     let wanted = comments(table, service);
     if wanted.is_empty() {
         return Ok(Vec::new());
     }
-    let kubectl = manifest.own_kubectl();
     if service.settings.gateway.is_none() {
-        if exist(&kubectl, &service.name) {
-            let delete =
-                kubectl.advice(&format!("delete httproutes -l {SERVICE}={}", service.name));
-            return Err(failure!("{} is published, but the profile has no Gateway", service.name)
-                .help(format!("{SETTINGS}, or withdraw its routes: {delete}")));
-        }
         output::note(format_args!(
             "to publish the exposed methods of {}, {SETTINGS}",
             service.name
@@ -129,8 +145,8 @@ pub(super) fn prepare(
         return Err(failure!("{}: {own} has no port for the public gRPC methods", manifest.file)
             .help(format!("add this to its `ports`: {}", grpc_entry(service))));
     }
-    let objects = objects(table, service, [port, grpc.unwrap_or(port)], kubectl.namespace())?;
-    live(&kubectl, &service.name)?;
+    let objects =
+        objects(table, service, [port, grpc.unwrap_or(port)], manifest.own_kubectl().namespace())?;
     warn_of_untrusted_proxy(system, service);
     Ok(objects)
 }

@@ -1,18 +1,26 @@
 //! Brings a service's Kubernetes secret up to date with its files.
+//!
+//! The pods of a release read an immutable copy of the secret `NAME`. That secret itself gets the
+//! values only once the release is ready, so a failed release changes nothing that others read.
+//!
+//! The name of a copy is random, because a hash would let a short password be guessed.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 
-use super::documents::text;
+use super::documents::{SERVICE, text};
 use super::kubectl::{Kubectl, Lookup, is_refusal};
-use crate::outcome::Result;
-use crate::output;
+use crate::outcome::{Result, failure};
 use crate::production::service::Variables;
 use crate::production::settings::{self, Settings};
+use crate::{output, random};
 
 /// The label of the secrets that this command may change.
 const MANAGER: &str = "app.kubernetes.io/managed-by";
+/// The annotation of pods with the versions of the secrets that they read without a copy. Its change
+/// restarts them.
+pub(super) const VERSIONS: &str = "doudou/secrets";
 
 pub(super) struct Secret {
     pub(super) name: String,
@@ -24,8 +32,7 @@ pub(super) struct Secret {
 impl Secret {
     pub(super) fn read(kubectl: &Kubectl, name: &str) -> Result<Self> {
         let live = kubectl.get("secret", name)?;
-        let values =
-            if let Lookup::Found(object) = &live { decode(object) } else { Variables::new() };
+        let values = live.as_found().map(decode).unwrap_or_default();
         Ok(Self { name: name.to_owned(), live, values })
     }
 
@@ -37,6 +44,21 @@ impl Secret {
         matches!(self.live, Lookup::Unknown)
     }
 
+    /// Whether the secret exists, and this command may change it.
+    pub(super) fn is_managed(&self) -> bool {
+        matches!(&self.live, Lookup::Found(live) if live["metadata"]["labels"][MANAGER] == "doudou")
+    }
+
+    /// Returns the values that the cluster has.
+    pub(super) fn stored(&self) -> Variables {
+        self.live.as_found().map(decode).unwrap_or_default()
+    }
+
+    /// Returns the version that the cluster has.
+    pub(super) fn version(&self) -> Option<&str> {
+        self.live.as_found()?["metadata"]["resourceVersion"].as_str()
+    }
+
     /// Plans to store the secret entries. An empty one removes its name. Other names stay, because a
     /// colleague's files may lack them. A secret that was made in another way is never changed.
     pub(super) fn merge(&mut self, kubectl: &Kubectl, settings: &Settings) -> Result<()> {
@@ -45,9 +67,7 @@ impl Secret {
         merged.retain(|name, _| !entries.contains_key(name));
         merged.extend(settings::values(entries));
         let name = &self.name;
-        if let Lookup::Found(live) = &self.live
-            && live["metadata"]["labels"][MANAGER] != "doudou"
-        {
+        if self.live.as_found().is_some() && !self.is_managed() {
             let differing = entries.keys().filter(|it| merged.get(*it) != self.values.get(*it));
             let differing = output::list(differing);
             if !differing.is_empty() {
@@ -71,16 +91,71 @@ impl Secret {
         Ok(())
     }
 
+    /// Returns the name of an immutable copy with some values: one of the `known` copies, or a new
+    /// one. Returns `None` if the account may not create it.
+    pub(super) fn freeze<'a>(
+        &self,
+        kubectl: &Kubectl,
+        values: &Variables,
+        known: impl Iterator<Item = &'a str>,
+    ) -> Result<Option<String>> {
+        let data = self.data(values);
+        for name in known {
+            if Self::read(kubectl, name)?.live.found().is_some_and(|copy| data_of(&copy) == data) {
+                return Ok(Some(name.to_owned()));
+            }
+        }
+        let suffix = random::bytes()?.map(|byte| format!("{byte:02x}"))[..6].concat();
+        let name = format!("{}.{suffix}", self.name);
+        let mut copy = new(&name, data);
+        copy["metadata"]["labels"][SERVICE] = json!(self.name);
+        copy["immutable"] = true.into();
+        match kubectl.save(&copy) {
+            Ok(_) => Ok(Some(name)),
+            Err(failure) if is_refusal(&failure, "Forbidden") => {
+                output::warning(format_args!(
+                    "a rollback won't restore the secret {}, which can't be copied: {}",
+                    self.name, failure.message
+                ));
+                Ok(None)
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Gives the secret `name` the values of one of its copies, unless another tool manages it.
+    pub(super) fn restore(kubectl: &Kubectl, name: &str, copy: &str) -> Result<()> {
+        let (mut secret, copy) = (Self::read(kubectl, name)?, Self::read(kubectl, copy)?);
+        if copy.is_missing() {
+            return Err(failure!("the secret {} of this release has been deleted", copy.name)
+                .help(
+                    "write its values into the profile's `.local` file, and run `doudou deploy`",
+                ));
+        }
+        if !copy.is_unknown() && (secret.is_managed() || secret.is_missing()) {
+            secret.values = copy.values;
+            secret.save(kubectl)?;
+        }
+        Ok(())
+    }
+
+    /// Encodes some values. Unchanged ones keep their bytes, which need not be text.
+    fn data(&self, values: &Variables) -> Data {
+        let stored = self.stored();
+        let mut data = self.live.as_found().map(data_of).unwrap_or_default();
+        data.retain(|name, _| values.contains_key(name));
+        for (name, value) in values.iter().filter(|(name, value)| stored.get(*name) != Some(value))
+        {
+            data.insert(name.clone(), BASE64_STANDARD.encode(value).into());
+        }
+        data
+    }
+
     /// Creates or changes the secret if that is needed. Returns its version.
     pub(super) fn save(&self, kubectl: &Kubectl) -> Result<String> {
         let (name, values) = (&self.name, &self.values);
-        let encoded = |(name, value): (&String, _)| (name.clone(), BASE64_STANDARD.encode(value));
         let Lookup::Found(live) = &self.live else {
-            let metadata = json!({"name": name, "labels": {MANAGER: "doudou"}});
-            let data: Variables = values.iter().map(encoded).collect();
-            let object =
-                json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data});
-            return match kubectl.save(&object) {
+            return match kubectl.save(&new(name, self.data(values))) {
                 Ok(version) => {
                     output::line(format_args!("Created the secret {name}"));
                     Ok(version)
@@ -103,19 +178,26 @@ impl Secret {
         if stored == *values {
             return Ok(text(&live["metadata"]["resourceVersion"]).to_owned());
         }
-        // Values that are not text keep their bytes.
-        let mut data = live["data"].as_object().cloned().unwrap_or_default();
-        data.retain(|name, _| values.contains_key(name));
-        let changed = values.iter().filter(|(name, value)| stored.get(*name) != Some(value));
-        data.extend(changed.map(encoded).map(|(name, value)| (name, value.into())));
         let mut object = live.clone();
-        object["data"] = data.into();
+        object["data"] = self.data(values).into();
         let version = kubectl.save(&object)?;
         let names = values.keys().chain(stored.keys().filter(|it| !values.contains_key(*it)));
         let names = output::list(names.filter(|it| values.get(*it) != stored.get(*it)));
         output::line(format_args!("Changed {names} in the secret {name}"));
         Ok(version)
     }
+}
+
+/// Encoded values by their names.
+type Data = serde_json::Map<String, Value>;
+
+fn new(name: &str, data: Data) -> Value {
+    let metadata = json!({"name": name, "labels": {MANAGER: "doudou"}});
+    json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": Value::from(data)})
+}
+
+fn data_of(secret: &Value) -> Data {
+    secret["data"].as_object().cloned().unwrap_or_default()
 }
 
 fn decode(secret: &Value) -> Variables {

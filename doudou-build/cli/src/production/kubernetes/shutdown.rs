@@ -3,11 +3,14 @@
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
+use serde_json::Value;
+
 use super::choice::{self, Choice};
 use super::documents::{self, SERVICE, id};
 use super::kubectl::Kubectl;
 use super::loaded::Manifest;
 use super::routes;
+use super::workload::Live;
 use crate::arguments::production::Shutdown;
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
@@ -16,10 +19,13 @@ use crate::{files, output};
 struct Deletion {
     file: String,
     kubectl: Kubectl,
+    documents: Vec<Value>,
+    /// The documents that stay, because they may hold data.
+    kept: Vec<Value>,
     /// The resources and their place, for the user.
     description: String,
-    /// The name of the service that the manifest belongs to, and its state.
-    service: Option<(String, Manifest)>,
+    /// The name of the service that the manifest belongs to, its client and its workloads.
+    service: Option<(String, Kubectl, Live)>,
 }
 
 pub(in crate::production) fn shutdown(arguments: &Shutdown) -> Result<()> {
@@ -45,7 +51,7 @@ fn plan(choice: Choice<'_, '_>, is_all: bool) -> Result<Vec<Deletion>> {
             continue;
         }
         deletions.push(match Manifest::read(service, kind, &system.profile)? {
-            Some(manifest) => Deletion::of_service(&service.name, manifest),
+            Some(manifest) => Deletion::of_service(&service.name, manifest)?,
             None => Deletion::of_file(&path, Kubectl::new(&service.settings.destination))?,
         });
     }
@@ -64,38 +70,61 @@ fn confirm(deletions: &[Deletion]) -> Result<()> {
 }
 
 impl Deletion {
-    fn of_file(path: &Path, kubectl: Kubectl) -> Result<Self> {
-        let documents = documents::read(path)?;
-        let place =
-            documents.last().map_or_else(|| kubectl.clone(), |it| kubectl.of(it)).describe();
-        let description = format!("{} from {place}", output::list(documents.iter().map(id)));
-        Ok(Self { file: files::shown(path), kubectl, description, service: None })
+    /// `live` are the service's workloads in the cluster, and `place` is their client.
+    fn new(
+        file: String,
+        kubectl: Kubectl,
+        place: &Kubectl,
+        all: Vec<Value>,
+        live: &Live,
+    ) -> Result<Self> {
+        let (kept, documents): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(documents::may_hold_data);
+        for workload in documents.iter().chain(&live.same) {
+            if workload["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete" {
+                return Err(failure!("deleting {} would delete its volume claims", id(workload)).help(
+                    "set `persistentVolumeClaimRetentionPolicy.whenDeleted` to `Retain` and deploy \
+                     that first, or delete it with kubectl",
+                ));
+            }
+        }
+        let resources = output::list(documents.iter().chain(&live.other).map(id));
+        let description = format!("{resources} from {}", place.describe());
+        Ok(Self { file, kubectl, documents, kept, description, service: None })
     }
 
-    fn of_service(name: &str, manifest: Manifest) -> Self {
-        let resources = output::list(manifest.documents.iter().chain(&manifest.live.other).map(id));
-        Self {
-            file: manifest.file.clone(),
-            kubectl: manifest.kubectl.clone(),
-            description: format!("{resources} from {}", manifest.own_kubectl().describe()),
-            service: Some((name.to_owned(), manifest)),
-        }
+    fn of_file(path: &Path, kubectl: Kubectl) -> Result<Self> {
+        let documents = documents::read(path)?;
+        let place = documents.last().map_or_else(|| kubectl.clone(), |last| kubectl.of(last));
+        Self::new(files::shown(path), kubectl, &place, documents, &Live::default())
+    }
+
+    fn of_service(name: &str, manifest: Manifest) -> Result<Self> {
+        let own = manifest.own_kubectl();
+        let Manifest { file, kubectl, documents, live, .. } = manifest;
+        let deletion = Self::new(file, kubectl, &own, documents, &live)?;
+        Ok(Self { service: Some((name.to_owned(), own, live)), ..deletion })
     }
 
     fn run(&self) -> Result<()> {
-        output::line(format_args!("Deleting {}", self.description));
-        self.kubectl.run(&["delete", "-f", &self.file, "--ignore-not-found"])?;
-        let Some((name, manifest)) = &self.service else { return Ok(()) };
-        let kubectl = manifest.own_kubectl();
-        manifest.live.remove_other(&kubectl)?;
-        if routes::exist(&kubectl, name) {
-            routes::withdraw(&kubectl, name, &[])?;
+        if !self.documents.is_empty() {
+            output::line(format_args!("Deleting {}", self.description));
+            self.kubectl.delete(&self.file, &self.documents)?;
+        }
+        if !self.kept.is_empty() {
+            let kept = output::list(self.kept.iter().map(id));
+            output::note(format_args!("not deleted, because they may hold data: {kept}"));
+        }
+        let Some((name, kubectl, live)) = &self.service else { return Ok(()) };
+        live.remove_other(kubectl)?;
+        if routes::exist(kubectl, name) {
+            routes::withdraw(kubectl, name, &[])?;
         }
         let selector = format!("{SERVICE}={name}");
         if let Err(failure) = kubectl.capture(&["delete", "configmaps,services", "-l", &selector]) {
             output::warning(format_args!("the settings of {name} stay: {}", failure.message));
         }
-        output::line(format_args!("{name} is shut down; its secret and its database stay"));
+        output::line(format_args!("{name} is shut down; its secrets, volumes and database stay"));
         Ok(())
     }
 }

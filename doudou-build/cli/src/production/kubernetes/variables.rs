@@ -33,7 +33,8 @@ pub(super) fn check_secret(
     }
     let is_set = |name: &str| {
         secret.values.contains_key(name)
-            || variables.contains_key(name)
+            // The generated seeds list only this workspace.
+            || variables.contains_key(name) && name != "GDD_MEM_SEED"
             || written(container, name).is_some()
     };
     let file = &service.settings.secret_file;

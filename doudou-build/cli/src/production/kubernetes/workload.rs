@@ -13,8 +13,11 @@ use crate::production::settings::PRODUCTION;
 pub(super) const PROFILE: &str = "doudou/profile";
 /// The annotation with the manifest's number of replicas at the last deployment.
 const REPLICAS: &str = "doudou/replicas";
+/// The path of the deprecated alias of `serviceAccountName`.
+const ACCOUNT: [&str; 4] = ["spec", "template", "spec", "serviceAccount"];
 
 /// The workloads of one service in the cluster.
+#[derive(Default)]
 pub(super) struct Live {
     /// The workload of the same kind.
     pub(super) same: Option<Value>,
@@ -63,9 +66,57 @@ pub(super) fn is_rolled_out(live: &Value) -> bool {
     is_observed(live) && counts.iter().all(|it| live["status"][it] == live["spec"]["replicas"])
 }
 
+/// Adjusts the workloads among some documents to their present state. Call this just before they
+/// are applied, because an autoscaler may have acted since the command started.
+pub(super) fn follow_cluster(
+    kubectl: &Kubectl,
+    documents: &mut [Value],
+    scale: impl Fn(&Live, &mut Value),
+) -> Result<()> {
+    for workload in documents.iter_mut().filter(|document| is_scalable(document)) {
+        let live = Live::read(&kubectl.of(workload), workload)?;
+        scale(&live, workload);
+        // The server copies the account to a deprecated field, and would restore it from there.
+        let has_account = |workload: &Value| {
+            let pod = &workload["spec"]["template"]["spec"];
+            pod["serviceAccountName"].is_string() || pod["serviceAccount"].is_string()
+        };
+        if live.same.as_ref().is_some_and(has_account) && !has_account(workload) {
+            set(workload, &ACCOUNT, Value::Null);
+        }
+    }
+    Ok(())
+}
+
+/// Whether two workloads run the same pods.
+pub(super) fn is_same(one: &Value, other: &Value) -> bool {
+    let pods = |workload: &Value| {
+        let mut workload = workload.clone();
+        set(&mut workload, &ACCOUNT, Value::Null);
+        workload["spec"]["template"].take()
+    };
+    id(one) == id(other) && pods(one) == pods(other)
+}
+
+/// Deletes a workload. One with volumes is only named.
+pub(super) fn remove(kubectl: &Kubectl, workload: &Value) -> Result<()> {
+    if items(&workload["spec"]["volumeClaimTemplates"]).next().is_none() {
+        return kubectl.run(&["delete", &id(workload), "--ignore-not-found"]);
+    }
+    warn_of_remaining(kubectl, workload);
+    Ok(())
+}
+
+/// Warns that a workload which the manifest no longer has still runs.
+pub(super) fn warn_of_remaining(kubectl: &Kubectl, workload: &Value) {
+    let id = id(workload);
+    let delete = kubectl.advice(&format!("delete {id}"));
+    output::warning(format_args!("{id} still runs and may get requests; to end it: {delete}"));
+}
+
 impl Live {
     pub(super) fn read(kubectl: &Kubectl, workload: &Value) -> Result<Self> {
-        let mut live = Self { same: None, other: None };
+        let mut live = Self::default();
         for kind in Kind::ALL {
             let found = kubectl.get(kind.name(), name(workload))?.found();
             if text(&workload["kind"]).eq_ignore_ascii_case(kind.name()) {
@@ -133,24 +184,8 @@ impl Live {
         }
     }
 
-    /// Deletes the workload of the other kind. One with volumes is only named.
+    /// Deletes the workload of the other kind.
     pub(super) fn remove_other(&self, kubectl: &Kubectl) -> Result<()> {
-        match &self.other {
-            Some(other) if items(&other["spec"]["volumeClaimTemplates"]).next().is_none() => {
-                kubectl.run(&["delete", &id(other), "--ignore-not-found"])
-            }
-            _ => {
-                self.name_other(kubectl);
-                Ok(())
-            }
-        }
-    }
-
-    /// Warns that the workload of the other kind still gets requests.
-    pub(super) fn name_other(&self, kubectl: &Kubectl) {
-        if let Some(id) = self.other.as_ref().map(id) {
-            let delete = kubectl.advice(&format!("delete {id}"));
-            output::warning(format_args!("{id} still runs and gets requests; to end it: {delete}"));
-        }
+        self.other.iter().try_for_each(|other| remove(kubectl, other))
     }
 }

@@ -1,0 +1,118 @@
+//! Adapts the manifest of a service to a profile. This needs no cluster.
+//!
+//! The settings become an immutable `ConfigMap` that is named by its content. So a change replaces
+//! the pods, and a failed release can't harm the old ones.
+
+use serde_json::{Value, json};
+
+use super::documents::{SERVICE, digest, id, items, name, set, text};
+use super::loaded::Manifest;
+use super::manifest::{self, NODES};
+use super::variables::{check_root, warn_of_hidden};
+use super::{template, workload};
+use crate::outcome::{Result, failure};
+use crate::production::service::{Kind, Service, System, Variables};
+use crate::production::settings;
+
+/// The parts of an adapted manifest that further checks need.
+pub(super) struct Adapted {
+    /// A copy of the container that runs the service.
+    pub(super) container: Value,
+    /// The variables that aren't secret.
+    pub(super) variables: Variables,
+    /// The `ConfigMap` with these variables, which is now the first document.
+    pub(super) settings: Option<Value>,
+}
+
+/// Gives all workloads of a manifest the settings of the profile. `routes` are the public routes.
+pub(super) fn adapt<'a>(
+    system: &System<'a>,
+    service: &Service<'a>,
+    kind: Kind,
+    manifest: &mut Manifest,
+    routes: &[Value],
+) -> Result<Adapted> {
+    let (plain, has_generated) = (service.settings_name(), !service.has_plain_manifest(kind));
+    // A manifest of an earlier release has its defaults in `env`, and gets only the profile.
+    let variables = match has_generated {
+        true => manifest::settings(system, service, kind),
+        false => settings::values(&service.settings.public).collect(),
+    };
+    let settings = (!variables.is_empty())
+        .then(|| config_map(service, &variables, manifest.own_kubectl().namespace()));
+    if let Some(settings) = settings.as_ref().filter(|_| has_generated) {
+        for document in &mut manifest.documents {
+            template::rename(document, template::CONFIG_MAP, &plain, name(settings));
+        }
+        // A custom resource may read the settings under their plain name.
+        let is_read = manifest.documents.iter().any(|document| {
+            document["spec"].to_string().contains(&json!({"name": plain}).to_string())
+        });
+        let is_plain = |document: &Value| id(document) == format!("configmap/{plain}");
+        if let Some(shared) = manifest.documents.iter_mut().find(|document| is_plain(document)) {
+            shared["data"] = json!(variables);
+        }
+        manifest.retain(|document| is_read || !is_plain(document));
+    }
+    if let Some(settings) = &settings {
+        manifest.documents.insert(0, settings.clone());
+        manifest.position += 1;
+    }
+
+    let (file, workload) = (&manifest.file, &mut manifest.documents[manifest.position]);
+    let grace = ["spec", "template", "spec", "terminationGracePeriodSeconds"];
+    let written = grace.iter().fold(&*workload, |value, key| &value[key]).as_u64();
+    if has_generated && written.is_some_and(|seconds| seconds < service.termination_seconds()) {
+        set(workload, &grace, service.termination_seconds());
+    }
+    set(workload, &["metadata", "annotations", workload::PROFILE], &*system.profile);
+    let empty = failure!("{file}: {} has no container", id(workload))
+        .help("delete the file, and `doudou push` writes it again");
+    let container = template::own_container(workload, &service.name).ok_or(empty)?;
+    if kind == Kind::StatefulSet {
+        add_seeds(system, service, container);
+    }
+    if let Some(settings) = &settings {
+        refer_to(container, name(settings));
+    }
+    if !routes.is_empty() {
+        check_root(service, file, container)?;
+    }
+    warn_of_hidden(service, kind, file, container, has_generated);
+    Ok(Adapted { container: container.clone(), variables, settings })
+}
+
+/// Returns a `ConfigMap` whose name follows from its data. Pods of the previous release keep theirs.
+fn config_map(service: &Service<'_>, variables: &Variables, namespace: Option<&str>) -> Value {
+    let name = format!("{}-{}", service.settings_name(), digest(&json!(variables)));
+    let mut metadata = json!({"name": name, "labels": {SERVICE: service.name}});
+    namespace.into_iter().for_each(|namespace| metadata["namespace"] = namespace.into());
+    json!({
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": metadata,
+        "immutable": true,
+        "data": variables,
+    })
+}
+
+/// Makes a container read a `ConfigMap` before all other sources, unless it reads it already.
+fn refer_to(container: &mut Value, config_map: &str) {
+    if items(&container["envFrom"]).all(|source| source["configMapRef"]["name"] != config_map) {
+        let first = json!({"configMapRef": {"name": config_map}});
+        container["envFrom"] =
+            [&first].into_iter().chain(items(&container["envFrom"])).cloned().collect();
+    }
+}
+
+/// Completes a list of seeds that the container sets itself, as those of earlier releases do.
+fn add_seeds<'a>(system: &System<'a>, service: &Service<'a>, container: &mut Value) {
+    let mut variables =
+        container.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten();
+    if let Some(seeds) =
+        variables.find(|it| it["name"] == "GDD_MEM_SEED" && it["value"].is_string())
+        && text(&seeds["value"]).contains(&format!("{}{NODES}", service.name))
+    {
+        seeds["value"] = system.seeds(service, NODES, text(&seeds["value"])).into();
+    }
+}

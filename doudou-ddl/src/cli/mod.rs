@@ -44,8 +44,8 @@ pub fn run(program: &str, arguments: impl IntoIterator<Item = OsString>) -> Exit
     output::set_color(common.color);
     if common.dao {
         output::tell_error(
-            "`-d` is not needed: the build generates the DAO. Omit `-d`, enable doudou-rt's \
-             feature `db`, and add\n  \
+            "`-d` is not needed: the build generates the DAO. Omit `-d`. If your project has \
+             no module `dao` yet, enable doudou-rt's feature `db`, and add\n  \
              to build.rs: doudou_ddl::compile(\"domain\");\n  \
              to lib.rs:   doudou_rt::include_tables!(pub mod dao, \"domain\");",
         );

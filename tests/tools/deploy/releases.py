@@ -269,8 +269,11 @@ def whole_manifest(lab):
     replace(path, "- name: worker", "- name: worker\n          env: [{ name: MODE, value: typo }]")
     shell("doudou deploy -p orders", "job/once exists", "pod worker-", code=2)
     assert [record["ready"] for record in lab.history("orders")] == [True, False]
+    own = {"kind": "Secret", "apiVersion": "v1", "metadata": {"name": "own", "labels": {"doudou/service": "orders"}}, "immutable": True}
+    lab.kubectl(f"create -f - <<END\n{json.dumps(own)}\nEND")
     shell("doudou rollback -p orders")
     assert lab.releases("orders") == {("v0", "first", "good")}
+    assert len(lab.copies("orders")) == 2 and lab.get("secrets/own")
 
 
 @scenario
@@ -352,6 +355,11 @@ def quota(lab):
     for path in MANIFESTS.values():
         replace(path, "limits: {", "limits: { cpu: 500m,")
     shell("doudou deploy --all")
+    # The four pods leave no room for the additional pod of a rolling update.
+    lab.get("resourcequotas/cpu", patch={"spec": {"hard": {"limits.cpu": "2"}}})
+    wait_until("the quota is full", lambda: lab.get("resourcequotas/cpu")["status"]["hard"]["limits.cpu"] == "2")
+    lab.configure("orders", "second", "good")
+    shell("timeout 60 doudou deploy -p orders --timeout 1h", "exceeded quota", "doudou rollback -p orders", code=2)
 
 
 def check(cluster, home, names):

@@ -299,7 +299,11 @@ impl History {
         let selector = format!("{SERVICE}={}", self.service);
         let lists = ["configmaps", "secrets"].map(|kind| self.kubectl.list(kind, &selector));
         let (mut unused, recorded) = (lists.concat(), json!(self.records).to_string());
-        unused.retain(|object| object["immutable"] == true && !recorded.contains(name(object)));
+        let prefixes = [".", "-settings-"].map(|part| format!("{}{part}", self.service));
+        unused.retain(|object| {
+            let is_generated = prefixes.iter().any(|prefix| name(object).starts_with(prefix));
+            is_generated && object["immutable"] == true && !recorded.contains(name(object))
+        });
         // A workload that has left the manifest still runs with its last release.
         for kind in template::KINDS {
             if !unused.is_empty() {

@@ -92,11 +92,11 @@ fn apply_previous(
     // This notices another command. The latest record stays until the rollback is applied, so that
     // a refused rollback can be repeated.
     history.save()?;
-    history.withdraw_routes(&record.routes)?;
     let undone = history.records.split_off(position + 1);
     // Older releases read the service's secret itself.
     history.publish_secret()?;
     warn_of_shared_secret(name, &own, &record)?;
+    history.withdraw_routes(&record.routes)?;
     workload::follow_cluster(kubectl, &mut documents, Live::copy_scale)?;
     kubectl.apply(&format!("{name}-release.yaml"), &documents)?;
     history.save()?;

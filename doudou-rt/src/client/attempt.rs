@@ -61,6 +61,7 @@ impl CallSpec {
         now: Instant,
         connection: Connection,
     ) -> Attempt {
+        let names_callee = callee.is_some();
         // Consume the request before the first await, to keep the future small.
         let sending = match self.request.to(&base_url) {
             Ok(mut request) => {
@@ -90,7 +91,9 @@ impl CallSpec {
                     Err(error) => return self.unanswered(error),
                 }
             }
-            Ok(response) if callee::is_refusal(&response) => return self.misdirected(&base_url),
+            Ok(response) if names_callee && callee::is_refusal(&response) => {
+                return self.misdirected(&base_url);
+            }
             Ok(response) => response,
             Err(error) => return self.unanswered(self.request.failed(error)),
         };

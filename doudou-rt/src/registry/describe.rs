@@ -49,6 +49,7 @@ pub(crate) fn describe(
     record.weight = weight(config);
     record.zone = config.mem_zone.clone();
     record.registered_at = now.as_millis().try_into().unwrap_or(u64::MAX);
+    record.checks_callee = true;
     record.doudou_version = version::DOUDOU.to_owned();
     record.rust_version = version::RUST.to_owned();
     record.build_user = about.build_user;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use doudou_rt::client::{Client, ClientError};
 use doudou_rt::config::Mode;
-use doudou_rt::http::{Method, Request, StatusCode};
+use doudou_rt::http::{HeaderMap, Method, Request, StatusCode};
 use doudou_rt::registry::{Discover, Endpoint, Endpoints};
 use doudou_rt::{Body, Config, Description, Response, Route, Server, Service};
 
@@ -16,9 +16,9 @@ use crate::registry::node::{Node, config};
 const OLD_KEY: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
 const KEY: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=";
 
-/// Counts its calls, and answers with a status.
+/// Counts its calls, and answers with a status and headers.
 #[derive(Clone, Default)]
-struct Counter(Arc<AtomicU32>, StatusCode);
+struct Counter(Arc<AtomicU32>, StatusCode, HeaderMap);
 
 impl Service for Counter {
     fn descriptions() -> impl Iterator<Item = Description> {
@@ -36,6 +36,7 @@ impl Service for Counter {
         self.0.fetch_add(1, Relaxed);
         let mut response = Response::new(Body::from("1"));
         *response.status_mut() = self.1;
+        *response.headers_mut() = self.2;
         response
     }
 }
@@ -91,8 +92,17 @@ async fn only_the_same_cluster_and_service_answers() {
 
 #[tokio::test]
 async fn the_421_of_a_handler_is_not_retried() {
-    let counter = Counter(Arc::default(), StatusCode::MISDIRECTED_REQUEST);
+    let counter = Counter(Arc::default(), StatusCode::MISDIRECTED_REQUEST, HeaderMap::new());
     let (_node, endpoint) = discovered(counter.clone()).await;
     let error = post(&client([endpoint])).await.unwrap_err();
+    assert_eq!((error.status(), counter.0.load(Relaxed)), (Some(counter.1), 1));
+}
+
+#[tokio::test]
+async fn a_refusal_that_a_proxy_passes_on_is_not_retried() {
+    let mut counter = Counter(Arc::default(), StatusCode::MISDIRECTED_REQUEST, HeaderMap::new());
+    counter.2.insert("x-doudou-callee", "other".parse().unwrap());
+    let (_node, endpoint) = discovered(counter.clone()).await;
+    let error = post(&client([Endpoint::new(&endpoint.base_url)])).await.unwrap_err();
     assert_eq!((error.status(), counter.0.load(Relaxed)), (Some(counter.1), 1));
 }

@@ -154,7 +154,7 @@ fn endpoint_of(member: &Member, service: &str, callee: Option<u64>) -> Option<En
         weight: record.weight,
         zone: record.zone.as_str().into(),
         state,
-        callee,
+        callee: callee.filter(|_| record.checks_callee),
         ..Endpoint::new(&record.base_url(member.address)?)
     })
 }
@@ -201,6 +201,7 @@ mod tests {
             zone: String::new(),
             draining: false,
             unready: false,
+            checks_callee: false,
             registered_at: 0,
             doudou_version: String::new(),
             rust_version: String::new(),
@@ -272,6 +273,16 @@ mod tests {
             Endpoint { id: "c#7".into(), ..Endpoint::new("http://10.0.0.1:6060") },
         ];
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn only_a_node_that_checks_the_callee_is_told_it() {
+        for checks_callee in [false, true] {
+            let sent = Record { checks_callee, ..record(&["Usersvc"]) }.encode().unwrap();
+            let node = member("a", MemberState::Alive, Some(Record::decode(&sent).unwrap()));
+            let endpoint = endpoint_of(&node, "usersvc", Some(7)).unwrap();
+            assert_eq!(endpoint.callee, checks_callee.then_some(7));
+        }
     }
 
     #[test]

@@ -39,6 +39,11 @@ pub struct Record {
     /// set it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unready: bool,
+    /// Whether the node checks and removes the header that names a callee. One that doesn't could
+    /// forward it to another service.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub checks_callee: bool,
     /// Start time of the node, in Unix milliseconds.
     pub registered_at: u64,
     /// The version of the runtime.
@@ -117,6 +122,7 @@ impl Record {
         fields.text(tag::BUILD_TIME, &self.build_time);
         fields.text(tag::DATA, &self.data);
         fields.number(tag::UNREADY, self.unready.into());
+        fields.number(tag::CHECKS_CALLEE, self.checks_callee.into());
         let bytes = fields.finish();
         if bytes.len() > Self::MAX_LEN {
             return Err(RecordError::TooLarge { bytes: bytes.len() });
@@ -153,6 +159,7 @@ impl Record {
                 tag::BUILD_TIME => record.build_time = text(value)?,
                 tag::DATA => record.data = text(value)?,
                 tag::UNREADY => record.unready = numeral::<u8>(value)? != 0,
+                tag::CHECKS_CALLEE => record.checks_callee = numeral::<u8>(value)? != 0,
                 _ => {}
             }
         }
@@ -262,6 +269,7 @@ mod tag {
     pub(super) const BUILD_TIME: u8 = 15;
     pub(super) const DATA: u8 = 16;
     pub(super) const UNREADY: u8 = 17;
+    pub(super) const CHECKS_CALLEE: u8 = 18;
 
     /// Tags inside a service entry start again at 1.
     pub(super) const NAME: u8 = 1;

@@ -339,6 +339,7 @@ pub(super) fn record(name: &str) -> Record {
         zone: "zone-a".to_owned(),
         draining: false,
         unready: false,
+        checks_callee: false,
         registered_at: 1_800_000_000_000,
         doudou_version: "0.1.0".to_owned(),
         rust_version: "1.95.0".to_owned(),

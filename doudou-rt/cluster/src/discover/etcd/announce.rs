@@ -136,6 +136,7 @@ mod tests {
             zone: "eu-1".to_owned(),
             draining: false,
             unready: false,
+            checks_callee: true,
             registered_at: 9,
             doudou_version: String::new(),
             rust_version: String::new(),

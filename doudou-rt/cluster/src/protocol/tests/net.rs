@@ -133,6 +133,7 @@ pub(super) fn record(service: &str) -> Record {
         zone: String::new(),
         draining: false,
         unready: false,
+        checks_callee: false,
         registered_at: 1_700_000_000_000,
         doudou_version: "0.1.0".to_owned(),
         rust_version: "1.95".to_owned(),

@@ -1,5 +1,7 @@
 //! Operations that read rows.
 
+use std::sync::atomic::Ordering;
+
 use super::handle::Db;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::replica::routing::Reading;
@@ -10,7 +12,7 @@ use super::unintended::warn_if_long;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
-use crate::sql::tree::{Rows, Select};
+use crate::sql::tree::{Node, Rows, Select};
 use crate::sql::{Builder, Statement};
 use crate::table::{Keyed, Table as _};
 use crate::value::Fetched;
@@ -56,14 +58,14 @@ impl<S: Tenancy> Db<S> {
     /// ```
     pub fn find<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Option<Q::Row>>> {
         let db = admit!(self, Q::Table);
-        async move { db.select("find", &first_only(db.prepare(query))).await?.first() }
+        async move { db.select("find", &db.prepare_one("find", query)?).await?.first() }
     }
 
     /// Returns the first row of a query, or [`Error::NotFound`].
     pub fn one<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Q::Row>> {
         let db = admit!(self, Q::Table);
         async move {
-            db.select("find", &first_only(db.prepare(query)))
+            db.select("find", &db.prepare_one("one", query)?)
                 .await?
                 .first()?
                 .ok_or(Error::NotFound { table: Q::Table::shape().name() })
@@ -114,6 +116,27 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
+    /// Prepares the read of one row. With the edition, it fails if nothing decides which row.
+    fn prepare_one(&self, operation: &str, query: impl IntoQuery) -> Result<Select> {
+        let select = self.prepare(query);
+        let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
+        if matches!(select.rows.node, Node::Absent) && !is_sorted && select.groups().is_none() {
+            let shape = select.rows.shape;
+            let problem =
+                format!("every optional filter of `{operation}` on `{}` is `None`", shape.name());
+            if shape.domain.has_edition() || self.0.shared.assumes_edition.load(Ordering::Relaxed) {
+                return Err(Error::Invalid {
+                    message: format!("{problem}; at least one needs a value"),
+                });
+            }
+            warn_once(format!(
+                "{problem}, so it reads an arbitrary row (an error in doudou's edition 2027); test \
+                 for that first, or `sort` the query if the first row is meant"
+            ));
+        }
+        Ok(first_only(select))
+    }
+
     pub(super) fn prepare(&self, query: impl IntoQuery) -> Select {
         let select = query.into_query().finish();
         warn_if_unindexed(&self.0.shared.options, &select.rows);

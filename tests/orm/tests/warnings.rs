@@ -64,3 +64,38 @@ async fn rows_that_vanish_with_their_parent_are_warned_of() {
     assert_eq!(log(|| drop(line::all().join(line::references::NUMBER.or_none()))).await, "");
     assert!(log(|| drop(line::all().join(line::references::NUMBER))).await.contains("or_none()"));
 }
+
+#[tokio::test]
+async fn a_read_of_one_row_without_a_filter_is_warned_of_and_refused_with_the_edition() {
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    let none = || sale::ID.eq_some(None::<i64>);
+    let intended = async || {
+        db.find(sale::ID.eq_some(Some(1))).await?;
+        db.find(sale::all()).await?;
+        db.find(none().sort(sale::ID.desc())).await?;
+        db.one(none().select(sale::ID.max())).await
+    };
+    assert_eq!(logged(intended()).await, "");
+    assert!(logged(db.find(none())).await.contains("`find` on `sale`"));
+    db.assume_edition();
+    intended().await.unwrap();
+    assert!(matches!(db.find(none()).await, Err(doudou_db::Error::Invalid { .. })));
+    assert!(matches!(db.one(none()).await, Err(doudou_db::Error::Invalid { .. })));
+}
+
+#[tokio::test]
+async fn an_aggregate_of_a_decimal_expression_is_exact_and_not_warned_of() {
+    use doudou_test_tables::domain::Sample;
+    use rust_decimal::Decimal;
+    let db = Db::test_on("sqlite::memory:", dao::TABLES).await;
+    for price in [9, 10, -5] {
+        db.insert(&Sample { price: price.into(), ..Sample::default() }).await.unwrap();
+    }
+    let sql =
+        "SELECT max(coalesce(price, 0)), min(CASE WHEN id > 1 THEN price ELSE 0 END) FROM sample";
+    let read = async {
+        assert_eq!(db.query::<(Decimal, Decimal)>(sql, ()).await?, [(10.into(), (-5).into())]);
+        Ok(())
+    };
+    assert_eq!(logged(read).await, "");
+}

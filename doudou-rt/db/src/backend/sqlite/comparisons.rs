@@ -153,7 +153,8 @@ impl<'a> Mention<'a> {
             && !self.after(1, TIGHTER)
             && !self.after(1, "OVER FILTER")
             && !self.tokens.iter().any(|token| token.is("UNION EXCEPT INTERSECT"));
-        if is_sorted || self.is_compared() {
+        let is_aggregated = self.is_argument("min max") && self.after(1, ")");
+        if is_sorted || is_aggregated || self.is_compared() {
             edits.extend(self.cast());
         } else if self.after(1, "AS )") && self.needs_order() {
             edits.push((self.end(), BY_VALUE));
@@ -328,7 +329,7 @@ impl<'a> Mention<'a> {
         let Self { tokens, last, .. } = *self;
         let is_chosen = |value: Self| {
             let is_item = value.before(1, "( ,") && value.after(1, ") ,");
-            let has_others = value.last != last || value.before(1, ",") || value.after(1, ",");
+            let has_others = value.before(1, ",") || value.after(1, ",");
             let is_call = |list: Self| list.before(1, "min max nullif");
             is_item && has_others && value.enclosure("(", ")").is_some_and(is_call)
         };

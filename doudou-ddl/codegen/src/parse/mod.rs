@@ -174,7 +174,7 @@ fn check(
             if rounds && column.ty == declared::Type::Decimal && column.sql_type.is_none() {
                 let message = format!(
                     "`{}` is a `decimal(6,2)`, which rounds 0.075 to 0.08; state its digits with \
-                     `#[dd(type = \"decimal(6,2)\")]`, or set `wide-columns = true` under \
+                     `#[dd(type = \"decimal(19,4)\")]`, or set `wide-columns = true` under \
                      `[package.metadata.doudou]`",
                     column.name
                 );

@@ -1,6 +1,7 @@
 //! Finds the methods whose path parameters could select another route, as the user `all` does with
-//! `/users/{name}` and `/users/all`. The client looks up their paths before it sends them.
+//! `/users/{name}` and `/users/all`. The clients look up their paths before they send them.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 
 use super::code::{Code, lines};
@@ -19,35 +20,50 @@ fn branches(method: &Method) -> Vec<(String, String)> {
     branches.collect()
 }
 
-/// Emits the table of the routes that compete, and returns the names of the methods that may lose.
-pub(super) fn emit<'s>(service: &'s Service, code: &mut Code) -> BTreeSet<&'s str> {
+/// Lists the methods whose routes compete, each with whether it may lose.
+pub(super) fn competing(service: &Service) -> Vec<(&Method, bool)> {
     let mut forks: HashMap<String, BTreeSet<String>> = HashMap::new();
     for (before, segment) in service.methods.iter().flat_map(branches) {
         forks.entry(before).or_default().insert(segment);
     }
     forks
         .retain(|_, segments| segments.len() > 1 && segments.iter().any(|text| text.contains('{')));
-    let mut losers = BTreeSet::new();
-    if forks.is_empty() {
-        return losers;
-    }
-    code.push("\n/// The routes among which the value of a path parameter decides.");
-    code.push(
-        "static RIVAL_ROUTES: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(&[",
-    );
-    for method @ Method { name, verb, path, .. } in &service.methods {
+    let found = service.methods.iter().filter_map(|method| {
         let mut own = branches(method);
         own.retain(|(before, _)| forks.contains_key(before));
-        if !own.is_empty() {
-            lines!(
-                code,
-                "::doudou_rt::Route::new({name:?}, {:?}, {:?}),",
-                verb.as_str(),
-                path.to_string()
-            );
-        }
-        losers.extend(own.iter().any(|(_, segment)| segment.contains('{')).then_some(&**name));
+        (!own.is_empty()).then(|| (method, own.iter().any(|(_, segment)| segment.contains('{'))))
+    });
+    found.collect()
+}
+
+/// Returns a key that is smaller for the route that the server prefers, of two that match a path.
+pub(super) fn precedence(method: &Method) -> impl Ord + use<> {
+    let route = method.path.unnamed();
+    let mut segments = Vec::from_iter(route.split('/'));
+    if let Some(at) = segments.iter().position(|segment| *segment == "{*}") {
+        segments[at + 1..].reverse();
     }
-    code.push("]);");
-    losers
+    let ranks = segments.into_iter().map(|segment| {
+        let kind = u8::from(segment.contains('{')) + u8::from(segment == "{*}");
+        (kind, Reverse(segment.replace("{}", "").len()), segment.to_owned())
+    });
+    // After a rest parameter, a further segment wins over the end of the route.
+    Vec::from_iter(ranks.chain([(3, Reverse(0), String::new())]))
+}
+
+/// Emits the table of the routes that compete, and returns the names of the methods that may lose.
+pub(super) fn emit<'s>(service: &'s Service, code: &mut Code) -> BTreeSet<&'s str> {
+    let methods = competing(service);
+    if !methods.is_empty() {
+        code.push("\n/// The routes among which the value of a path parameter decides.");
+        code.push(
+            "static RIVAL_ROUTES: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(&[",
+        );
+        for (Method { name, verb, path, .. }, _) in &methods {
+            let (verb, path) = (verb.as_str(), path.to_string());
+            lines!(code, "::doudou_rt::Route::new({name:?}, {verb:?}, {path:?}),");
+        }
+        code.push("]);");
+    }
+    methods.into_iter().filter(|(_, may_lose)| *may_lose).map(|(method, _)| &*method.name).collect()
 }

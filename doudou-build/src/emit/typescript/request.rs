@@ -164,7 +164,11 @@ impl<'a> Arguments<'a> {
             };
             template += &format!("{}${{{encoded}}}", std::mem::take(&mut text));
         }
-        if template.is_empty() { string(&text) } else { format!("`{template}{text}`") }
+        let path = if template.is_empty() { string(&text) } else { format!("`{template}{text}`") };
+        match self.emitter.rivals.losing_route(self.method) {
+            Some(route) => self.call("ownPath", &format!("{}, {path}", string(&route))),
+            None => path,
+        }
     }
 
     fn call(&self, function: &'static str, arguments: &str) -> String {

@@ -6,7 +6,8 @@ use super::Emitter;
 use super::names::Properties;
 use super::syntax::{self, Docs, key, lines, member, object, object_type, string, strings};
 use crate::model::{
-    BodyFormat, Direction, Field, Method, Reply, ReplyVariant, Statuses, Type, TypeKind, ident_text,
+    BodyFormat, Data, Direction, Field, Method, Reply, ReplyVariant, Statuses, Tagging, Type,
+    TypeKind, ident_text,
 };
 
 /// The `kind` of a redirect in a browser, after `Response.type`.
@@ -88,7 +89,9 @@ impl Emitter<'_> {
             None => self.import("readNothing").to_owned(),
             Some(Type::Download) => self.import("readDownload").to_owned(),
             Some(ty) => match self.type_of(ty, Direction::Response) {
-                ty if responses.is_empty() => format!("{}<{ty}>", self.import("readJson")),
+                name if responses.is_empty() => {
+                    format!("{}<{name}>", self.import(self.json_reader(ty)))
+                }
                 name => format!("as{name}"),
             },
         };
@@ -213,11 +216,36 @@ impl Emitter<'_> {
         statements
     }
 
+    /// Returns the function that reads a JSON body of this type.
+    fn json_reader(&self, ty: &Type) -> &'static str {
+        match (ty, self.kind_of(ty)) {
+            (Type::Named(id), _)
+                if let TypeKind::Newtype(inner, _) = &self.service.type_def(*id).kind =>
+            {
+                self.json_reader(&inner.ty)
+            }
+            (Type::Option(_), _) => "readNullable",
+            (Type::Extern(ty), _) if ty.kind.is_none() && ty.schema.is_none() => "readNullable",
+            (Type::List(_, None), _) => "readList",
+            (Type::Map(..), _) => "readMap",
+            _ if ty.is_built_in("Unit") => "readNullable",
+            (_, Some(TypeKind::Enum(item)))
+                if item.tagging == Tagging::Untagged
+                    && item.variants.iter().any(|variant| matches!(variant.data, Data::None)) =>
+            {
+                "readNullable"
+            }
+            _ => "readJson",
+        }
+    }
+
     fn read_body(&self, reply: &Reply) -> String {
         let read = |function| format!("await {}(response)", self.import(function));
         match reply.format {
-            BodyFormat::Json => read("readJson"),
-            BodyFormat::Text => "await response.text()".to_owned(),
+            BodyFormat::Json => {
+                read(reply.body.as_ref().map_or("readJson", |body| self.json_reader(&body.ty.ty)))
+            }
+            BodyFormat::Text => read("readText"),
             BodyFormat::Bytes => "await response.blob()".to_owned(),
             BodyFormat::Download => read("readDownload"),
             BodyFormat::Events => {

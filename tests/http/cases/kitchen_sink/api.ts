@@ -233,7 +233,7 @@ export class ShopClient {
       method: "GET",
       path: "/goods/by-ids",
       query: { ids: args.ids },
-      read: readJson<{ [key: string]: Good }>,
+      read: readMap<{ [key: string]: Good }>,
     }));
   }
 
@@ -384,7 +384,7 @@ export class ShopClient {
         details: stringifyJson(args.details),
       }),
       security: ["bearer", "apiKey"],
-      read: readJson<Picture[]>,
+      read: readList<Picture[]>,
     }));
   }
 
@@ -442,7 +442,7 @@ export class ShopClient {
       path: "/shapes",
       body: jsonBody(args.shapes),
       security: ["bearer", "apiKey"],
-      read: readJson<Shape[]>,
+      read: readList<Shape[]>,
     }));
   }
 
@@ -487,7 +487,7 @@ export class ShopClient {
     return send(this._options, options, () => ({
       method: "GET",
       path: "/v0/goods",
-      read: readJson<GoodName[]>,
+      read: readList<GoodName[]>,
     }));
   }
 }
@@ -874,9 +874,10 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
   const json = tryJson(text);
   const { status, statusText } = response;
   const problemType = "application/problem+json";
-  const sent = hasType(response, problemType) && isProblem(json) ? json : undefined;
+  // All members of problem details are optional.
+  const sent = hasType(response, problemType) && fits(json, {}) ? (json as Partial<Problem>) : undefined;
   const detail = hasType(response, "text/html") ? "" : text.slice(0, 200);
-  const problem = { ...(sent ?? { title: statusText || "Error", detail }), status };
+  const problem = { title: statusText || "Error", ...(sent ?? { detail }), status };
 
   const bodies = { json, text, bytes: new Blob([bytes]) };
   const candidates = declared.concat(envelope ?? []).filter((it) => {
@@ -969,30 +970,48 @@ async function prepare(
   operation: ApiOperation<unknown>,
 ): Promise<[string, RequestInit]> {
   const { method, path, body } = operation;
-  // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
-  if (/\/\.\.?(\/|$)/.test(path)) throw new TypeError('a path parameter can\'t be "." or ".."');
-  // Without a base URL, the text after two slashes would be the host.
-  if (path.startsWith("//")) throw new TypeError('a path parameter can\'t start with "/"');
   const auth = await authenticate(client, call, operation.security ?? []);
 
   const headers = new Headers(client.headers);
   if (operation.accept) headers.set("accept", operation.accept);
   if (body?.type) headers.set("content-type", body.type);
   for (const [name, value] of entries(auth.header, operation.headers)) {
-    const text = Array.isArray(value) ? joined(value, ",") : String(value);
+    const text = headerText(name, value);
     if (text !== undefined) headers.set(name, utf8Bytes(text));
   }
   new Headers(call.headers).forEach((value, name) => headers.set(name, value));
   if (body?.content instanceof FormData) headers.delete("content-type");
   for (const [name, value] of entries(auth.cookie, operation.cookies)) {
     const others = headers.has("cookie") ? `${headers.get("cookie")}; ` : "";
-    headers.set("cookie", `${others}${name}=${encodeURIComponent(String(value))}`);
+    headers.set("cookie", `${others}${name}=${cookieText(String(value))}`);
   }
 
   const query = urlencoded({ ...operation.query, ...auth.query });
   const url = String(client.baseUrl ?? "").replace(/\/+$/, "") + path + (query && `?${query}`);
   const init = Object.fromEntries(entries(client, call));
   return [url, { ...init, method, headers, body: body?.content ?? null } as RequestInit];
+}
+
+/** Returns the value of a header. Throws for one that would change on its way. */
+function headerText(name: string, value: unknown): string | undefined {
+  const items = [value].flat().map(String);
+  if (items.some((item) => /^[ \t]|[ \t]$|[\0-\x08\n-\x1f\x7f]/.test(item))) {
+    throw new TypeError(`the header "${name}" can't begin or end with a space, or have a control character`);
+  }
+  if (!Array.isArray(value)) return items[0];
+  if (items.includes("")) throw new TypeError(`an item of the header "${name}" can't be empty`);
+  return joined(items, ",");
+}
+
+/** Encodes a cookie only if necessary, because Go, Java and Python don't decode it. */
+function cookieText(text: string): string {
+  return /[^!-~]|[",;\\]|%[0-9a-f]{2}/i.test(text) ? percentEncoded(text) : text;
+}
+
+/** Encodes everything but the unreserved characters of RFC 3986. */
+function percentEncoded(text: string): string {
+  const encode = (sign: string) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`;
+  return encodeURIComponent(text).replace(/[!'()*]/g, encode);
 }
 
 /** Returns the parameters for the first of the accepted schemes that has a credential. */
@@ -1035,16 +1054,20 @@ function urlencoded(fields: object): string {
 
 /** Joins a list into one value. An empty list is not sent. */
 function joined(items: unknown[] | null | undefined, separator: string): string | undefined {
-  if (items?.some((item) => item === "" || String(item).includes(separator))) {
-    throw new TypeError(`a list item can't be empty or contain the separator "${separator}"`);
+  if (items?.some((item) => String(item).includes(separator))) {
+    throw new TypeError(`a list item can't contain the separator "${separator}"`);
   }
+  if (items?.length === 1 && items[0] === "") throw new TypeError("the only list item can't be empty");
   return items?.length ? items.join(separator) : undefined;
 }
 
 /** Encodes a path parameter. */
 function segment(value: unknown): string {
-  if (value == null || value === "") throw new TypeError("a path parameter can't be empty");
-  return encodeURIComponent(String(value));
+  const text = String(value ?? "");
+  if (text === "") throw new TypeError("a path parameter can't be empty");
+  // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
+  if (text === "." || text === "..") throw new TypeError('a path parameter can\'t be "." or ".."');
+  return percentEncoded(text);
 }
 
 function jsonBody(value: unknown, type = "application/json"): ApiBody {
@@ -1108,17 +1131,30 @@ async function readDownload(response: Response): Promise<Download> {
 }
 
 async function readJson<T>(response: Response): Promise<T> {
-  const text = await response.text();
-  try {
-    return parseJson(text) as T;
-  } catch {
-    throw unexpected(response, "JSON");
-  }
+  if (response.status === 204) throw new TypeError("the call succeeded with a 204, which has no result");
+  const json = tryJson(await response.text());
+  if (json === undefined) throw unexpected(response, "JSON");
+  return json as T;
 }
 
+/** Go writes an empty list as `null`. */
+async function readList<T>(response: Response): Promise<T> {
+  return (await readJson<T | null>(response)) ?? ([] as T);
+}
+
+/** Go writes an empty map as `null`. */
+async function readMap<T>(response: Response): Promise<T> {
+  return (await readJson<T | null>(response)) ?? ({} as T);
+}
+
+/** Throws for an HTML page, with which the server of a single-page application answers unknown paths. */
 async function readNothing(response: Response): Promise<undefined> {
-  // The server of a single-page application answers unknown paths with its page.
-  if ((await response.text()) && response.ok && hasType(response, "text/html")) {
+  const text = (await response.text()).trim().toLowerCase();
+  // Flask, Express and PHP label every response as HTML by default.
+  const phrase = response.status === 201 ? "created" : response.status === 202 ? "accepted" : "ok";
+  const isConfirmation = ["", "ok", phrase].includes(text) || tryJson(text) !== undefined;
+  const isLabelled = hasType(response, "text/html", "application/xhtml+xml") && !isConfirmation;
+  if (response.ok && (isLabelled || /^<(!doctype html|html|head|body)/.test(text))) {
     throw unexpected(response, "no body");
   }
   return undefined;

@@ -76,9 +76,10 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
   const json = tryJson(text);
   const { status, statusText } = response;
   const problemType = "application/problem+json";
-  const sent = hasType(response, problemType) && isProblem(json) ? json : undefined;
+  // All members of problem details are optional.
+  const sent = hasType(response, problemType) && fits(json, {}) ? (json as Partial<Problem>) : undefined;
   const detail = hasType(response, "text/html") ? "" : text.slice(0, 200);
-  const problem = { ...(sent ?? { title: statusText || "Error", detail }), status };
+  const problem = { title: statusText || "Error", ...(sent ?? { detail }), status };
 
   const bodies = { json, text, bytes: new Blob([bytes]) };
   const candidates = declared.concat(envelope ?? []).filter((it) => {

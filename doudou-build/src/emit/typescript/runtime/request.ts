@@ -14,30 +14,56 @@ async function prepare(
   operation: ApiOperation<unknown>,
 ): Promise<[string, RequestInit]> {
   const { method, path, body } = operation;
-  // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
-  if (/\/\.\.?(\/|$)/.test(path)) throw new TypeError('a path parameter can\'t be "." or ".."');
-  // Without a base URL, the text after two slashes would be the host.
-  if (path.startsWith("//")) throw new TypeError('a path parameter can\'t start with "/"');
   const auth = await authenticate(client, call, operation.security ?? []);
 
   const headers = new Headers(client.headers);
   if (operation.accept) headers.set("accept", operation.accept);
   if (body?.type) headers.set("content-type", body.type);
   for (const [name, value] of entries(auth.header, operation.headers)) {
-    const text = Array.isArray(value) ? joined(value, ",") : String(value);
+    const text = headerText(name, value);
     if (text !== undefined) headers.set(name, utf8Bytes(text));
   }
   new Headers(call.headers).forEach((value, name) => headers.set(name, value));
   if (body?.content instanceof FormData) headers.delete("content-type");
   for (const [name, value] of entries(auth.cookie, operation.cookies)) {
     const others = headers.has("cookie") ? `${headers.get("cookie")}; ` : "";
-    headers.set("cookie", `${others}${name}=${encodeURIComponent(String(value))}`);
+    headers.set("cookie", `${others}${name}=${cookieText(String(value))}`);
   }
 
   const query = urlencoded({ ...operation.query, ...auth.query });
   const url = String(client.baseUrl ?? "").replace(/\/+$/, "") + path + (query && `?${query}`);
   const init = Object.fromEntries(entries(client, call));
   return [url, { ...init, method, headers, body: body?.content ?? null } as RequestInit];
+}
+
+/** Returns the value of a header. Throws for one that would change on its way. */
+function headerText(name: string, value: unknown): string | undefined {
+  const items = [value].flat().map(String);
+  if (items.some((item) => /^[ \t]|[ \t]$|[\0-\x08\n-\x1f\x7f]/.test(item))) {
+    throw new TypeError(`the header "${name}" can't begin or end with a space, or have a control character`);
+  }
+  if (!Array.isArray(value)) return items[0];
+  if (items.includes("")) throw new TypeError(`an item of the header "${name}" can't be empty`);
+  return joined(items, ",");
+}
+
+/** Encodes a cookie only if necessary, because Go, Java and Python don't decode it. */
+function cookieText(text: string): string {
+  return /[^!-~]|[",;\\]|%[0-9a-f]{2}/i.test(text) ? percentEncoded(text) : text;
+}
+
+/** Encodes everything but the unreserved characters of RFC 3986. */
+function percentEncoded(text: string): string {
+  const encode = (sign: string) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`;
+  return encodeURIComponent(text).replace(/[!'()*]/g, encode);
+}
+
+/** Returns the path of a write. Throws if the server would choose another route for it. */
+function ownPath(route: string, path: string): string {
+  const request = `${route.split(" ")[0]} ${path}`;
+  const other = rivalRoutes.find(([, pattern]) => pattern.test(request))?.[0] ?? route;
+  if (other === route) return path;
+  throw new TypeError(`with these path parameters, the server would run "${other}" instead of "${route}"`);
 }
 
 /** Returns the parameters for the first of the accepted schemes that has a credential. */
@@ -90,16 +116,20 @@ function withItems<T>(fields: T, ...names: string[]): T {
 
 /** Joins a list into one value. An empty list is not sent. */
 function joined(items: unknown[] | null | undefined, separator: string): string | undefined {
-  if (items?.some((item) => item === "" || String(item).includes(separator))) {
-    throw new TypeError(`a list item can't be empty or contain the separator "${separator}"`);
+  if (items?.some((item) => String(item).includes(separator))) {
+    throw new TypeError(`a list item can't contain the separator "${separator}"`);
   }
+  if (items?.length === 1 && items[0] === "") throw new TypeError("the only list item can't be empty");
   return items?.length ? items.join(separator) : undefined;
 }
 
 /** Encodes a path parameter. */
 function segment(value: unknown): string {
-  if (value == null || value === "") throw new TypeError("a path parameter can't be empty");
-  return encodeURIComponent(String(value));
+  const text = String(value ?? "");
+  if (text === "") throw new TypeError("a path parameter can't be empty");
+  // `fetch` resolves these segments even if they are percent-encoded, and would call another route.
+  if (text === "." || text === "..") throw new TypeError('a path parameter can\'t be "." or ".."');
+  return percentEncoded(text);
 }
 
 /** Encodes a path parameter that follows another one in its segment. */
@@ -113,6 +143,9 @@ function segmentAfter(separator: string, value: unknown): string {
 
 /** Encodes a path parameter that may contain slashes. */
 function segments(value: unknown): string {
+  if (/^[/\\]|(^|[/\\])\.\.?([/\\]|$)|\0/.test(String(value))) {
+    throw new TypeError('a path parameter can\'t start with "/", or have a NUL or a segment "." or ".."');
+  }
   return segment(value).replace(/%2F/g, "/");
 }
 

@@ -27,17 +27,47 @@ async function readDownload(response: Response): Promise<Download> {
 }
 
 async function readJson<T>(response: Response): Promise<T> {
-  const text = await response.text();
+  if (response.status === 204) throw new TypeError("the call succeeded with a 204, which has no result");
+  const json = tryJson(await response.text());
+  if (json === undefined) throw unexpected(response, "JSON");
+  return json as T;
+}
+
+async function readNullable<T>(response: Response): Promise<T> {
+  return response.status === 204 ? (null as T) : readJson(response);
+}
+
+/** Go writes an empty list as `null`. */
+async function readList<T>(response: Response): Promise<T> {
+  return (await readJson<T | null>(response)) ?? ([] as T);
+}
+
+/** Go writes an empty map as `null`. */
+async function readMap<T>(response: Response): Promise<T> {
+  return (await readJson<T | null>(response)) ?? ({} as T);
+}
+
+/** Unlike `response.text()`, it keeps a byte order mark, and replaces no invalid byte. */
+async function readText(response: Response): Promise<string> {
+  const bytes = new Uint8Array(await response.arrayBuffer());
+  if (/;\s*charset\s*=\s*"?iso-8859-1"?\s*(;|$)/i.test(response.headers.get("content-type") ?? "")) {
+    return Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
+  }
   try {
-    return parseJson(text) as T;
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw unexpected(response, "JSON");
+    throw new TypeError("the body of the response isn't UTF-8");
   }
 }
 
+/** Throws for an HTML page, with which the server of a single-page application answers unknown paths. */
 async function readNothing(response: Response): Promise<undefined> {
-  // The server of a single-page application answers unknown paths with its page.
-  if ((await response.text()) && response.ok && hasType(response, "text/html")) {
+  const text = (await response.text()).trim().toLowerCase();
+  // Flask, Express and PHP label every response as HTML by default.
+  const phrase = response.status === 201 ? "created" : response.status === 202 ? "accepted" : "ok";
+  const isConfirmation = ["", "ok", phrase].includes(text) || tryJson(text) !== undefined;
+  const isLabelled = hasType(response, "text/html", "application/xhtml+xml") && !isConfirmation;
+  if (response.ok && (isLabelled || /^<(!doctype html|html|head|body)/.test(text))) {
     throw unexpected(response, "no body");
   }
   return undefined;

@@ -76,7 +76,8 @@ impl Builder {
     /// # Path parameters
     ///
     /// A path parameter can't change the route or the host. A value that is empty, has a `.` or
-    /// `..` segment, or would make the path start with `//` is a `TypeError`.
+    /// `..` segment, or would make the path start with `//` is a `TypeError`. So is a write whose
+    /// path the server would give to another method.
     ///
     /// # Error bodies
     ///
@@ -112,7 +113,7 @@ impl Builder {
     /// generators disagree, the form that loses no data wins, then the most used generator.
     ///
     /// - Integers: `int32` or `int64`, with only the bounds that the format doesn't imply. `u64`
-    ///   has `x-go-type: uint64`; 128-bit integers are `int128` and `uint128`.
+    ///   has `x-go-type: uint64` and `x-maximum`; 128-bit integers are `int128` and `uint128`.
     /// - `Decimal`: a string of the format `decimal`. With its crate's feature `serde-float`,
     ///   describe it with `extern_type`.
     /// - The rule `alphanumeric`: a pattern with `\p{L}`. Python's `re` lacks it, so

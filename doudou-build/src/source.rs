@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use doudou_text::keep::{Comment, KEEP, comments};
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::ToTokens;
 
@@ -61,6 +62,8 @@ struct File {
     text: String,
     /// The byte offset of each line.
     lines: Vec<usize>,
+    /// Whether the text has a comment `// doudou: keep`.
+    has_keep: bool,
 }
 
 /// The reason why a file can't be read.
@@ -122,7 +125,10 @@ impl Sources {
         };
         let name = self.relative(path);
         let lines = [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        Ok((File { path: path.to_owned(), name, text, lines }, invalid))
+        Ok((
+            File { path: path.to_owned(), name, has_keep: text.contains(KEEP), text, lines },
+            invalid,
+        ))
     }
 
     /// Returns the first candidate that exists. If none does, watches all of them, so that the
@@ -178,6 +184,12 @@ impl Sources {
     /// Returns the text of a file, or an empty string for an unknown index.
     pub fn text(&self, file: usize) -> &str {
         self.files.get(file).map_or("", |file| &file.text)
+    }
+
+    /// Returns the comments `// doudou: keep` for a span's line.
+    pub(crate) fn keep_comments(&self, span: Span) -> Vec<Comment<'_>> {
+        let file = self.files.get(span.file).filter(|file| file.has_keep);
+        file.map(|file| comments(&file.text, span.start)).unwrap_or_default()
     }
 
     /// Returns the name of a file for messages.

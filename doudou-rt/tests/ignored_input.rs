@@ -1,6 +1,6 @@
-//! Warnings about input that the decoders of generated servers accept.
+//! The checks of input that depend on the edition or on an idempotency key.
 
-use doudou_rt::codec::{self, Fields, Part, PartKind, Shape, Slot};
+use doudou_rt::codec::{self, Decoder, Fields, Shape, Slot};
 use tracing::Level;
 
 use crate::log::Log;
@@ -15,54 +15,25 @@ fn assert_lines(log: &Log, expected: &[&str]) {
 }
 
 #[test]
-fn a_misspelled_parameter_is_reported_once() {
-    static FIELDS: Fields =
-        Fields::new(&[(&["author"], &Shape::Text), (&["maxPrice"], &Shape::Text)], &[], &["auhor"]);
+fn the_edition_refuses_different_values_for_one_parameter() {
+    static DECODER: Decoder = Decoder::new("remove").with_edition().keeping(&["page"]);
+    static FIELDS: Fields = Fields::new(
+        &[
+            (&["id"], &Shape::Text),
+            (&["page"], &Shape::Text),
+            (&["all"], &Shape::Required(&Shape::Bool)),
+        ],
+        &[],
+        &[],
+    );
     let log = Log::collect(Level::WARN);
-    let read = |query: &str, form: &str| {
-        FIELDS.read(Some(query), form.as_bytes(), &mut Slot::all::<2>()).unwrap();
-    };
-    for query in ["Author=a&utm_source=b", "author=a&authors=b", "auhor=key", "action=a&_=1"] {
-        read(query, "");
+    let _decoding = DECODER.enter();
+    let read = |query| FIELDS.read(Some(query), &[], &mut Slot::all::<3>());
+    read("id=1&id=%31&page=1&page=2&all=false&all=on").unwrap();
+    for query in ["id=1&id=2", "id=a+b&id=c+d", "ID=1&ID=2"] {
+        assert_eq!(read(query).unwrap_err().into_response().status(), 400, "{query}");
     }
     assert_lines(&log, &[]);
-    for _ in 0..2 {
-        read("autor=private", "");
-        read("", "maxPirce=private");
-    }
-    assert_lines(&log, &["`autor` was ignored", "`maxPirce` was ignored"]);
-}
-
-#[test]
-fn a_path_parameter_with_a_parent_segment_is_reported_once() {
-    let log = Log::collect(Level::WARN);
-    for segment in ["a%2Fb", "1..2", "a.txt"] {
-        codec::path::<String>("leaflet", segment).unwrap();
-    }
-    assert!(codec::path::<u64>("leaflet", "..%2Fprivate").is_err());
-    assert_lines(&log, &[]);
-    for _ in 0..2 {
-        assert_eq!(codec::path::<String>("leaflet", "..%2Fprivate").unwrap(), "../private");
-    }
-    codec::path::<String>("poster", "%2Fprivate").unwrap();
-    assert_lines(&log, &["{*leaflet}", "{*poster}"]);
-}
-
-#[tokio::test]
-async fn a_part_that_is_meant_for_an_absent_one_is_reported() {
-    const PARTS: &[Part] = &[
-        Part { name: "photo", kind: PartKind::File, limit: None },
-        Part { name: "caption", kind: PartKind::Text, limit: None },
-    ];
-    let log = Log::collect(Level::WARN);
-    let mut headers = http::HeaderMap::new();
-    headers.insert("content-type", "multipart/form-data; boundary=b".parse().unwrap());
-    for name in ["submit", "captoin", "file; filename=a"] {
-        let head = format!("--b\r\nContent-Disposition: form-data; name={name}");
-        let body = format!("{head}\r\n\r\nprivate\r\n--b--");
-        codec::multipart(&headers, body.into(), PARTS).await.unwrap();
-    }
-    assert_lines(&log, &["`captoin` was ignored", "`file` was ignored"]);
 }
 
 #[cfg(feature = "jobs")]
@@ -76,6 +47,10 @@ fn unknown_fields_of_a_request_with_an_idempotency_key_are_reported_once() {
     impl HasDatabase for Line {}
 
     static ROUTE: Route = Route::new("charge", "POST", "/charges");
+    static DECODER: Decoder = Decoder::new("charge")
+        .with_body(&Shape::List(&Shape::Struct(&[], &[])))
+        .with_unread(&["serial"])
+        .keeping(&["trace"]);
     static FIELDS: Fields = Fields::new(&[(&["cents"], &Shape::Text)], &[], &[]);
     let policy = Policy {
         service: "Billing",
@@ -87,6 +62,7 @@ fn unknown_fields_of_a_request_with_an_idempotency_key_are_reported_once() {
         envelope: None,
     };
     let decode = |query: &str, json: &str| {
+        let _decoding = DECODER.enter();
         FIELDS.read(Some(query), &[], &mut Slot::all::<1>()).unwrap();
         codec::from_json::<Vec<Line>>(json.as_bytes()).unwrap();
     };
@@ -100,10 +76,10 @@ fn unknown_fields_of_a_request_with_an_idempotency_key_are_reported_once() {
     };
     let log = Log::collect(Level::WARN);
     call("x-plain", "cents=1&tip=2", r#"[{"tax":1}]"#);
-    call("idempotency-key", "Cents=1&tip=", r#"[{"tax":null}]"#);
+    call("idempotency-key", "Cents=1&tip=&trace=1", r#"[{"tax":null,"serial":0}]"#);
     assert_lines(&log, &[]);
     for _ in 0..2 {
-        call("idempotency-key", "cents=1&tip=private", r#"[{}, {"tax" : "private"}]"#);
+        call("idempotency-key", "cents=1&tip=private", r#"[{}, {"tax" : "private", "serial": 0}]"#);
     }
     assert_lines(&log, &["`charge` ignored the unknown field `tip`", "field `tax`"]);
     for number in 0..100 {

@@ -211,7 +211,7 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 ///   rule on the keys of a map, and a rule on a whole type that lacks `dive`
 /// - `serde_json::Number` as a text parameter, and an invalid `ExternType`
 ///
-/// The build also warns of these, unless the comment `// doudou: keep` is above the line:
+/// The comment `// doudou: keep` above a line silences its warning. The build also warns of these:
 ///
 /// - a table's secret field, such as `password_hash`, in a response (*)
 /// - a table with a hidden column in a request (*)
@@ -255,8 +255,22 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     }
     let mentions = [mentions::envelope(&item), mentions::constants(&item)];
     strip_attributes(&mut item);
+    explain_missing_impl(&mut item);
     make_shareable(&mut item);
     quote!(#(#errors)* #item #(#mentions)*).into()
+}
+
+/// Adds advice to rustc's error for a type that lacks the trait, unless the trait has its own.
+fn explain_missing_impl(item: &mut syn::ItemTrait) {
+    let is_own =
+        |path: &syn::Path| path.segments.first().is_some_and(|first| first.ident == "diagnostic");
+    if !item.attrs.iter().any(|attribute| is_own(attribute.path())) {
+        let server = format!("{}Server", syn::ext::IdentExt::unraw(&item.ident));
+        let note = format!(
+            "if the implementation is in an `Arc`, call `{server}::from` instead of `{server}::new`"
+        );
+        item.attrs.push(parse_quote!(#[diagnostic::on_unimplemented(note = #note)]));
+    }
 }
 
 /// Declares jobs: methods that are stored in the database and run later.

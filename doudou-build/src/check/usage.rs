@@ -32,6 +32,9 @@ pub(super) fn check(
                 }
             }
             in_calls.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
+            if direction == Direction::Request {
+                in_calls.extend(refused_fields(def));
+            }
         }
     }
 
@@ -135,6 +138,20 @@ fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
     Some(Diagnostic::error(message, field.span, "").with_help(
         "declare a type for each direction, or generate no client: `.client(false)` in build.rs",
     ).tolerated())
+}
+
+/// Reports the fields that the generated client sends, although their struct refuses them.
+fn refused_fields(def: &TypeDef) -> impl Iterator<Item = Diagnostic> {
+    let closed = def.kind.groups().into_iter().filter(|group| group.closed);
+    let fields = closed.flat_map(|group| &group.fields);
+    fields.filter(|field| field.read_only && field.always_written).map(|field| {
+        let message = format!(
+            "the generated client sends `{}`, which `deny_unknown_fields` refuses with a 400",
+            field.name
+        );
+        let help = "remove `deny_unknown_fields`, or declare a type for each direction";
+        Diagnostic::warning(message, field.span, "").with_help(help)
+    })
 }
 
 /// Reports a custom format that is implemented for one direction but needed in the other.

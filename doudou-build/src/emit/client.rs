@@ -154,7 +154,12 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
     lines!(code, ".request(::doudou_rt::http::Method::{})", method.verb.as_str());
     super::request::push_path(method, code);
     if rivalled.contains(&*method.name) {
-        lines!(code, ".check_route(&RIVAL_ROUTES, {:?})", method.name);
+        match &method.kept[..] {
+            [] => lines!(code, ".check_route(&RIVAL_ROUTES, {:?})", method.name),
+            kept => {
+                lines!(code, ".check_route_keeping(&RIVAL_ROUTES, {:?}, &{kept:?})", method.name);
+            }
+        }
     }
     push_annotations(method, code);
     let mut arguments = Vec::from_iter(method.params.iter().filter(|it| it.place != Place::Path));

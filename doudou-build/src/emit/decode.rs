@@ -6,7 +6,7 @@ use doudou_text::is_alike;
 
 use super::code::{Code, lines};
 use super::fields::{Table, is_opaque};
-use super::{fresh, push_deprecation, request, rules};
+use super::{decoder, fresh, push_deprecation, request, rules};
 use crate::model::names::unique;
 use crate::model::{Method, Param, Place, Scheme, Service, Type, Wrapper};
 
@@ -75,11 +75,23 @@ pub(super) fn push_bindings(
         let form = if form.is_empty() { "form" } else { "mut form" };
         lines!(
             code,
-            "let (bytes, {form}) = {parts_table}.body_or_parts({expected}, {shape}, {limit}).await?;"
+            "let (bytes, {form}) = {}\n.during({parts_table}.body_or_parts({expected}, {shape}, {limit})).await?;",
+            decoder::of(service, method)
         );
     }
     if let Some(value) = inline(service, method) {
-        lines!(code, "let {} = {value};", pattern(false));
+        match method.params[0].ty.ty {
+            // A number has nothing to warn of.
+            Type::Integer(_) => lines!(code, "let {} = {value};", pattern(false)),
+            _ => {
+                let decoder = decoder::of(service, method);
+                lines!(
+                    code,
+                    "let {} = {{\nlet _decoding = {decoder}.enter();\n{value}\n}};",
+                    pattern(false)
+                );
+            }
+        }
     } else if !head.is_empty() {
         let mut arguments = Vec::new();
         if head.iter().any(|param| reads_parts(param)) {
@@ -109,7 +121,8 @@ pub(super) fn push_bindings(
             let is_optional = form.iter().any(|param| param.is_multipart);
             lines!(
                 code,
-                "let mut form = {parts_table}.multipart({expected}, {is_optional}).await?;"
+                "let mut form = {}\n.during({parts_table}.multipart({expected}, {is_optional})).await?;",
+                decoder::of(service, method)
             );
         }
         lines!(code, "let {} = multipart_{name}(&mut form).map_err(|error| {{", pattern(true));
@@ -166,6 +179,8 @@ fn push_signature(
     }
     let types = tuple(params.iter().map(|param| &*param.ty.rust));
     lines!(code, ") -> ::core::result::Result<{types}, ::doudou_rt::codec::Rejection> {{");
+    let guard = fresh("_decoding", &method.params);
+    lines!(code, "let {guard} = {}.enter();", decoder::of(service, method));
 }
 
 fn push_end(service: &Service, method: &Method, params: &[&Param], code: &mut Code) {

@@ -7,6 +7,7 @@ pub(crate) mod arguments;
 mod client;
 pub(crate) mod code;
 mod decode;
+mod decoder;
 mod envelope;
 mod errors;
 mod fields;

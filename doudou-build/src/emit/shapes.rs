@@ -133,7 +133,9 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let json = json.filter(|it| {
         service.is_lenient || checked(service, &it.ty.ty).is_some() || it.converts_form()
     });
-    pending.extend(json.map(|param| &param.ty.ty));
+    let served = service.methods.iter().filter(|_| has_server);
+    let examined = served.filter_map(|method| super::decoder::examined_body(service, method));
+    pending.extend(json.chain(examined).map(|param| &param.ty.ty));
     if pending.is_empty() {
         return;
     }

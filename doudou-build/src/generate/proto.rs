@@ -7,7 +7,7 @@ use crate::diagnostics::Diagnostic;
 use crate::error::Error;
 use crate::model::Service;
 use crate::parse::modules::Modules;
-use crate::proto::Proto;
+use crate::proto::{Proto, committed};
 use crate::write::write_if_changed;
 
 const DESCRIPTORS: &str = "descriptors.bin";
@@ -45,8 +45,15 @@ impl Run<'_> {
             Err(source) => return Err(Error::Read { path, source }),
         };
         service.has_rpcs = true;
+        let known = modules.diagnostics.len();
         let proto =
             Proto::new(service, &self.paths.root, name, &previous, &mut modules.diagnostics);
+        // A commit may end a warning about numbers.
+        if modules.diagnostics.len() > known {
+            committed::markers(&self.paths.root)
+                .iter()
+                .for_each(|path| modules.sources.watch(path));
+        }
         service.has_rpcs = proto.is_some();
         let Some(proto) = proto else { return Ok(None) };
         // The files of a release build are often thrown away, and the next one could differ.

@@ -95,16 +95,23 @@ impl TypeKind {
     #[must_use]
     pub fn fields(&self) -> Vec<&Field> {
         match self {
-            Self::Struct(fields) | Self::Tuple(fields) => fields.fields.iter().collect(),
-            Self::Newtype(..) => Vec::new(),
+            Self::Reply(reply) => reply.fields(),
+            _ => self.groups().into_iter().flat_map(|group| &group.fields).collect(),
+        }
+    }
+
+    /// Returns the fields of a struct, or those of each variant that has some.
+    pub(crate) fn groups(&self) -> Vec<&Fields> {
+        match self {
+            Self::Struct(fields) | Self::Tuple(fields) => vec![fields],
+            Self::Newtype(..) | Self::Reply(_) => Vec::new(),
             Self::Enum(item) => {
-                let fields = item.variants.iter().filter_map(|variant| match &variant.data {
-                    Data::Fields(fields) => Some(&fields.fields),
+                let groups = item.variants.iter().filter_map(|variant| match &variant.data {
+                    Data::Fields(fields) => Some(fields),
                     Data::None | Data::Value(_) => None,
                 });
-                fields.flatten().collect()
+                groups.collect()
             }
-            Self::Reply(reply) => reply.fields(),
         }
     }
 

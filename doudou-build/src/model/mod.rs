@@ -91,6 +91,8 @@ pub struct Service {
     pub(crate) method_names: OnceLock<BTreeSet<String>>,
     /// The result of [`Service::query_keys`].
     pub(crate) query_keys: OnceLock<BTreeSet<String>>,
+    /// For each type, a nested type with an optional field, and one with a key that is only written.
+    pub(crate) nested_keys: OnceLock<[Vec<Option<usize>>; 2]>,
     /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
     pub(crate) may_lack_garde: bool,
     /// Whether the server also takes gRPC calls.
@@ -221,6 +223,8 @@ pub struct Method {
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// The name of the MCP tool, if the method has `#[tool]`.
     pub tool: Option<String>,
+    /// The names that a comment `// doudou: keep` exempts from the checks at run time.
+    pub(crate) kept: Vec<String>,
 }
 
 impl Method {

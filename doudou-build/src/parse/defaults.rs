@@ -8,7 +8,7 @@ use super::attributes::example::{literal_value, negative};
 use super::inspect::derives;
 use super::modules::{ModuleId, segments_of};
 use super::state::{DefaultImpl, DefaultSource, Types};
-use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper};
+use crate::model::{Data, Enum, Fields, Tagging, Type, TypeId, TypeKind, Wrapper, ident_text};
 
 /// Maximum depth of constants that refer to other constants.
 const MAX_DEPTH: usize = 16;
@@ -44,10 +44,35 @@ impl Types<'_> {
         let path: syn::Path = function.parse().ok()?;
         let (module, item) = self.modules.resolve_value(module, &segments_of(&path))?;
         let Item::Fn(function) = &*item else { return None };
-        match &function.block.stmts[..] {
-            [Stmt::Expr(body, None)] => Some((module, body.clone())),
+        Some((module, only_expression(&function.block)?))
+    }
+
+    /// Returns the body of a function of the current type, if it is a single expression in `module`.
+    pub(super) fn associated_body(&self, module: ModuleId, name: &str) -> Option<Expr> {
+        let owner = &self.origins[self.current?.0].name;
+        let blocks = self.modules.items(module).iter().filter_map(|item| match &**item {
+            Item::Impl(block) if matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.last().is_some_and(|last| last.ident == owner)) => Some(&block.items),
             _ => None,
+        });
+        blocks.flatten().find_map(|item| match item {
+            syn::ImplItem::Fn(function) if function.sig.ident == name => {
+                only_expression(&function.block)
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the expression for a field in a struct literal, or in the one that `Self::new()` returns.
+    pub(super) fn field_value(&self, module: ModuleId, mut body: Expr, name: &str) -> Option<Expr> {
+        if let Expr::Call(call) = &body
+            && is_path(&call.func, &["Self", "new"])
+            && call.args.is_empty()
+        {
+            body = self.associated_body(module, "new")?;
         }
+        let Expr::Struct(literal) = body else { return None };
+        let is_named = |field: &syn::FieldValue| matches!(&field.member, syn::Member::Named(own) if ident_text(own) == name);
+        literal.fields.into_iter().find(is_named).map(|field| field.expr)
     }
 
     /// Evaluates a literal, or a constant defined as a literal.
@@ -207,6 +232,10 @@ impl Types<'_> {
             }
         }
     }
+}
+
+fn only_expression(block: &syn::Block) -> Option<Expr> {
+    if let [Stmt::Expr(body, None)] = &block.stmts[..] { Some(body.clone()) } else { None }
 }
 
 /// Whether a literal is a value of a type.

@@ -144,6 +144,7 @@ fn assemble(
         deprecated: OnceLock::new(),
         method_names: OnceLock::new(),
         query_keys: OnceLock::new(),
+        nested_keys: OnceLock::new(),
         may_lack_garde: false,
     }
 }

@@ -69,6 +69,8 @@ pub(crate) struct Types<'a> {
     pub(super) seen_paths: BTreeSet<String>,
     /// Whether each used type is a reply. Finding that out reads all its fields or variants.
     pub(super) replies: HashMap<ItemId, bool>,
+    /// Whether an unknown type has caused all modules to be read.
+    pub(super) is_crate_loaded: bool,
     pub(super) steps: usize,
     pub(super) depth: usize,
 }
@@ -89,6 +91,8 @@ pub(crate) struct Origin {
     pub(super) item: ItemId,
     /// The declared name.
     pub(super) name: String,
+    /// The value of `#[schema(rename = "…")]`.
+    pub(super) renamed: Option<String>,
     pub(super) arguments: Vec<Type>,
     /// The type in whose body this type was first used.
     pub(super) parent: Option<TypeId>,
@@ -143,6 +147,7 @@ impl<'a> Types<'a> {
             defs: Vec::new(),
             errors: Vec::new(),
             in_signature: true,
+            is_crate_loaded: false,
             in_result: false,
             as_base64: false,
             is_adapted: false,
@@ -190,6 +195,9 @@ impl<'a> Types<'a> {
                         "put it on the one field of a result or error that isn't a `#[header]`"
                     }
                     "schema" => "put it on a type that is serialized, or on one of its fields",
+                    "lenient" => {
+                        "put it on the trait, below `#[service]`; it applies to all bodies"
+                    }
                     "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",
                 };

@@ -1,20 +1,29 @@
 //! Asks git for the `.proto` file of the last commit.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Returns the committed text of the file at `path` in the package at `root`. It is empty if the
 /// commit has the package but not the file. Returns `None` without git or such a commit.
 pub(super) fn text(root: &Path, path: &Path) -> Option<String> {
-    let git = |arguments: &[&str]| {
-        let output = Command::new("git").arg("-C").arg(root).args(arguments).output().ok()?;
-        String::from_utf8(output.stdout).ok().filter(|_| output.status.success())
-    };
     let path = path.to_str()?.replace('\\', "/");
-    let listed = |path| git(&["ls-tree", "HEAD", "--", path]).map(|entry| !entry.is_empty());
+    let listed = |path| git(root, &["ls-tree", "HEAD", "--", path]).map(|entry| !entry.is_empty());
     match listed(&path)? {
-        true => git(&["cat-file", "-p", &format!("HEAD:./{path}")])
+        true => git(root, &["cat-file", "-p", &format!("HEAD:./{path}")])
             .map(|text| text.replace("\r\n", "\n")),
         false => listed("Cargo.toml")?.then(String::new),
     }
+}
+
+/// Returns git's files that change with a commit or a checkout.
+pub(crate) fn markers(root: &Path) -> Vec<PathBuf> {
+    let arguments =
+        ["rev-parse", "--git-path", "HEAD", "--git-path", "logs/HEAD", "--git-path", "refs/heads"];
+    let paths = git(root, &arguments).unwrap_or_default();
+    paths.lines().map(|path| root.join(path)).filter(|path| path.exists()).collect()
+}
+
+fn git(root: &Path, arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").arg("-C").arg(root).args(arguments).output().ok()?;
+    String::from_utf8(output.stdout).ok().filter(|_| output.status.success())
 }

@@ -3,7 +3,7 @@
 //! `map` and `methods` give the messages, `lock` takes their numbers from the previous file, and
 //! `text` and `tables` write them. protox compiles the result, so an invalid file is never written.
 
-mod committed;
+pub(crate) mod committed;
 mod compile;
 mod lock;
 mod map;

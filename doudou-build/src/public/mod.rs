@@ -60,6 +60,7 @@ impl PublicApi {
             deprecated: OnceLock::new(),
             method_names: OnceLock::new(),
             query_keys: OnceLock::new(),
+            nested_keys: OnceLock::new(),
             ..first.clone()
         };
         version.clone_into(&mut service.package.version);

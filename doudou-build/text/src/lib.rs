@@ -12,6 +12,7 @@
 pub mod dotenv;
 pub mod encoding;
 pub mod escape;
+pub mod keep;
 pub mod log;
 mod once;
 pub mod secret;

@@ -73,21 +73,18 @@ pub fn is_secret_name(name: &str) -> bool {
 
 /// Returns whether the name of a table's field suggests a secret.
 pub fn is_stored_secret(name: &str) -> bool {
-    const COLUMNS: [&str; 12] = [
-        "pass_hash",
-        "password_digest",
-        "password_encrypted",
-        "password_hashed",
-        "password_md5",
-        "password_salt",
-        "pw_hash",
-        "pwd",
-        "recovery_codes",
-        "reset_code",
-        "token_digest",
-        "user_pass",
-    ];
-    (is_secret_name(name) || is_among(name, &COLUMNS)) && !is_among(name, &["page_token"])
+    const COLUMNS: &str = "access_tokens api_keys auth_tokens backup_codes encryption_key hashed_key \
+        key_digest key_hash pass_hash password_digest password_encrypted password_hashed \
+        password_hashes password_md5 password_salt passwords private_keys pw_hash pwd recovery_codes \
+        refresh_tokens reset_code secret_access_key secrets session_tokens signing_key token_digest \
+        token_hashes user_pass";
+    /// Positions, versions and assets, which give no access.
+    const HARMLESS: &str = "base_token cache_key_hash change_token concurrency_token \
+        continuation_token cursor_token delta_token fencing_token idempotency_key_hash \
+        idempotency_token next_token page_token pagination_token public_key_hash quote_token \
+        resume_token sync_token version_token";
+    let is_in = |list: &str| is_among(name, &Vec::from_iter(list.split(' ')));
+    (is_secret_name(name) || is_in(COLUMNS)) && !is_in(HARMLESS)
 }
 
 fn is_secret_variable(name: &str) -> bool {

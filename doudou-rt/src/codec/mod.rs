@@ -13,6 +13,7 @@ mod body;
 mod conform;
 pub(crate) mod decimal;
 mod declared;
+mod decoder;
 mod download;
 mod events;
 mod expiry;
@@ -62,6 +63,8 @@ pub use body::{
 };
 #[doc(hidden)]
 pub use declared::{raw, set_content_type, status_in};
+#[doc(hidden)]
+pub use decoder::Decoder;
 #[doc(hidden)]
 pub use download::download;
 pub(crate) use events::disable_buffering;

@@ -290,9 +290,13 @@ pub fn query_without<T: DeserializeOwned>(
 ///
 /// # Errors
 ///
-/// 400 when it isn't UTF-8.
+/// 400 when it isn't UTF-8, and with the edition when several lines differ.
 pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
-    let Some(value) = headers.get(name) else { return Ok(None) };
+    let mut lines = headers.get_all(name).into_iter();
+    let Some(value) = lines.next() else { return Ok(None) };
+    if lines.any(|other| other != value) {
+        warnings::repeated(Place::Header, name)?;
+    }
     utf8(value.as_bytes(), Place::Header, name).map(|text| Some(Cow::Borrowed(text)))
 }
 

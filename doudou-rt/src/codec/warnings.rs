@@ -2,17 +2,21 @@
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Arguments;
 use std::sync::{Mutex, PoisonError};
 
 use doudou_text::escape::OneLine;
+use doudou_text::is_alike;
+use doudou_text::keep::KEEP;
 
-use crate::Route;
+use super::parameter::invalid;
+use super::{Decoder, Place, Rejection};
 
 /// Maximum number of names that are reported for one place, because callers choose them.
 const MOST_NAMES: usize = 16;
 
 thread_local! {
-    static KEYED: Cell<Option<&'static Route>> = const { Cell::new(None) };
+    static KEYED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Marks the request that this thread decodes as one with an idempotency key, until it is dropped.
@@ -23,8 +27,8 @@ pub(crate) struct KeyedDecoding(());
 
 #[cfg(feature = "jobs")]
 impl KeyedDecoding {
-    pub(crate) fn begin(route: &'static Route) -> Self {
-        KEYED.set(Some(route));
+    pub(crate) fn begin() -> Self {
+        KEYED.set(true);
         Self(())
     }
 }
@@ -32,60 +36,110 @@ impl KeyedDecoding {
 #[cfg(feature = "jobs")]
 impl Drop for KeyedDecoding {
     fn drop(&mut self) {
-        KEYED.set(None);
+        KEYED.set(false);
     }
 }
 
 /// Whether the request that this thread decodes has an idempotency key.
 pub(super) fn is_keyed() -> bool {
-    KEYED.get().is_some()
+    KEYED.get()
 }
 
 /// Whether `name` is still to be reported for `place`, which must not contain a caller's text.
-fn is_new(place: &str, name: &str) -> bool {
+pub(crate) fn is_new(place: &str, name: &str) -> bool {
     static REPORTED: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
     let mut reported = REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
     let names = reported.entry(place.to_owned()).or_default();
     names.len() < MOST_NAMES && names.insert(name.to_owned())
 }
 
-/// Reports an unknown field if its request has an idempotency key. The value is then lost for good,
-/// because a repeat gets the recorded response.
-#[cold]
-pub(super) fn unknown_field(name: &str) {
-    let Some(route) = KEYED.get() else { return };
+/// Logs a warning about a name in a request for the current method, unless its comment keeps that
+/// name. `kind` selects the limit on the number of names.
+fn report(kind: &str, name: &str, problem: Arguments<'_>) {
+    let Some(decoder) = Decoder::current().filter(|own| !own.kept.contains(&name)) else { return };
     let name = format!("{name:.64}");
-    if is_new(route.name, &name) {
+    if is_new(&format!("{kind} {}", decoder.method), &name) {
         tracing::warn!(
-            "`{}` ignored the unknown field `{}` of a request with an idempotency key; deploy this \
-             service before its callers, or refuse such calls with `#[serde(deny_unknown_fields)]`",
-            route.name,
+            "`{}` {}. If it is right as it is, write `{KEEP} {}` above the method",
+            decoder.method,
+            OneLine(problem.to_string()),
             OneLine(&name)
         );
     }
 }
 
-/// Reports a name that resembles the absent parameter `meant`. `all` lists the method's parameters.
+/// Reports an ignored name if it resembles the absent value `meant`, or if its request has an
+/// idempotency key. Its value is then lost for good, because a repeat gets the recorded response.
 #[cold]
-pub(super) fn misspelled(sent: &str, meant: &str, all: &str) {
-    let place = format!("a method with the parameters `{all}`");
-    if is_new(&place, meant) {
-        tracing::warn!(
-            "`{}` was ignored, so {place} got no `{meant}`; correct the caller, or refuse unknown \
-             names by taking a struct with `#[serde(deny_unknown_fields)]`",
-            OneLine(sent)
-        );
+pub(super) fn ignored(name: &str, meant: Option<&str>) {
+    match meant {
+        _ if Decoder::current().is_some_and(|own| own.unread.contains(&name)) => {}
+        Some(meant) => report(
+            "misspelled",
+            name,
+            format_args!("ignored `{name:.64}`, and got no `{meant}`; correct the caller"),
+        ),
+        None if is_keyed() => report(
+            "unknown",
+            name,
+            format_args!(
+                "ignored the unknown field `{name:.64}` of a request with an idempotency key; \
+                 deploy this service before its callers"
+            ),
+        ),
+        None => {}
     }
+}
+
+/// Whether a sent name is another spelling of a declared one, or one slip away from it. Similar
+/// short names are usually different words, such as `site` and `size`.
+pub(super) fn is_typo(sent: &str, declared: &str) -> bool {
+    let letters = |name: &str| name.replace(['_', '-'], "").to_lowercase();
+    let digits = |name: &str| String::from_iter(name.chars().filter(char::is_ascii_digit));
+    if !sent
+        .bytes()
+        .next()
+        .zip(declared.bytes().next())
+        .is_some_and(|(one, other)| one.eq_ignore_ascii_case(&other))
+        || sent.len() > 2 * declared.len()
+    {
+        return false;
+    }
+    let (one, other) = (letters(sent), letters(declared));
+    let shortest = match one.len() == other.len() {
+        // Two letters have changed places.
+        true if strsim::levenshtein(&one, &other) == 2 => 4,
+        true => 8,
+        false => 5,
+    };
+    is_alike(sent, declared)
+        || other.len() >= shortest
+            && strsim::osa_distance(&one, &other) == 1
+            && digits(sent) == digits(declared)
 }
 
 /// Reports a path parameter whose value is an absolute path, or has a `..` segment.
 #[cold]
 pub(super) fn unsafe_path(name: &str) {
-    let place = format!("path parameter `{name}`");
-    if is_new(&place, "") {
-        tracing::warn!(
-            "{place} accepted a leading slash or a `..` segment, which is unsafe in a file's path; to \
-             refuse such values, write `{{*{name}}}` in the route, or use a type that rejects them"
+    if Decoder::current().is_some_and(|own| own.files.contains(&name)) {
+        let problem = format_args!(
+            "accepted a leading slash or a `..` segment in `{name}`, which is unsafe in a file's \
+             path; to refuse such values, write `{{*{name}}}` in the route"
         );
+        report("path", name, problem);
     }
+}
+
+/// Reports a single value that was sent several times with different texts. Fails with the edition.
+#[cold]
+pub(super) fn repeated(place: Place, name: &str) -> Result<(), Rejection> {
+    if Decoder::current().is_some_and(|own| own.has_edition && !own.kept.contains(&name)) {
+        return Err(invalid(place, name, "it takes one value, but different ones were sent"));
+    }
+    let problem = format_args!(
+        "got different values for the {place} `{name:.64}`, and used only one (a 400 in doudou's \
+         edition 2027); correct the caller"
+    );
+    report("repeated", name, problem);
+    Ok(())
 }

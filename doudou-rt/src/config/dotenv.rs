@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Once, OnceLock};
 
 use doudou_text::dotenv::{self, Error, Files, PROFILE};
+use doudou_text::keep::{Comment, KEEP, comments};
 
 use super::{ConfigError, WrongValue, notice};
 
@@ -87,26 +88,50 @@ pub(crate) fn log_files() {
     }
 }
 
-/// Warns of each call of `std::env::var` below `folder` for a variable that only a file sets. The
+/// Warns of each call of `std::env::var` in this program for a variable that only a file sets. The
 /// variable can't be exported instead, because that is unsound once the process has threads.
-fn warn_of_env_var(folder: &Path) {
-    for child in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let path = child.path();
-        if child.file_type().is_ok_and(|kind| kind.is_dir()) {
-            warn_of_env_var(&path);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let code = fs::read_to_string(&path).unwrap_or_default();
-            for (index, line) in code.lines().enumerate() {
-                for name in looked_up(line).filter(|name| dotenv::process(name).is_none()) {
-                    let Some(entry) = files().entries.get(name) else { continue };
-                    tracing::warn!(
-                        "{}:{}: `std::env::var` doesn't see {name}, which {} sets; use \
-                         `doudou_rt::config::var` or `derive(Settings)`",
-                        path.display(),
-                        index + 1,
-                        entry.location()
-                    );
-                }
+fn warn_of_env_var(source: &Path) {
+    let program = std::env::current_exe().unwrap_or_default();
+    let own = source.join("bin").join(program.file_stem().unwrap_or_default());
+    let own = [own.with_extension("rs"), own].into_iter().find(|path| path.exists());
+    // The other programs of the package have their own settings.
+    let mut others = vec![source.join("bin")];
+    others.extend(own.as_ref().map(|_| source.join("main.rs")));
+    let mut pending = Vec::from_iter(own.into_iter().chain([source.to_owned()]));
+    while let Some(path) = pending.pop() {
+        let children = fs::read_dir(&path).into_iter().flatten().flatten();
+        let children =
+            children.filter(|child| child.file_type().is_ok_and(|kind| !kind.is_symlink()));
+        pending.extend(children.map(|child| child.path()).filter(|path| !others.contains(path)));
+        if path.extension().is_some_and(|extension| extension == "rs") {
+            warn_of_calls(&path, &fs::read_to_string(&path).unwrap_or_default());
+        }
+    }
+}
+
+fn warn_of_calls(path: &Path, code: &str) {
+    // Such code loads the files itself.
+    if ["dotenv::", "dotenvy::"].iter().any(|call| code.contains(call)) {
+        return;
+    }
+    let mut end = 0;
+    for (index, line) in code.split_inclusive('\n').enumerate() {
+        let start = end;
+        end += line.len();
+        for name in looked_up(line).filter(|name| dotenv::process(name).is_none()) {
+            let is_kept = |comment: Comment<'_>| {
+                comment.has(name) || comment.is_bare() && looked_up(line).count() == 1
+            };
+            let Some(entry) = files().entries.get(name) else { continue };
+            if !comments(code, start).into_iter().any(is_kept) {
+                tracing::warn!(
+                    "{}:{}: `std::env::var` doesn't see {name}, which {} sets; use \
+                     `doudou_rt::config::var` or `derive(Settings)`. If it is right as it is, \
+                     write `{KEEP} {name}` above this line",
+                    path.display(),
+                    index + 1,
+                    entry.location()
+                );
             }
         }
     }

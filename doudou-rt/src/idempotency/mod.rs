@@ -186,9 +186,7 @@ impl Policy {
             fingerprint: fingerprint::of_request(&self, &key, parts, body),
             retry: parts.headers.get(RERUN).and_then(|value| value.to_str().ok()?.parse().ok()),
         };
-        // Locating a skipped JSON value would fail the request if that value isn't UTF-8.
-        let decoding = str::from_utf8(body).is_ok().then(|| KeyedDecoding::begin(self.route));
-        Ok(Keyed { policy: self, key: Some(key), decoding })
+        Ok(Keyed { policy: self, key: Some(key), decoding: Some(KeyedDecoding::begin()) })
     }
 }
 

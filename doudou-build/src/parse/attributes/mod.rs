@@ -249,7 +249,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "schema",
         &[Target::Type, Target::Field],
         "#[schema(as = \"Vec<String>\")]",
-        "The wire type, if the generator can't derive it. On an `Option` field also `nullable = false` or `required`.",
+        "The wire type, if the generator can't derive it. On an `Option` field also `nullable = false` or `required`, and on a type `rename = \"Name\"`.",
     ),
 ];
 

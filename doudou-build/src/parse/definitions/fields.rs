@@ -273,7 +273,7 @@ impl Types<'_> {
             let span = self.modules.span(module, at);
             self.deferred.push(Deferred::Flatten(ty.ty.clone(), span));
         } else if !ty.is_declared
-            && let Some(source) = self.default_source(module, &serde, container, &ty.ty)
+            && let Some(source) = self.default_source(module, &name, &serde, container, &ty.ty)
         {
             self.defaults.insert(span, source);
         }
@@ -313,6 +313,7 @@ impl Types<'_> {
     fn default_source(
         &mut self,
         module: ModuleId,
+        name: &str,
         serde: &SerdeAttributes,
         container: &SerdeAttributes,
         ty: &Type,
@@ -324,14 +325,23 @@ impl Types<'_> {
                     DefaultSource::Expression(ty.clone(), module, Box::new(body))
                 })
             }
-            // A struct's default equals its fields' defaults only if it is derived.
-            (None, Some(Default::Type)) => {
-                let origin = self.current.map(|current| &self.origins[current.0]);
-                origin
-                    .is_some_and(|origin| matches!(origin.default, DefaultImpl::Derived))
-                    .then(|| DefaultSource::Type(ty.clone()))
+            (None, Some(Default::Type))
+                if matches!(self.origins[self.current?.0].default, DefaultImpl::Derived) =>
+            {
+                Some(DefaultSource::Type(ty.clone()))
             }
-            _ => None,
+            (None, Some(of_struct)) => {
+                let (module, body) = match of_struct {
+                    Default::Function(function) => self.function_body(module, function)?,
+                    Default::Type => (module, self.associated_body(module, "default")?),
+                };
+                let value = self.field_value(module, body, name)?;
+                // A known `None` would remove the field's null marker from existing `.proto` files.
+                let is_some = matches!(&value, syn::Expr::Call(call) if call.args.len() == 1);
+                (is_some || !matches!(ty, Type::Option(_)))
+                    .then(|| DefaultSource::Expression(ty.clone(), module, Box::new(value)))
+            }
+            (None, None) => None,
         }
     }
 

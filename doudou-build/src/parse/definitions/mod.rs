@@ -36,12 +36,18 @@ impl Types<'_> {
         let previous = std::mem::replace(&mut self.in_signature, false);
         self.current = Some(number);
         let is_data = !matches!(self.defs[number.0].kind, TypeKind::Reply(_));
-        let declared = is_data.then(|| self.read_value_schema(id.0, attrs)?.wire).flatten();
+        let declared = is_data.then(|| self.read_type_schema(number, attrs)?.wire).flatten();
         let is_derived = declared.is_none() && !numeric::is_numeric(attrs);
         let serde_attrs = if is_derived { &attrs[..] } else { &[] };
         let container = self.read_serde(id.0, serde_attrs, serde::On::Container);
         self.defs[number.0].example = self.read_example(id.0, attrs);
         self.reject_attributes(id.0, attrs, &["header", "body"]);
+        let (lenient, others): (Vec<_>, Vec<_>) =
+            attrs.iter().cloned().partition(|own| own.path().is_ident("lenient"));
+        // Another derive may have an attribute of this name.
+        if !lenient.is_empty() && super::traits::has_only_known_derives(&others) {
+            self.reject_attributes(id.0, &lenient, &["lenient"]);
+        }
         if !is_data {
             self.reject_attributes(id.0, attrs, &["schema"]);
         } else if is_derived {

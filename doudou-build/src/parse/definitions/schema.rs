@@ -6,7 +6,7 @@ use syn::spanned::Spanned;
 use syn::{Attribute, LitBool, LitStr, Meta, Token};
 
 use crate::diagnostics::Reporter;
-use crate::model::{ExternType, Type, TypeRef, closest};
+use crate::model::{ExternType, Type, TypeId, TypeRef, closest};
 use crate::parse::attributes::example;
 use crate::parse::finding::Finding;
 use crate::parse::habits::Habit;
@@ -88,6 +88,40 @@ impl Types<'_> {
         item.is_some_and(|item| {
             any_attributes(&item, |attrs| derives(attrs).any(|name| name == "ToSchema"))
         })
+    }
+
+    /// Parses the `#[schema]` attributes of a type, and records the name that they give it.
+    pub(super) fn read_type_schema(&mut self, id: TypeId, attrs: &[Attribute]) -> Option<Schema> {
+        let module = self.origins[id.0].item.0;
+        let mut rest = Vec::new();
+        for mut attribute in attrs.iter().filter(|own| own.path().is_ident("schema")).cloned() {
+            let (names, options): (Vec<_>, Vec<_>) = example::options(&attribute)
+                .into_iter()
+                .partition(|option| option[0].to_string() == "rename");
+            for option in &names {
+                let value = option.iter().skip(2);
+                let name =
+                    syn::parse2::<LitStr>(quote::quote!(#(#value)*)).map(|name| name.value());
+                let Some(name) = name.ok().filter(|name| {
+                    syn::parse_str::<syn::Ident>(name).is_ok_and(|ident| ident == name)
+                        && !name.contains('#')
+                }) else {
+                    let help = "write it like the name of a type: `rename = \"Account\"`";
+                    return self.refuse(
+                        module,
+                        option[0].span(),
+                        "this is no name for a schema",
+                        Some(help.into()),
+                    );
+                };
+                self.origins[id.0].renamed = Some(name);
+            }
+            if let (Meta::List(list), [_, ..]) = (&mut attribute.meta, &names[..]) {
+                list.tokens = quote::quote!(#(#(#options)*),*);
+            }
+            rest.extend((names.is_empty() || !options.is_empty()).then_some(attribute));
+        }
+        self.read_value_schema(module, &rest)
     }
 
     /// Parses the `#[schema]` attributes of a type or unnamed field, which can't be absent.

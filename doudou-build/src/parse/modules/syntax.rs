@@ -51,7 +51,9 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
         span = span.part(within.start + 1..within.end + 1);
     }
     let diagnostic = Diagnostic::error(finding.message, span, finding.label);
-    Diagnostic { reporter, help: finding.help, ..diagnostic }.tolerated_if(finding.is_tolerated)
+    let mut diagnostic = diagnostic.by(reporter).tolerated_if(finding.is_tolerated);
+    diagnostic.help = finding.help;
+    diagnostic
 }
 
 /// Returns the offset at which nesting is deep enough to overflow the parser's stack. Brackets in

@@ -118,6 +118,14 @@ pub(super) struct Module {
     pub(super) warnings: BTreeMap<String, Vec<Diagnostic>>,
 }
 
+impl Module {
+    /// Returns the index of the item of a binding, if it is a type and no trait.
+    fn type_at(&self, binding: &Binding) -> Option<usize> {
+        let Binding::Item(Namespace::Types, at) = *binding else { return None };
+        (!matches!(*self.items[at], Item::Trait(_))).then_some(at)
+    }
+}
+
 /// The modules that have been read so far.
 #[derive(Default)]
 pub struct Modules {
@@ -234,13 +242,28 @@ impl Modules {
 
     /// Lists the types that a module declares, then the names that it imports.
     pub fn names_in_scope(&self, module: ModuleId) -> impl Iterator<Item = &str> {
-        let names = |wanted: fn(&Binding) -> bool| {
-            let all = self.modules[module.0].bindings.iter();
-            all.filter(move |(_, bindings)| bindings.iter().any(|(binding, _)| wanted(binding)))
-                .map(|(name, _)| &**name)
+        let own = &self.modules[module.0];
+        let names = |wanted: fn(&Module, &Binding) -> bool| {
+            let all = own.bindings.iter();
+            all.filter(move |(_, bindings)| {
+                bindings.iter().any(|(binding, _)| wanted(own, binding))
+            })
+            .map(|(name, _)| &**name)
         };
-        names(|binding| matches!(binding, Binding::Item(Namespace::Types, _)))
-            .chain(names(|binding| matches!(binding, Binding::Import(_))))
+        names(|own, binding| own.type_at(binding).is_some())
+            .chain(names(|_, binding| matches!(binding, Binding::Import(_))))
+    }
+
+    /// Lists the structs, enums and aliases with this name in the modules that were read.
+    pub(crate) fn declarations(&self, name: &str) -> impl Iterator<Item = ItemId> {
+        let modules = self.by_name.get(name).into_iter().flatten();
+        modules.filter_map(move |module| {
+            let own = &self.modules[module.0];
+            Some((
+                *module,
+                own.bindings.get(name)?.iter().find_map(|(binding, _)| own.type_at(binding))?,
+            ))
+        })
     }
 
     /// Whether a type implements serde's traits without the derives.

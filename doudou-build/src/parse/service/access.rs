@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use doudou_text::keep::KEEP;
 use syn::{ItemTrait, TraitItem};
 
 use crate::diagnostics::{Diagnostic, Span};
@@ -17,7 +18,13 @@ fn quoted<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
 
 impl Types<'_> {
     pub(super) fn check_access(&mut self, module: ModuleId, item: &ItemTrait, methods: &[Method]) {
-        let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
+        let mut inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
+        let grant = inherited.roles.iter().chain(&inherited.scopes).flatten().next().cloned();
+        // A comment above the trait names the scopes that its methods may replace.
+        let kept = self.modules.sources.keep_comments(self.modules.span(module, item.ident.span()));
+        if let Some(scopes) = &mut inherited.scopes {
+            scopes.retain(|scope| !kept.iter().any(|comment| comment.has(scope)));
+        }
         let by_span = HashMap::<_, _>::from_iter(methods.iter().map(|it| (it.span, it)));
         let guarded = methods.iter().find(|it| !it.security.is_empty() || !it.callers.is_empty());
         let scoped = methods.iter().find(|it| it.accepts_keys() && !it.scopes.is_empty());
@@ -38,9 +45,14 @@ impl Types<'_> {
                 );
                 let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
                             for public access";
-                self.modules.diagnostics.push(self.refusal(message, span).with_help(help));
+                // The edition accepts no comment in place of the attribute.
+                let found = match self.options.has_edition {
+                    true => Diagnostic::error(message, span, ""),
+                    false => self.refusal(message, span).about("security").unless_named(),
+                };
+                self.modules.diagnostics.push(found.with_help(help));
             }
-            for (at, message, help) in widenings(method, &own, &inherited) {
+            for (at, message, help) in widenings(method, &own, &inherited, grant.as_deref()) {
                 let at = at.map_or(span, |at| self.modules.span(module, at));
                 self.push_unless_kept(self.refusal(message, at).with_help(help));
             }
@@ -59,7 +71,9 @@ impl Types<'_> {
                 if self.options.has_logins {
                     help += "; with doudou's edition, such a key always gets a 403 here";
                 }
-                self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(help));
+                self.push_unless_kept(
+                    Diagnostic::warning(message, span, "").about("scopes").with_help(help),
+                );
             }
             self.warn_of_annotations(span, &own);
         }
@@ -72,29 +86,38 @@ impl Types<'_> {
             if matches!(&*plural, "roles" | "scopes") {
                 let message = format!("`#[annotation({key} = …)]` restricts no caller by itself");
                 let help = format!("write `#[{plural}(\"…\")]`");
-                self.push_unless_kept(Diagnostic::warning(message, span, "").with_help(help));
+                self.push_unless_kept(
+                    Diagnostic::warning(message, span, "")
+                        .about(&format!("annotation:{key}"))
+                        .with_help(help),
+                );
             }
         }
     }
 }
 
 /// Lists the attributes of a method that admit a caller which its trait would refuse, each with a
-/// message and a cure. `#[security(none)]` alone states that clearly enough.
+/// message and a cure. `#[security(none)]` alone states that clearly enough. `grant` is a role or
+/// scope of the trait.
 fn widenings(
     method: &Method,
     own: &OperationSyntax,
     inherited: &OperationSyntax,
+    grant: Option<&str>,
 ) -> Vec<(Option<proc_macro2::Span>, String, String)> {
     let name = &method.name;
     let mut found = Vec::new();
     let dropped = inherited.scopes.iter().flatten().filter(|it| !method.scopes.contains(it));
-    if own.scopes.is_some()
-        && let Some(scope) = dropped.clone().next()
-    {
+    let scope = Vec::from_iter(dropped.clone().map(String::as_str)).join("`, `");
+    if own.scopes.is_some() && !scope.is_empty() {
         found.push((
             own.scopes_at,
             format!("these scopes replace those of the trait, so `{name}` doesn't need `{scope}`"),
-            format!("write `#[scopes({})]`", quoted(dropped.chain(&method.scopes))),
+            format!(
+                "write `#[scopes({})]`. If all methods may replace \
+                 them, name them in a comment `{KEEP} …` above the trait",
+                quoted(dropped.chain(&method.scopes))
+            ),
         ));
     }
     for (kind, at, own, inherited) in [
@@ -102,7 +125,9 @@ fn widenings(
         ("callers", own.callers_at, &own.callers, &inherited.callers),
     ] {
         let Some((own, inherited)) = own.as_ref().zip(inherited.as_ref()) else { continue };
-        if let Some(added) = own.iter().find(|it| !inherited.contains(it)) {
+        let added = own.iter().filter(|name| !inherited.contains(name)).map(String::as_str);
+        let added = Vec::from_iter(added).join("` or `");
+        if !added.is_empty() {
             found.push((
                 at,
                 format!(
@@ -115,8 +140,7 @@ fn widenings(
             ));
         }
     }
-    let mut grants = inherited.roles.iter().chain(&inherited.scopes).flatten();
-    if let Some(grant) = grants.next().filter(|_| method.anonymous) {
+    if let Some(grant) = grant.filter(|_| method.anonymous) {
         found.push((
             own.security_at,
             format!("`none` makes `{name}` public, so it doesn't need the trait's `{grant}`"),

@@ -59,6 +59,26 @@ impl Files {
 }
 
 impl Types<'_> {
+    /// Explains a `dyn` of the trait, which rustc refuses without naming the usual cure.
+    fn warn_of_trait_objects(&mut self, name: &str, files: &Files) {
+        for (_, path) in files.names_after("dyn ", "").into_iter().filter(|(own, _)| *own == name) {
+            let Ok(file) = self.modules.sources.read(path) else { continue };
+            let mut start = 0;
+            let mut lines = self.modules.sources.text(file).split_inclusive('\n');
+            let found = lines.find_map(|line| {
+                start += line.len();
+                let code = line.split(['"', '/']).next()?;
+                let at = code.find("dyn ").filter(|at| code[*at..].contains(name))?;
+                Some(start - line.len() + at)
+            });
+            let Some(at) = found else { continue };
+            let message = format!("`dyn {name}` is impossible, because its methods are `async`");
+            let help =
+                format!("take a type parameter `S: {name}`, or an enum of the implementations");
+            self.warn_unless_kept(Span::new(file, at..at + "dyn".len()), message, &help);
+        }
+    }
+
     pub(super) fn check_implementations(
         &mut self,
         service: &ItemTrait,
@@ -69,6 +89,9 @@ impl Types<'_> {
         // Without resolving paths, the implementations of two such traits can't be told apart.
         if files.names_after("trait ", "").iter().filter(|(other, _)| *other == name).count() > 1 {
             return;
+        }
+        if !methods.is_empty() {
+            self.warn_of_trait_objects(&name, files);
         }
         // Watching a file runs the build script after each of its edits, so that needs a reason.
         let has_twins = |method: &Method| {

@@ -47,6 +47,17 @@ pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, I
         .collect();
     let (services, others): (Vec<_>, Vec<_>) =
         traits.into_iter().partition(|(_, item)| is_service(item));
+    for (_, item) in &services {
+        let above = item.attrs.iter().take_while(|own| inspect::last_name(own.path()) != "service");
+        for own in
+            above.filter(|own| super::attributes::is_ours(own, super::attributes::Target::Trait))
+        {
+            let message =
+                format!("`#[{}]` must be below `#[service]`", inspect::last_name(own.path()));
+            let help = "rustc reads attributes from the top, so put `#[doudou_rt::service]` first";
+            types.refuse::<()>(module, own.span(), message, Some(help.into()));
+        }
+    }
     for (_, second) in services.iter().skip(1) {
         let finding = Finding::new(
             second.ident.span(),
@@ -224,6 +235,7 @@ fn read_method(
     let (output, error) = result?;
     let operation = &syntax.operation;
     Some(Method {
+        kept: types.kept_names(span, &params),
         ident: sig.ident.to_string(),
         span,
         docs: inspect::docs(&syntax.function.attrs),

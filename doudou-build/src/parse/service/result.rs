@@ -118,6 +118,11 @@ impl Types<'_> {
                 }
                 _ => break,
             };
+            if error.is_none() && self.is_standard_result(current.module, path, &full) {
+                let message = "this is the standard `Result`, which needs an error type";
+                let help = "write `use doudou_rt::Result;`, or `Result<T, E>` with an error enum";
+                return Err(Finding::over(syntax.result, message, "").with_help(help));
+            }
             let is_foreign = ["std::io::Result", "serde_json::Result", "reqwest::Result"]
                 .contains(&&*full)
                 || !full.starts_with("doudou_rt::Result") && Habit::of_path(&full).is_some();
@@ -134,6 +139,21 @@ impl Types<'_> {
             return Ok((output, error));
         }
         Err(no_result(syntax.function, Habit::of_syntax(&current.ty)))
+    }
+
+    /// Whether a path that resolves to `full` is certainly the standard `Result` in compiled code.
+    fn is_standard_result(&mut self, module: ModuleId, path: &syn::Path, full: &str) -> bool {
+        let is_bare = full == "Result" && path.segments.len() == 1;
+        if !is_bare && full != "std::result::Result" || !self.modules.compiles_output() {
+            return false;
+        }
+        let modules = &self.modules;
+        let may_be_imported = || {
+            modules.has_globs(module)
+                || modules.has_macros(module)
+                || modules.names_in_scope(module).any(|name| path.segments[0].ident == name)
+        };
+        !is_bare || !may_be_imported()
     }
 
     fn read_written(&mut self, written: &Written) -> Option<TypeRef> {

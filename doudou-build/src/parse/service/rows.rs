@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use doudou_text::keep::KEEP;
 use doudou_text::secret::is_stored_secret;
 use proc_macro2::TokenTree;
 use syn::{Item, ItemStruct};
 
-use super::keep::KEEP;
 use crate::diagnostics::Span;
 use crate::model::types::reachable;
 use crate::model::{ErrorVariant, Field, Method, Service, Type, TypeId, TypeKind, ident_text};
@@ -74,8 +74,9 @@ impl Types<'_> {
         let rows = Vec::from_iter((0..self.defs.len()).map(TypeId).filter(is_row).map(Type::Named));
         let mut found = Vec::new();
         for owner in reachable(rows.iter(), &self.defs) {
-            for Field { name, span, ty, write_only, .. } in self.defs[owner.0].kind.fields() {
-                if !write_only && is_stored_secret(name) && self.can_hold_secret(&ty.ty) {
+            for Field { name, wire, span, ty, write_only, .. } in self.defs[owner.0].kind.fields() {
+                let is_secret = is_stored_secret(name) || is_stored_secret(wire);
+                if !write_only && is_secret && self.can_hold_secret(&ty.ty) {
                     found.push(Column { owner, name: name.clone(), span: *span });
                 }
             }
@@ -166,17 +167,6 @@ impl Types<'_> {
         found
     }
 
-    /// Whether the comment at `span` covers one of its `count` findings, which concerns `name`. A
-    /// comment for several must name each, so that it can't hide a later one.
-    fn is_kept(&self, span: Span, count: usize, name: &str) -> bool {
-        let covers = |comment: &str| {
-            let mut words = comment.split(|it: char| !it.is_alphanumeric() && it != '_');
-            comment.trim() == "all" || words.any(|word| word == name)
-        };
-        self.keep_comment(span).is_some_and(|comment| count == 1 || covers(comment))
-            || self.keep_comments_above(span).any(covers)
-    }
-
     /// Reports each use of a column, unless a comment on the field or the method covers it.
     fn refuse_uses(
         &mut self,
@@ -184,27 +174,23 @@ impl Types<'_> {
         cure: &str,
         message: fn(&str, &str) -> String,
     ) {
-        let mut open = Vec::new();
-        let mut counts = HashMap::new();
-        for (column, methods) in uses {
+        for (Column { owner, name, span }, methods) in uses {
+            let column = format!("{}.{name}", self.origins[owner.0].name);
             for method in methods {
-                if !self.is_kept(column.span, methods.len(), &method.name) {
-                    *counts.entry(method.span).or_insert(0) += 1;
-                    open.push((column, method));
+                // A comment for several methods must name each, so that it can't hide a later one.
+                let is_kept = self.modules.sources.keep_comments(*span).iter().any(|comment| {
+                    comment.has("all")
+                        || comment.has(&method.name)
+                        || comment.is_bare() && methods.len() == 1
+                });
+                if !is_kept {
+                    let help = format!(
+                        "{cure}. If the field is harmless in every method, write `{KEEP} all` above it"
+                    );
+                    let found =
+                        self.refusal(message(&method.name, &column), method.span).about(name);
+                    self.push_unless_kept(found.with_secondary(*span, "the field").with_help(help));
                 }
-            }
-        }
-        for (Column { owner, name, span }, method) in open {
-            if !self.is_kept(method.span, counts[&method.span], name) {
-                let column = format!("{}.{name}", self.origins[owner.0].name);
-                let help = format!(
-                    "{cure}. If this method is right as it is, write `{KEEP} {name}` above it; if \
-                     the field is harmless in every method, write `{KEEP} all` above the field"
-                );
-                let found = self.refusal(message(&method.name, &column), method.span);
-                self.modules
-                    .diagnostics
-                    .push(found.with_secondary(*span, "the field").with_help(help));
             }
         }
     }

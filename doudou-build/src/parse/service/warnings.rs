@@ -156,7 +156,8 @@ impl Types<'_> {
                 method.verb.as_str(),
                 method.path
             );
-            self.warn_unless_kept(method.span, message, &format!("write `#[{verb}({path:?})]`"));
+            let found = Diagnostic::error(message, method.span, "").tolerated().about("route");
+            self.push_unless_kept(found.with_help(format!("write `#[{verb}({path:?})]`")));
         }
     }
 

@@ -190,11 +190,12 @@ impl Types<'_> {
 
     /// Assigns the final schema names once all types are known.
     pub(crate) fn finish_names(&mut self) {
-        let items = self.origins.iter().map(|origin| (origin.item, origin.name.clone()));
+        let items = self.origins.iter().filter(|origin| origin.renamed.is_none());
+        let items = items.map(|origin| (origin.item, origin.name.clone()));
         let names = self.distinct_names(items.collect());
         for number in 0..self.defs.len() {
             let origin = &self.origins[number];
-            let base = names.get(&origin.item).unwrap_or(&origin.name);
+            let base = origin.renamed.as_ref().or(names.get(&origin.item)).unwrap_or(&origin.name);
             // Arguments have lower ids, so their names are already final.
             self.defs[number].name = self.instance_name(base, &origin.arguments);
         }

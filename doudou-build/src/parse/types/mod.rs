@@ -300,6 +300,7 @@ impl Types<'_> {
         self.origins.push(Origin {
             item: id,
             name,
+            renamed: None,
             arguments: types,
             parent: self.current,
             transparent: false,

@@ -4,7 +4,7 @@ use syn::spanned::Spanned;
 
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{last_name, types_of};
-use crate::parse::modules::ModuleId;
+use crate::parse::modules::{ItemId, ModuleId};
 use crate::parse::state::Types;
 
 /// Supported types that need an import, by module.
@@ -45,10 +45,15 @@ impl Types<'_> {
     pub(crate) fn unknown<T>(&mut self, module: ModuleId, path: &syn::Path) -> Option<T> {
         let name = last_name(path);
         let import = IMPORTS.iter().find(|(_, names)| names.contains(&&*name));
+        let declared = self.paths_to_types(module, &name);
         let in_scope = self.modules.names_in_scope(module).chain(["String", "Option", "Vec"]);
         let similar =
             self.modules.suggestions.closest(&name, in_scope.filter(|other| *other != name));
         let help = match (import, similar) {
+            _ if !declared.is_empty() && path.segments.len() == 1 => {
+                format!("write `use {};`", declared.join(";` or `use "))
+            }
+            _ if !declared.is_empty() => format!("did you mean `{}`?", declared.join("` or `")),
             (Some((from, _)), _) => format!("write `use {from}::{name};`"),
             _ if !types_of(path).is_empty()
                 && let Some(habit) = Habit::find(&name) =>
@@ -69,6 +74,19 @@ impl Types<'_> {
             _ => "declare it in this crate, or import it with `use`".to_owned(),
         };
         self.refuse(module, path.span(), format!("unknown type `{name}`"), Some(help))
+    }
+
+    /// Returns the paths of the types with this name in the other modules of the crate.
+    fn paths_to_types(&mut self, module: ModuleId, name: &str) -> Vec<String> {
+        // Only a failing build gets here, so it may read every file.
+        if !std::mem::replace(&mut self.is_crate_loaded, true) {
+            self.modules.load_all();
+        }
+        let found = self.modules.declarations(name).filter(|id| id.0 != module);
+        let found = Vec::from_iter(found.take(3)).into_iter();
+        let path =
+            |id: ItemId| self.modules.reach(id).unwrap_or_else(|| self.modules.path_to(id.0, name));
+        found.map(path).collect()
     }
 
     /// Reports an external type without a schema. `name` is its canonical path.

@@ -1,11 +1,12 @@
 //! Parameters that share a segment or span several, and lists with a separator.
 
+use doudou_text::keep::KEEP;
 use percent_encoding::utf8_percent_encode;
 use serde::Serialize;
 
 use super::{RESERVED, Request, push_pair};
 use crate::client::payload::Payload;
-use crate::codec::{Lookup, Place, text};
+use crate::codec::{Lookup, Place, text, warnings};
 use crate::path::template::{check_rest, last_separator};
 
 impl Request {
@@ -46,13 +47,27 @@ impl Request {
     /// Makes a write fail if its path leads to another of the `routes` than `own`. A read is sent with
     /// a warning, because a caller may rely on `me` for `/users/{name}`. For generated code.
     #[doc(hidden)]
-    pub fn check_route(mut self, routes: &'static Lookup, own: &str) -> Self {
+    pub fn check_route(self, routes: &'static Lookup, own: &str) -> Self {
+        self.check_route_keeping(routes, own, &[])
+    }
+
+    /// Like [`check_route`](Self::check_route), without the warning for the methods `kept`.
+    #[doc(hidden)]
+    pub fn check_route_keeping(
+        mut self,
+        routes: &'static Lookup,
+        own: &str,
+        kept: &[&str],
+    ) -> Self {
         let found = routes.name(&self.inner.method, &self.inner.url[self.inner.path_at..]);
         if let Some(other) = found.filter(|name| *name != own) {
             if self.inner.method.is_safe() {
-                tracing::warn!(
-                    "with these path parameters, the server runs `{other}` instead of `{own}`"
-                );
+                if !kept.contains(&other) && warnings::is_new(&format!("route {own}"), other) {
+                    tracing::warn!(
+                        "with these path parameters, the server runs `{other}` instead of `{own}`. \
+                         If it is right as it is, write `{KEEP} {other}` above `{own}`"
+                    );
+                }
                 return self;
             }
             self.refuse(&format_args!(

@@ -3,17 +3,14 @@
 //! The result is decoded as in any other service, so a value that can't be rewritten is left for the
 //! decoder to report. A deserializer can't do this work, because it doesn't reach into serde's buffers.
 
-use std::borrow::Cow;
-use std::{mem, ptr, slice};
+use std::mem;
 
 use super::fault::{Fault, Mismatch};
+use super::object::{Entry, Object, has_name};
 use super::tokens::{REMOVED, Tokens};
 use super::walk::{LONGEST_NUMBER, accepts};
+use crate::body::shape::Shape;
 use crate::body::shape::cost::{MAX_DEPTH, TEXT_PER_STEP, steps_for};
-use crate::body::shape::{Member, Shape, find_member};
-
-/// The key of an object's member, and the token of its value.
-type Entry<'t> = (Cow<'t, [u8]>, usize);
 
 /// Returns the tokens to replace in a text of `size` bytes. Fails if it is ambiguous or too costly.
 pub(super) fn edits(
@@ -32,8 +29,10 @@ pub(super) fn edits(
 struct Reading {
     edits: Vec<(usize, String)>,
     ambiguity: Option<Mismatch>,
-    /// Number of members that no field takes.
+    /// Number of members other than `null` that no field takes.
     ignored: usize,
+    /// The number that a trial has failed on, because it is out of range or has a fraction.
+    misfit: Option<usize>,
     is_trial: bool,
     /// Whether the variant can't match. Only a trial uses it.
     is_unfit: bool,
@@ -100,20 +99,27 @@ impl Walk<'_> {
     }
 
     fn keep(&mut self, shape: &Shape, at: usize) {
-        self.reading.is_unfit |= self.reading.is_trial && !accepts(self.tokens, shape, at);
+        if self.reading.is_trial && !accepts(self.tokens, shape, at) {
+            self.reading.is_unfit = true;
+            let takes_numbers = matches!(
+                shape.unrestricted(),
+                Shape::Integer(..) | Shape::Numbers(_) | Shape::Float
+            );
+            let is_number = matches!(self.tokens.raw(at), [b'-' | b'0'..=b'9', ..]);
+            self.reading.misfit = (takes_numbers && is_number).then_some(at);
+        }
     }
 
     fn object(&mut self, shape: &'static Shape, at: usize, entries: Vec<Entry<'_>>) -> Option<()> {
-        let Object { fields, others, is_closed, is_unfit } =
-            Object::of(shape, self.tokens, &entries);
+        let object = Object::of(shape, self.tokens, &entries);
+        let Object { ref fields, others, is_closed, is_unfit } = object;
         let mut values = vec![None; fields.len()];
         let mut left = Vec::new();
         for (key, value) in entries {
             self.spend(value - 1)?;
-            let mut index = fields
-                .iter()
-                .position(|(names, _)| names.iter().any(|name| name.as_bytes() == &*key));
-            if index.is_none() {
+            let mut index = object.position(&key);
+            // Beside a map, a key in another letter case is a key of that map.
+            if index.is_none() && !matches!(others, Some(Shape::Map(_) | Shape::Any)) {
                 let mut alike = (0..fields.len()).filter(|&field| has_name(fields[field].0, &key));
                 index = alike.next();
                 if alike.next().is_some() {
@@ -138,9 +144,9 @@ impl Walk<'_> {
                 .iter()
                 .zip(&values)
                 .any(|(field, value)| value.is_none() && is_required(field.1));
-        for ((_, shape), value) in fields.into_iter().zip(values) {
+        for ((_, shape), value) in fields.iter().zip(values) {
             let Some(value) = value else { continue };
-            let is_null = self.tokens.raw(value) == b"null";
+            let is_null = self.tokens.raw(value) == b"null" && empty(shape).is_none();
             if is_null && !is_required(shape) && !accepts(self.tokens, shape, value) {
                 self.reading.edits.push((value, REMOVED.to_owned()));
             } else {
@@ -152,12 +158,16 @@ impl Walk<'_> {
                 left.iter().try_for_each(|entry| self.visit(item, entry.1, None))?;
             }
             Some(shape) => self.visit(shape, at, Some(&left))?,
-            None => self.reading.ignored += left.len(),
+            None => {
+                let has_value = |entry: &&Entry<'_>| self.tokens.raw(entry.1) != b"null";
+                self.reading.ignored += left.iter().filter(has_value).count();
+            }
         }
         Some(())
     }
 
     /// Takes the reading that ignores the fewest members, and of those one that changes nothing.
+    /// A number that is invalid for one variant doesn't become a text for another.
     fn untagged(
         &mut self,
         variants: &[&'static Shape],
@@ -166,17 +176,23 @@ impl Walk<'_> {
     ) -> Option<()> {
         let outer = mem::take(&mut self.reading);
         let mut fitting: Vec<Reading> = Vec::new();
+        let mut misfits = Vec::new();
         let rank = |reading: &Reading| (reading.ignored, !reading.edits.is_empty());
         for shape in variants {
             self.reading.is_trial = true;
             self.visit(shape, at, left)?;
             self.reading.edits.sort_unstable();
+            misfits.extend(self.reading.misfit);
             fitting.extend(Some(mem::take(&mut self.reading)).filter(|reading| !reading.is_unfit));
             if fitting.last().map(rank) == Some((0, false)) {
                 break;
             }
         }
         self.reading = outer;
+        fitting.retain(|reading| {
+            !reading.edits.iter().any(|(at, json)| json.starts_with('"') && misfits.contains(at))
+        });
+        self.reading.misfit = self.reading.misfit.or(misfits.pop().filter(|_| fitting.is_empty()));
         self.reading.is_unfit |= fitting.is_empty();
         fitting.sort_by_key(rank);
         let [best, others @ ..] = &mut fitting[..] else { return Some(()) };
@@ -190,79 +206,10 @@ impl Walk<'_> {
     }
 }
 
-/// The keys that an object may have: fields, flattened fields, tags, and the fields of tagged variants.
-#[derive(Default)]
-struct Object {
-    fields: Vec<Member>,
-    /// The type that takes all other keys.
-    others: Option<&'static Shape>,
-    is_closed: bool,
-    is_unfit: bool,
-}
-
-impl Object {
-    fn of(shape: &'static Shape, tokens: &Tokens<'_>, entries: &[Entry<'_>]) -> Self {
-        let mut object = Self::default();
-        let mut pending = vec![shape];
-        let mut seen: Vec<&Shape> = Vec::new();
-        while let Some(shape) = pending.pop() {
-            match shape {
-                _ if seen.iter().any(|other| ptr::eq(*other, shape)) => continue,
-                Shape::Optional(inner)
-                | Shape::Newtype(inner)
-                | Shape::ObjectOnly(inner)
-                | Shape::Closed(inner)
-                | Shape::Required(inner)
-                | Shape::NotNull(inner) => {
-                    object.is_closed |= matches!(shape, Shape::Closed(_));
-                    pending.push(inner);
-                }
-                Shape::Struct(fields, flattened) => {
-                    object.fields.extend_from_slice(fields);
-                    pending.extend_from_slice(flattened);
-                }
-                Shape::External(variants) => object.fields.extend_from_slice(variants),
-                Shape::Internal(tag, variants) | Shape::Adjacent(tag, _, variants) => {
-                    let names = slice::from_ref(tag);
-                    let exact = entries.iter().find(|(key, _)| **key == *tag.as_bytes());
-                    let sent =
-                        exact.or_else(|| entries.iter().find(|(key, _)| has_name(names, key)));
-                    let variant =
-                        sent.and_then(|(_, at)| find_member(variants, &tokens.text(*at)?));
-                    object.is_unfit |= variant.is_none();
-                    object.fields.push((names, &Shape::Any));
-                    if let Shape::Adjacent(_, content, _) = shape {
-                        object
-                            .fields
-                            .extend(variant.map(|shape| (slice::from_ref(content), shape)));
-                    } else {
-                        pending.extend(variant.filter(|shape| !matches!(shape, Shape::Unit)));
-                    }
-                }
-                Shape::Map(_) | Shape::Any | Shape::Untagged(_) => object.others = Some(shape),
-                _ => object.is_unfit = true,
-            }
-            seen.extend((!pending.is_empty()).then_some(shape));
-        }
-        object
-    }
-}
-
-/// Whether a key is one of the names in any letter case.
-fn has_name(names: &[&str], key: &[u8]) -> bool {
-    fn lower(text: &str) -> impl Iterator<Item = char> {
-        text.chars().flat_map(char::to_lowercase)
-    }
-    str::from_utf8(key).is_ok_and(|key| names.iter().any(|name| lower(name).eq(lower(key))))
-}
-
 /// Returns the JSON of an empty list or map, if the shape is one.
 fn empty(shape: &Shape) -> Option<&'static str> {
-    let shape = match shape.unrestricted() {
-        Shape::Newtype(inner) => inner.unrestricted(),
-        shape => shape,
-    };
     match shape {
+        Shape::Newtype(inner) | Shape::Required(inner) => empty(inner),
         Shape::List(_) => Some("[]"),
         Shape::Map(_) => Some("{}"),
         _ => None,

@@ -7,12 +7,14 @@
 //! `Duration`. The rewrite for a `#[lenient]` service is one more pass over the body.
 
 mod fault;
+mod ignored;
 mod lenient;
 mod locate;
+mod object;
 mod tokens;
 mod walk;
 
-use super::{Shape, strict};
+use super::{Decoder, Shape, strict, warnings};
 use crate::body::shape::without_bom;
 use fault::Mismatch;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -29,7 +31,26 @@ type Failure = (serde_json::Error, String);
 ///
 /// Returns the first mismatch and its location as a JSON pointer.
 pub(super) fn check<'j>(json: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Failure> {
-    rewrite(json, |tokens| walk::check(tokens, shape))
+    rewrite(json, |tokens| {
+        let (edits, may_ignore) = walk::check(tokens, shape)?;
+        if may_ignore || warnings::is_keyed() {
+            ignored::report(tokens, shape);
+        }
+        Ok(edits)
+    })
+}
+
+/// Warns of the keys that serde has skipped in a body that [`check`] hasn't seen.
+#[cold]
+pub(super) fn report_skipped(json: &[u8]) {
+    /// Maximum size in bytes of a body that is read again only to find misspellings.
+    const LARGEST: usize = 16 * 1024;
+    if let Some(shape) = Decoder::current().and_then(|decoder| decoder.body)
+        && (json.len() <= LARGEST || warnings::is_keyed())
+        && let Some(tokens) = Tokens::scan(json)
+    {
+        ignored::report(&tokens, shape);
+    }
 }
 
 /// Returns JSON for a `#[lenient]` service in its strict spelling. Fails if that is ambiguous.

@@ -7,6 +7,7 @@ use crate::body::shape::{Member, Shape, find_member};
 use crate::codec::decimal;
 use crate::codec::strict::exact_integer;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
 /// Maximum length of a number with bounds, in bytes. The work limit counts a number as one step.
@@ -16,30 +17,33 @@ pub(super) const LONGEST_NUMBER: usize = 256;
 /// still choose its variant.
 const ROUNDED: &str = "";
 
-/// Returns the tokens of numbers that serde would misread, each with its replacement.
-pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Vec<(usize, String)>, Mismatch> {
-    let mut walk = Walk { tokens, numbers: Vec::new(), observer: None };
+/// Returns the tokens of numbers that serde would misread, each with its replacement, and whether
+/// serde may ignore a key.
+pub(super) fn check(
+    tokens: &Tokens<'_>,
+    shape: &Shape,
+) -> Result<(Vec<(usize, String)>, bool), Mismatch> {
+    let mut walk = Walk::new(tokens, None);
     walk.visit(shape, Value::at(0))?;
     match walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
         Some(&(at, _)) => Err(Mismatch {
             at,
             fault: Fault::Expected("a string with no more digits than the decimal holds"),
         }),
-        None => Ok(walk.numbers),
+        None => Ok((walk.numbers, walk.may_ignore)),
     }
 }
 
 /// Whether one value matches a shape.
 pub(super) fn accepts(tokens: &Tokens<'_>, shape: &Shape, at: usize) -> bool {
-    Walk { tokens, numbers: Vec::new(), observer: None }.visit(shape, Value::at(at)).is_ok()
+    Walk::new(tokens, None).visit(shape, Value::at(at)).is_ok()
 }
 
 /// Receives each shape and the token of its value, in the order in which serde reads them.
 type Observer<'t> = &'t mut dyn FnMut(&Shape, usize);
 
 pub(super) fn observe<'t>(tokens: &'t Tokens<'t>, shape: &Shape, observer: Observer<'t>) {
-    let _ =
-        Walk { tokens, numbers: Vec::new(), observer: Some(observer) }.visit(shape, Value::at(0));
+    let _ = Walk::new(tokens, Some(observer)).visit(shape, Value::at(0));
 }
 
 /// A JSON value, without the keys that enclosing types have taken from it.
@@ -69,15 +73,29 @@ struct Walk<'t> {
     tokens: &'t Tokens<'t>,
     numbers: Vec<(usize, String)>,
     observer: Option<Observer<'t>>,
+    /// The tokens that were read as floats or decimals, while variants are compared.
+    floats: Option<Vec<usize>>,
+    /// Number of members that fields and maps have taken.
+    taken: usize,
+    may_ignore: bool,
 }
 
 impl<'t> Walk<'t> {
+    fn new(tokens: &'t Tokens<'t>, observer: Option<Observer<'t>>) -> Self {
+        Self { tokens, numbers: Vec::new(), observer, floats: None, taken: 0, may_ignore: false }
+    }
+
     fn visit(&mut self, shape: &Shape, value: Value<'_>) -> Outcome {
         if let Some(observer) = &mut self.observer {
             observer(shape, value.at);
         }
         let tokens = self.tokens;
         let first = tokens.raw(value.at)[0];
+        if let (Some(floats), Shape::Float | Shape::Double | Shape::Decimal(_)) =
+            (&mut self.floats, shape)
+        {
+            floats.push(value.at);
+        }
         let expect = |holds, what| value.require(holds, Fault::Expected(what));
         match *shape {
             Shape::Any | Shape::Scalar => Ok(()),
@@ -126,16 +144,17 @@ impl<'t> Walk<'t> {
             Shape::Untagged(variants) => self.untagged(variants, value),
             Shape::External(variants) => self.external(variants, value),
             _ if first != b'{' => expect(false, "an object"),
-            Shape::Map(item) => {
-                self.entries(value).try_for_each(|(_, at)| self.visit(item, Value::at(at)))
-            }
+            Shape::Map(item) => self.entries(value).try_for_each(|(_, at)| {
+                self.taken += 1;
+                self.visit(item, Value::at(at))
+            }),
             Shape::Closed(inner) => {
                 self.visit(inner, value)?;
                 let unknown = self.entries(value).find(|(key, _)| !takes(inner, key));
                 unknown.map_or(Ok(()), |(_, at)| Err(Mismatch { at, fault: Fault::UnknownField }))
             }
             Shape::Struct(fields, flattened) => {
-                self.fields(fields, value)?;
+                self.may_ignore |= self.fields(fields, value)? && flattened.is_empty();
                 self.flattened(flattened, value, shape)
             }
             Shape::Internal(tag, variants) => self.internal(tag, variants, value),
@@ -208,11 +227,16 @@ impl<'t> Walk<'t> {
         entry.map(|(_, at)| Value::at(at)).ok_or(object.mismatch(Fault::Missing(name)))
     }
 
-    fn fields(&mut self, fields: &'static [Member], object: Value<'_>) -> Outcome {
+    /// Checks the named fields of an object, and returns whether it has other keys.
+    fn fields(&mut self, fields: &'static [Member], object: Value<'_>) -> Result<bool, Mismatch> {
         let is_required = |shape: &Shape| matches!(shape, Shape::Required(_));
-        let mut present = 0;
+        let (mut present, mut has_others) = (0, false);
         for (key, at) in self.entries(object) {
-            let Some(shape) = find_member(fields, &key) else { continue };
+            let Some(shape) = find_member(fields, &key) else {
+                has_others = true;
+                continue;
+            };
+            self.taken += 1;
             present += usize::from(is_required(shape));
             self.visit(shape, Value::at(at))?;
         }
@@ -224,7 +248,7 @@ impl<'t> Walk<'t> {
                 object.require(is_there, Fault::Missing(names[0]))?;
             }
         }
-        Ok(())
+        Ok(has_others)
     }
 
     /// Checks flattened fields against the keys that `previous` has left.
@@ -287,26 +311,45 @@ impl<'t> Walk<'t> {
         }
     }
 
-    /// Prefers a variant that takes the value as written, so that `1.0` stays a float if it can.
+    /// Takes the first variant that matches, so that `1.0` selects the same one as `1`. The exception
+    /// is a later variant that declares a float there and loses no member, because it is written so.
     fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
-        let (recorded, mut respelled) = (self.numbers.len(), None);
-        for shape in variants {
-            let matches = self.visit(shape, value).is_ok();
-            let numbers = self.numbers.split_off(recorded);
-            if matches && numbers.is_empty() {
-                return Ok(());
+        let (recorded, taken) = (self.numbers.len(), self.taken);
+        let floats = self.floats.as_ref().map(Vec::len);
+        let mut later = variants.iter();
+        let try_variant = |walk: &mut Self, shape| {
+            walk.numbers.truncate(recorded);
+            walk.floats.iter_mut().for_each(|own| own.truncate(floats.unwrap_or(0)));
+            walk.taken = taken;
+            walk.visit(shape, value).is_ok()
+        };
+        let is_found = later.any(|shape| try_variant(self, shape));
+        value.require(is_found, Fault::Expected("a value that matches one of the variants"))?;
+        let (respelled, most) = (self.numbers.split_off(recorded), self.taken);
+        // As a string, a decimal could select another variant.
+        if let Some((at, _)) = respelled.iter().find(|(_, text)| text.parse::<i64>().is_err()) {
+            self.numbers.push((*at, ROUNDED.to_owned()));
+        } else if !respelled.is_empty() {
+            let of_first = self.floats.get_or_insert_default().split_off(floats.unwrap_or(0));
+            let is_float = later.any(|shape| {
+                try_variant(self, shape)
+                    && self.numbers.len() == recorded
+                    && self.taken >= most
+                    && {
+                        // A set keeps the work linear.
+                        let own = BTreeSet::from_iter(
+                            self.floats.iter().flat_map(|all| &all[floats.unwrap_or(0)..]),
+                        );
+                        respelled.iter().all(|(at, _)| own.contains(at))
+                    }
+            });
+            if !is_float {
+                self.numbers.splice(recorded.., respelled);
+                self.floats.get_or_insert_default().splice(floats.unwrap_or(0).., of_first);
+                self.taken = most;
             }
-            // As a string, a decimal could select another variant.
-            if matches
-                && let Some((at, _)) = numbers.iter().find(|(_, text)| text.parse::<i64>().is_err())
-            {
-                self.numbers.push((*at, ROUNDED.to_owned()));
-                return Ok(());
-            }
-            respelled = respelled.or(matches.then_some(numbers));
+            self.floats = self.floats.take().filter(|_| floats.is_some());
         }
-        let fault = Fault::Expected("a value that matches one of the variants");
-        self.numbers.extend(respelled.ok_or(value.mismatch(fault))?);
         Ok(())
     }
 }

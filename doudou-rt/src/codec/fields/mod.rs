@@ -4,7 +4,7 @@
 //! name for a sent one, [`values`] adapts a text to its shape, and [`slots`] collects the results.
 //! [`nested`](super::nested) applies the same rules at each level of a `#[body]` form.
 
-pub(super) mod ignored;
+mod ignored;
 mod index;
 mod misplaced;
 pub(super) mod names;
@@ -102,9 +102,13 @@ impl Fields {
     ) -> Result<(), Rejection> {
         while !text.is_empty() {
             let found = self.index.find(self.members, text);
+            let is_plain = |index: usize, slot: &Slot<_>| {
+                let shape = self.members[index].1;
+                values::layout(shape).is_none() && (slot.is_absent() || values::is_list(shape))
+            };
             if let Some((index, rest)) = found
                 && let Some((value, later)) = index::plain_value(rest)
-                && values::layout(self.members[index].1).is_none()
+                && is_plain(index, &slots[index])
                 && slots[index].append(value.into())
             {
                 text = later;
@@ -114,7 +118,7 @@ impl Fields {
                 text.split_at(text.bytes().position(|byte| byte == b'&').unwrap_or(text.len()));
             if let Some((index, rest)) = found
                 && let Some(encoded @ [_, ..]) = field.as_bytes().get(text.len() - rest.len()..)
-                && values::layout(self.members[index].1).is_none()
+                && is_plain(index, &slots[index])
                 && urlencoded::decode(encoded).is_some_and(|value| slots[index].append(value))
             {
                 // The value needed only its escapes decoded.
@@ -146,10 +150,10 @@ impl Fields {
             None => Ok(Some("".into())),
         };
         let mut push = |index: usize| {
-            let name = self.name(index);
-            slots[index]
-                .push(value(name, index)?, self.members[index].1)
-                .map_err(|gap| invalid(place, name, gap))
+            let (name, shape) = (self.name(index), self.members[index].1);
+            let value = value(name, index)?;
+            slots[index].check_repeat(value.as_ref(), shape, place, name)?;
+            slots[index].push(value, shape).map_err(|gap| invalid(place, name, gap))
         };
         let exact =
             |name: &[u8]| self.members.iter().position(|(names, _)| names[0].as_bytes() == name);

@@ -6,7 +6,7 @@ use super::names::Found;
 use super::values::is_list;
 use super::{Fields, MOST_FIELDS};
 use crate::codec::parameter::invalid;
-use crate::codec::{Place, Rejection, Shape};
+use crate::codec::{Place, Rejection, Shape, warnings};
 
 /// The error for a list in place of a single value.
 pub(in crate::codec) const NOT_A_LIST: &str = "it takes one value, but several were sent";
@@ -69,6 +69,25 @@ impl<T> Slot<T> {
             return Ok(());
         };
         if self.append(value) { Ok(()) } else { Err(GAP) }
+    }
+
+    /// Reports a further value that would replace another one. A checkbox may do that.
+    pub(in crate::codec) fn check_repeat(
+        &self,
+        value: Option<&T>,
+        shape: &Shape,
+        place: Place,
+        name: &str,
+    ) -> Result<(), Rejection>
+    where
+        T: PartialEq,
+    {
+        let differs =
+            self.values().and_then(<[T]>::last).is_some_and(|earlier| Some(earlier) != value);
+        if differs && !is_list(shape) && !matches!(shape.unrestricted(), Shape::Bool) {
+            return warnings::repeated(place, name);
+        }
+        Ok(())
     }
 
     pub(in crate::codec) fn values(&self) -> Option<&[T]> {
@@ -161,6 +180,14 @@ impl<T: PartialEq> Spellings<T> {
         let mut groups = BTreeMap::new();
         for Spelled { index, place, name, value, .. } in self.spelled {
             let (_, slot) = groups.entry((index, name.clone())).or_insert((place, Slot::Absent));
+            if !name.ends_with("[]") {
+                slot.check_repeat(
+                    value.as_ref(),
+                    fields.members[index].1,
+                    place,
+                    fields.name(index),
+                )?;
+            }
             slot.push(value, fields.members[index].1).map_err(|gap| invalid(place, &name, gap))?;
         }
         let mut sources = BTreeMap::new();

@@ -5,7 +5,6 @@ mod reader;
 mod received;
 
 use super::body::{check_encoding, content_type, unsupported};
-use super::fields::ignored::is_typo;
 use super::fields::slots::{NOT_A_LIST, Spellings};
 use super::fields::values::{adapt, is_list};
 use super::fields::{Fields, Slot};
@@ -342,6 +341,9 @@ async fn read(
                 spellings.push(found, value)?;
                 form.names.push(name);
             } else {
+                if parts[index].kind == PartKind::Text {
+                    form.slots[index].check_repeat(value.as_ref(), shape, Place::Part, &name)?;
+                }
                 form.slots[index]
                     .push(value, shape)
                     .map_err(|gap| invalid(Place::Part, &name, gap))?;
@@ -378,10 +380,9 @@ fn report_ignored(form: &Multipart, ignored: &[(String, bool)]) {
     for (name, is_file) in ignored {
         let mut absent = form.parts.iter().zip(&form.slots).filter(|(_, slot)| slot.is_absent());
         if let Some((meant, _)) = absent.find(|(part, _)| {
-            *is_file && part.kind == PartKind::File || is_typo(name.as_bytes(), part.name)
+            *is_file && part.kind == PartKind::File || warnings::is_typo(name, part.name)
         }) {
-            let all = Vec::from_iter(form.parts.iter().map(|part| part.name));
-            warnings::misspelled(name, meant.name, &all.join("`, `"));
+            warnings::ignored(name, Some(meant.name));
         }
     }
 }

@@ -17,7 +17,7 @@ use super::fields::names::refuse_json;
 use super::fields::slots::{GAP, NOT_A_LIST, conflict};
 use super::fields::values::{boolean, is_list};
 use super::parameter::invalid;
-use super::{Place, Rejection, Shape, form_fields};
+use super::{Place, Rejection, Shape, form_fields, warnings};
 use crate::Problem;
 use crate::context::input::{self, Fields};
 use choices::{Choices, Members, is_container, is_text};
@@ -226,6 +226,13 @@ fn texts(
 ) -> Result<Option<String>, Rejection> {
     let is_repeated = entries.len() > 1 || entries[0].0 == "[]";
     let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
+    if entries.len() > 1 && !takes_list && !choices.has(|shape| matches!(shape, Shape::Bool)) {
+        // A blank input has no value to lose.
+        let mut sent = entries.iter().filter(|(_, field)| choices.adapt(&field.text).is_some());
+        if sent.any(|(_, field)| field.text != last.text) {
+            warnings::repeated(Place::Form, &last.name)?;
+        }
+    }
     if !takes_list || !is_repeated && choices.has(|it| !is_list(it)) {
         return Ok(scalar(last, choices));
     }

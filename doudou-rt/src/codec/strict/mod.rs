@@ -11,12 +11,11 @@
 mod visitors;
 
 use super::formats::WithExample;
-use super::{decimal, pointer, warnings};
+use super::{decimal, pointer};
 use crate::body::shape::without_bom;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
-use serde_json::value::RawValue;
 use std::cell::{Cell, RefCell};
 use std::fmt;
 use visitors::{Integer, Parts, Variants, wide_integer};
@@ -59,12 +58,11 @@ impl<'j, E> Reader<'j, E> {
     }
 
     fn end(&mut self) -> serde_json::Result<()> {
-        if let Some(address) = self.trail.lost_value.get()
-            && let Some(key) = key_before(self.json, address)
-        {
-            warnings::unknown_field(key);
+        self.inner.end()?;
+        if self.has_skipped() {
+            super::conform::report_skipped(without_bom(self.json));
         }
-        self.inner.end()
+        Ok(())
     }
 
     /// Whether the text had a member that its type doesn't know.
@@ -78,14 +76,6 @@ impl<'j, E> Reader<'j, E> {
             locate(error, std::mem::take(&mut self.trail), without_bom(self.json));
         (self.convert)(self.json, error, pointer)
     }
-}
-
-/// Returns the key of the value that begins at a memory address within `json`.
-#[cold]
-fn key_before(json: &[u8], address: usize) -> Option<&str> {
-    let before = json.get(..address.checked_sub(json.as_ptr().addr())?)?;
-    let before = str::from_utf8(before).ok()?.trim_end().strip_suffix(':')?;
-    before.rsplit('"').nth(1)
 }
 
 #[cold]
@@ -111,8 +101,6 @@ struct Trail {
     /// Indexes of the elements that enclose an error, innermost first.
     steps: RefCell<Vec<usize>>,
     has_skipped: Cell<bool>,
-    /// The address of the last skipped value other than `null`, if the request has an idempotency key.
-    lost_value: Cell<Option<usize>>,
 }
 
 impl Trail {
@@ -208,14 +196,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Strict<'_, D> {
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         self.trail.has_skipped.set(true);
-        if !warnings::is_keyed() {
-            return self.inner.deserialize_ignored_any(visitor);
-        }
-        let value: &RawValue = serde::Deserialize::deserialize(self.inner)?;
-        if value.get() != "null" {
-            self.trail.lost_value.set(Some(value.get().as_ptr().addr()));
-        }
-        visitor.visit_unit()
+        self.inner.deserialize_ignored_any(visitor)
     }
 
     forward! { |visitor, _| WithExample(visitor); deserialize_str }

@@ -505,38 +505,41 @@ where
             }
             operation::ADD_PICTURES => {
                 let id = decode_add_pictures(captures[0])?;
-                let mut form = named_values::PARTS_ADD_PICTURES.multipart(
-                    &::doudou_rt::codec::Fields::NONE,
-                    parts,
-                    ::std::mem::take(body),
-                    &[
-                        ::doudou_rt::codec::Part {
-                            name: "cover",
-                            kind: ::doudou_rt::codec::PartKind::File,
-                            limit: Some(1048576),
-                        },
-                        ::doudou_rt::codec::Part {
-                            name: "more",
-                            kind: ::doudou_rt::codec::PartKind::File,
-                            limit: Some(1048576),
-                        },
-                        ::doudou_rt::codec::Part {
-                            name: "licence",
-                            kind: ::doudou_rt::codec::PartKind::File,
-                            limit: None,
-                        },
-                        ::doudou_rt::codec::Part {
-                            name: "caption",
-                            kind: ::doudou_rt::codec::PartKind::Text,
-                            limit: None,
-                        },
-                        ::doudou_rt::codec::Part {
-                            name: "details",
-                            kind: ::doudou_rt::codec::PartKind::Json,
-                            limit: None,
-                        },
-                    ],
-                    false,
+                let mut form = const { &::doudou_rt::codec::Decoder::new("add_pictures") }
+                .during(
+                    named_values::PARTS_ADD_PICTURES.multipart(
+                        &::doudou_rt::codec::Fields::NONE,
+                        parts,
+                        ::std::mem::take(body),
+                        &[
+                            ::doudou_rt::codec::Part {
+                                name: "cover",
+                                kind: ::doudou_rt::codec::PartKind::File,
+                                limit: Some(1048576),
+                            },
+                            ::doudou_rt::codec::Part {
+                                name: "more",
+                                kind: ::doudou_rt::codec::PartKind::File,
+                                limit: Some(1048576),
+                            },
+                            ::doudou_rt::codec::Part {
+                                name: "licence",
+                                kind: ::doudou_rt::codec::PartKind::File,
+                                limit: None,
+                            },
+                            ::doudou_rt::codec::Part {
+                                name: "caption",
+                                kind: ::doudou_rt::codec::PartKind::Text,
+                                limit: None,
+                            },
+                            ::doudou_rt::codec::Part {
+                                name: "details",
+                                kind: ::doudou_rt::codec::PartKind::Json,
+                                limit: None,
+                            },
+                        ],
+                        false,
+                    ),
                 ).await?;
                 let (cover, more, licence, caption, details) =
                     multipart_add_pictures(&mut form).map_err(|error| {
@@ -638,6 +641,7 @@ fn decode_get_goods(
     crate::cases::kitchen_sink::svc::catalog::GoodsQuery,
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("get_goods") }.enter();
     let mut sent = ::doudou_rt::codec::Slot::all::<5>();
     named_values::PAIRS_GET_GOODS.read(parts.uri.query(), &[], &mut sent)?;
     let query: crate::cases::kitchen_sink::svc::catalog::GoodsQuery =
@@ -653,6 +657,7 @@ fn decode_get_goods(
 fn decode_goods_by_ids(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<Vec<u64>, ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("goods_by_ids") }.enter();
     let mut sent = ::doudou_rt::codec::Slot::all::<1>();
     named_values::PAIRS_GOODS_BY_IDS.read(parts.uri.query(), &[], &mut sent)?;
     let ids: Vec<u64> = ::doudou_rt::codec::list(
@@ -680,6 +685,7 @@ fn decode_get_good(
     (u64, Option<String>, Option<crate::cases::kitchen_sink::svc::Currency>),
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("get_good") }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let language: Option<String> = ::doudou_rt::codec::optional(
         ::doudou_rt::codec::Place::Header,
@@ -713,6 +719,9 @@ fn decode_post_goods(
     crate::cases::kitchen_sink::svc::catalog::NewGood,
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const {
+        &::doudou_rt::codec::Decoder::new("post_goods").with_body(&json_shapes::T9_NEWGOOD)
+    }.enter();
     let good: crate::cases::kitchen_sink::svc::catalog::NewGood =
         ::doudou_rt::codec::from_json(&bytes)?;
     let mut findings = ::doudou_rt::codec::Findings::new();
@@ -744,6 +753,7 @@ fn decode_change_price(
     (u64, crate::cases::kitchen_sink::svc::Price),
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("change_price") }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let price: crate::cases::kitchen_sink::svc::Price = ::doudou_rt::codec::from_json(&bytes)?;
     let mut findings = ::doudou_rt::codec::Findings::new();
@@ -759,6 +769,7 @@ fn decode_rename_good(
     id: &str,
     bytes: &::doudou_rt::codec::Bytes,
 ) -> ::core::result::Result<(u64, String, Option<bool>), ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("rename_good") }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let mut sent = ::doudou_rt::codec::Slot::all::<2>();
     named_values::PAIRS_RENAME_GOOD.read(parts.uri.query(), bytes, &mut sent)?;
@@ -783,6 +794,7 @@ fn decode_describe(
     id: &str,
     bytes: ::doudou_rt::codec::Bytes,
 ) -> ::core::result::Result<(u64, String), ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("describe") }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let description: String = ::doudou_rt::codec::from_text(bytes)?;
     Ok((id, description))
@@ -793,6 +805,7 @@ fn decode_describe(
 fn decode_import(
     bytes: ::doudou_rt::codec::Bytes,
 ) -> ::core::result::Result<::bytes::Bytes, ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("import") }.enter();
     let data: ::bytes::Bytes = bytes;
     Ok(data)
 }
@@ -802,6 +815,7 @@ fn decode_import(
 fn decode_add_pictures(
     id: &str,
 ) -> ::core::result::Result<u64, ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("add_pictures") }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     Ok(id)
 }
@@ -820,6 +834,7 @@ fn multipart_add_pictures(
     ),
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("add_pictures") }.enter();
     let cover: ::doudou_rt::Upload = form.upload("cover")?;
     let more: Vec<::doudou_rt::Upload> = form.uploads("more");
     let licence: Option<::doudou_rt::Upload> = form.optional_upload("licence");
@@ -857,6 +872,8 @@ fn decode_get_picture(
     id: &str,
     name: &str,
 ) -> ::core::result::Result<(u64, String), ::doudou_rt::codec::Rejection> {
+    let _decoding =
+        const { &::doudou_rt::codec::Decoder::new("get_picture").with_files(&["name"]) }.enter();
     let id: u64 = ::doudou_rt::codec::path("id", id)?;
     let name: String = ::doudou_rt::codec::path("name", name)?;
     Ok((id, name))
@@ -867,6 +884,7 @@ fn decode_get_picture(
 fn decode_watch(
     parts: &::doudou_rt::http::request::Parts,
 ) -> ::core::result::Result<u32, ::doudou_rt::codec::Rejection> {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("watch") }.enter();
     let mut sent = ::doudou_rt::codec::Slot::all::<1>();
     named_values::PAIRS_WATCH.read(parts.uri.query(), &[], &mut sent)?;
     let count: u32 =
@@ -890,6 +908,7 @@ fn decode_post_payment(
     crate::cases::kitchen_sink::svc::catalog::Payment,
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("post_payment") }.enter();
     let payment: crate::cases::kitchen_sink::svc::catalog::Payment =
         ::doudou_rt::codec::from_json(&bytes)?;
     ::doudou_rt::if_validated! {
@@ -912,6 +931,7 @@ fn decode_post_shapes(
     Vec<crate::cases::kitchen_sink::svc::catalog::Shape>,
     ::doudou_rt::codec::Rejection,
 > {
+    let _decoding = const { &::doudou_rt::codec::Decoder::new("post_shapes") }.enter();
     let shapes: Vec<crate::cases::kitchen_sink::svc::catalog::Shape> =
         ::doudou_rt::codec::from_json_checked(&bytes, &json_shapes::T17_SHAPE_LIST)?;
     ::doudou_rt::if_validated! {
@@ -970,6 +990,33 @@ impl ::doudou_rt::ProblemType for crate::cases::kitchen_sink::svc::ShopError {
 mod json_shapes {
     use ::doudou_rt::codec::Shape;
 
+    pub(super) static T9_NEWGOOD: Shape = Shape::Struct(&[
+        (&["name"], &Shape::Required(&TEXT)),
+        (&["price"], &Shape::Required(&T5_MONEY)),
+        (&["tags"], &TEXT_LIST),
+        (&["weightKg", "weight"], &DOUBLE),
+        (&["madeIn"], &TEXT_OPTION),
+        (&["state"], &T1_STATE),
+    ], &[]);
+    pub(super) static T1_STATE: Shape = Shape::External(&[
+        (&["ON-SALE"], &Shape::Unit),
+        (&["SOLD-OUT"], &Shape::Unit),
+        (&["ANNOUNCED"], &Shape::Unit),
+    ]);
+    pub(super) static TEXT_OPTION: Shape = Shape::Optional(&TEXT);
+    pub(super) static TEXT: Shape = Shape::Text;
+    pub(super) static DOUBLE: Shape = Shape::Double;
+    pub(super) static TEXT_LIST: Shape = Shape::List(&TEXT);
+    pub(super) static T5_MONEY: Shape = Shape::Struct(&[
+        (&["amount"], &Shape::Required(&I64)),
+        (&["currency"], &Shape::Required(&T8_CURRENCY)),
+    ], &[]);
+    pub(super) static T8_CURRENCY: Shape = Shape::External(&[
+        (&["CHF"], &Shape::Unit),
+        (&["CNY"], &Shape::Unit),
+        (&["EUR"], &Shape::Unit),
+    ]);
+    pub(super) static I64: Shape = Shape::Integer(-9223372036854775808, 9223372036854775807);
     pub(super) static T17_SHAPE_LIST: Shape = Shape::List(&T17_SHAPE);
     pub(super) static T17_SHAPE: Shape = Shape::Untagged(&[
         &Shape::ObjectOnly(&Shape::Struct(&[
@@ -981,8 +1028,6 @@ mod json_shapes {
         ], &[])),
         &TEXT,
     ]);
-    pub(super) static TEXT: Shape = Shape::Text;
-    pub(super) static DOUBLE: Shape = Shape::Double;
 }
 
 /// The routes among which the value of a path parameter decides.

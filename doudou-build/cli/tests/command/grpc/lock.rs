@@ -289,3 +289,19 @@ fn a_renamed_field_is_reported_until_its_new_number_is_committed() {
     folder.run(0, COMMIT);
     assert_eq!(warnings(), 0);
 }
+
+#[test]
+fn the_build_script_watches_git_only_while_it_warns_of_a_number() {
+    let folder =
+        project("async fn add(&self, item: Item) -> Result<()>;", "pub struct Item { pub a: u32 }");
+    let watches_git = || {
+        let builder = doudou_build::configure().root(&folder.current).client(false).proto(PROTO);
+        let output = builder.out_dir(folder.home.path()).try_compile("svc.rs").unwrap();
+        output.inputs.iter().any(|path| path.ends_with("logs/HEAD"))
+    };
+    folder.run(0, &format!("doudou generate && {COMMIT}"));
+    folder.replace(SOURCE, "pub a:", "pub b:");
+    assert!(watches_git());
+    folder.run(0, COMMIT);
+    assert!(!watches_git());
+}

@@ -68,6 +68,9 @@ fn integer(schema: &mut Node) {
             if !schema.has("minimum") {
                 schema.set("minimum", 0);
             }
+            if !schema.has("maximum") {
+                schema.set("x-maximum", u64::MAX);
+            }
         }
         None if has_maximum(u128::MAX as f64) => {
             schema.extract("maximum");

@@ -31,8 +31,8 @@ pub(super) fn rewrite(schemas: Schemas<'_>, document: &mut Node) {
         return;
     };
     let mut components = Components::new(named.take());
-    tree::each_operation(document, |operation| operations::rewrite(&components, operation));
     components.each_schema(document, &mut |_, schema| keywords::decimal(schema));
+    tree::each_operation(document, |operation| operations::rewrite(&components, operation));
     let null_types = &mut references::NullTypes::new();
     components.each_schema(document, &mut |components, schema| {
         keywords::rewrite(components, schema);

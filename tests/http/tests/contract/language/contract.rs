@@ -175,7 +175,11 @@ fn only_the_types_that_need_it_are_checked() {
         std::fs::write(dir.path().join("svc.rs"), format!("{service} {item}")).unwrap();
         configure().root(dir.path()).out_dir(out.path()).try_compile("svc.rs").unwrap();
         let code = std::fs::read_to_string(out.path().join("svc.rs")).unwrap();
-        assert_eq!(code.contains("json_shapes"), is_checked, "{item}");
+        assert_eq!(
+            code.contains("from_json_checked") || code.contains("from_json_limited"),
+            is_checked,
+            "{item}"
+        );
     }
 }
 

@@ -105,3 +105,31 @@ fn a_type_needs_the_derives_of_the_sides_that_are_generated() {
         assert_eq!(result.is_ok(), accepted, "{source}, server: {server}, client: {client}");
     }
 }
+
+#[test]
+fn the_document_has_the_defaults_of_a_struct_its_given_name_and_the_range_of_its_numbers() {
+    let source = r#"#[doudou_rt::service] pub trait T {
+            async fn post_a(&self, page: Page) -> Result<Other>;
+            async fn get_b(&self, price: rust_decimal::Decimal) -> Result<()>;
+        }
+        #[derive(Serialize, Deserialize, Schema)] #[serde(default)] #[schema(rename = "Paging")]
+        pub struct Page { size: u64, sort: String, seed: u8 }
+        impl Default for Page {
+            fn default() -> Self { Self { size: 20, sort: "name".into(), seed: random() } }
+        }
+        #[derive(Serialize, Deserialize)] #[serde(default = "other")]
+        pub struct Other { open: bool }
+        fn other() -> Other { Other { open: true } }"#;
+    let document = super::generate(configure(), source).unwrap();
+    let schemas = &document["components"]["schemas"];
+    let page = &schemas["Paging"]["properties"];
+    let defaults =
+        [&page["size"], &page["sort"], &page["seed"], &schemas["Other"]["properties"]["open"]];
+    assert_eq!(
+        serde_json::json!(defaults.map(|field| &field["default"])),
+        serde_json::json!([20, "name", null, true])
+    );
+    assert_eq!(page["size"]["x-maximum"], u64::MAX);
+    let price = &document["paths"]["/b"]["get"]["parameters"][0]["schema"];
+    assert!(price["format"] == "decimal" && price["pattern"].is_string(), "{price}");
+}

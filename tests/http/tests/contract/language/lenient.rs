@@ -80,8 +80,9 @@ async fn every_spelling_gives_the_same_value() {
 
 #[tokio::test]
 async fn nothing_is_lost() {
-    let sent = r#"{"\u0049d": " +07", "Name": 1.50, "OWNER": null, "X": null, "Y": {"ID": "1"}}"#;
-    let expected = json!({"id": 7, "name": "1.50", "owner": null, "X": null, "Y": {"ID": "1"}});
+    let sent = r#"{"\u0049d": " +07", "Name": 1.50, "OWNER": null, "Extra": {"X": null, "Y": {"ID": "1"}}}"#;
+    let expected =
+        json!({"id": 7, "name": "1.50", "owner": null, "extra": {"X": null, "Y": {"ID": "1"}}});
     assert_eq!(post("/body", sent).await, Ok(expected));
     let wide = post("/wide", &format!("[\"{}\"]", u128::MAX)).await;
     assert_eq!(wide.unwrap(), format!("[{}]", u128::MAX));

@@ -54,6 +54,9 @@ const FAILS: &str = "async fn m(&self) -> Result<(), E>";
 #[rustfmt::skip]
 const MISTAKES: &[(&str, &str, &str, Severity, &str)] = &[
     ("", "#[status(200)] #[status(201)] async fn m(&self) -> Result<u8>", "", Warning, "only the last"),
+    ("", TAKES, "#[derive(Serialize, Deserialize)] #[lenient] pub struct S {}", Error, "put it on the trait"),
+    ("", TAKES, "#[schema(rename = \"a b\")] #[derive(Serialize, Deserialize, Schema)] pub struct S {}", Error, "no name for a schema"),
+    ("", TAKES, "#[serde(deny_unknown_fields)] pub struct S { #[serde(skip_deserializing)] pub a: u8 }", Warning, "refuses with a 400"),
     ("#[lenient(false)]", RETURNS, "pub struct S {}", Error, "takes no arguments"),
     ("", TAKES, "pub struct S { #[default(20)] pub a: u8 }", Warning, "`#[serde(default)]`"),
     ("", TAKES, "const P: &str = \"a\"; #[derive(Serialize, Deserialize, Validate)] pub struct S { #[garde(pattern(P))] pub a: String }", Warning, "the pattern itself"),
@@ -91,4 +94,42 @@ fn each_mistake_gets_one_message_with_its_fix() {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}
+
+#[test]
+fn a_beginner_gets_the_cure() {
+    const SERVICE: &str = "use doudou_rt::Result;\nuse crate::model::Book;
+        #[doudou_rt::service] #[lenient] pub trait Books { async fn get(&self) -> Result<Book>; }
+        // A `dyn Books` is impossible.
+        pub fn show(books: &impl Books, shelf: &dyn BooksShelf) {}";
+    for (right, wrong, cure) in [
+        ("", "", ""),
+        ("use doudou_rt::Result;", "use crate::made_by_a_macro::Result;", ""),
+        ("use crate::model::Book;", "", "write `use crate::model::Book;`"),
+        ("use doudou_rt::Result;", "", "write `use doudou_rt::Result;`"),
+        (
+            "#[doudou_rt::service] #[lenient]",
+            "#[lenient] #[doudou_rt::service]",
+            "below `#[service]`",
+        ),
+        ("impl Books", "dyn Books", "take a type parameter `S: Books`"),
+    ] {
+        let (home, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let source = home.path().join("src");
+        std::fs::create_dir(&source).unwrap();
+        for (file, text) in [
+            ("../Cargo.toml", "[package]\nname = \"books\""),
+            ("lib.rs", "mod model; mod svc; doudou_rt::include_service!(mod api, \"svc\");"),
+            ("model.rs", "#[derive(Serialize, Deserialize)] pub struct Book {}"),
+            ("svc.rs", &SERVICE.replace(right, wrong)),
+        ] {
+            std::fs::write(source.join(file), text).unwrap();
+        }
+        let found = match configure().root(home.path()).out_dir(out.path()).try_compile("svc.rs") {
+            Err(doudou_build::Error::Service(diagnostics)) => *diagnostics,
+            result => result.unwrap().diagnostics,
+        };
+        assert_eq!(found.iter().count(), usize::from(!cure.is_empty()), "{cure}\n{found}");
+        assert!(found.to_string().contains(cure), "{found}");
+    }
 }

@@ -4,6 +4,7 @@
 //! `cases/`.
 
 mod bodies;
+mod conformance;
 mod contract;
 mod document;
 mod forms;
@@ -22,6 +23,10 @@ mod severity;
 mod style;
 #[path = "build/table.rs"]
 mod table;
+mod tolerances;
+#[path = "build/unions.rs"]
+mod unions;
+mod warned;
 mod wire_types;
 
 #[allow(dead_code, unreachable_pub, non_snake_case, missing_debug_implementations)]

@@ -149,7 +149,12 @@ fn only_a_stored_secret_that_is_serialized_gets_a_warning() {
         ("Table", "#[serde(skip_serializing)] password: String", ""),
         ("Table", "// doudou: keep\ntoken: String", ""),
         ("Table", "#[serde(rename = \"a\")] hashed_password: Vec<u8>", "`Row.hashed_password`"),
-        ("Table", "next_page_token: String", ""),
+        ("Table", "next_page_token: String, sync_token: String, base_token: String", ""),
+        ("Table", "concurrency_token: String, public_key_hash: String, tokens: Vec<String>", ""),
+        ("Table", "key_hash: String", "`Row.key_hash`"),
+        ("Table", "secret_access_key: String", "`Row.secret_access_key`"),
+        ("Table", "refresh_tokens: Vec<String>", "`Row.refresh_tokens`"),
+        ("Table", "#[serde(rename = \"password\")] word: String", "`Row.word`"),
         ("Table", "recovery_codes: Vec<String>", "`Row.recovery_codes`"),
         ("Table", "password_digest: Hash", "`Row.password_digest`"),
         ("Table", "reset_token: Option<uuid::Uuid>", "`Row.reset_token`"),
@@ -278,4 +283,54 @@ fn a_status_on_a_wrapped_error_is_refused_with_the_way_to_convert_it() {
         pub enum Outer { #[status(404)] Stock(#[from] Stock) } pub enum Stock { Gone }";
     let found = super::generate(doudou_build::configure(), source).unwrap_err().to_string();
     assert!(found.contains("implement `From`"), "{found}");
+}
+
+#[test]
+fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
+    const HOOK: &str = "#[derive(Table)] pub struct Hook { secret: String }";
+    const TWO: &str =
+        "#[annotation(roles = \"A\")]\n#[post(\n\"/a\"\n)]\nasync fn a(&self) -> Result<Hook>;";
+    check("", &format!("// doudou: keep secret\n{TWO}"), HOOK, "keep annotation:roles`");
+    check("", &format!("// doudou: keep annotation:roles\n{TWO}"), HOOK, "keep secret`");
+    check("", &format!("// doudou: keep secret, annotation:roles\n{TWO}"), HOOK, "");
+    assert_eq!(diagnose("", "", &format!("// doudou: keep\n{TWO}"), HOOK).iter().count(), 2);
+    for (comment, expected) in [("keep: it is public", ""), ("keep other", "sends `Hook.secret`")] {
+        let method = format!(
+            "// doudou: {comment}\n/// Adds.\n#[post(\"/a\")]\nasync fn a(&self) -> Result<Hook>;"
+        );
+        refuses("", &method, HOOK, expected);
+    }
+    let literal = "#[get(\"/a/:id\")]\nasync fn a(&self) -> Result<()>;";
+    assert_eq!(diagnose("", "", literal, "").iter().count(), 1);
+    check("", &format!("// doudou: keep\n{literal}"), "", "");
+}
+
+#[test]
+fn a_comment_on_the_trait_names_the_scopes_that_methods_may_replace() {
+    let guards = |scopes| {
+        format!("\n// doudou: keep books:read\n#[security(bearer)]\n#[scopes({scopes})]\n")
+    };
+    let method = "#[scopes(\"books:write\")] async fn put_a(&self) -> Result<()>;";
+    refuses(&guards(r#""books:read""#), method, "", "");
+    refuses(&guards(r#""books:read", "staff""#), method, "", "doesn't need `staff`");
+}
+
+#[test]
+fn only_the_edition_refuses_ambiguous_requests() {
+    for (manifest, expected) in [("", false), (EDITION, true)] {
+        let home = tempfile::tempdir().unwrap();
+        let source =
+            "#[doudou_rt::service] pub trait A { async fn get_a(&self, id: u8) -> Result<()>; }";
+        std::fs::write(home.path().join("svc.rs"), source).unwrap();
+        std::fs::write(
+            home.path().join("Cargo.toml"),
+            format!("[package]\nname = \"a\"\n{manifest}"),
+        )
+        .unwrap();
+        let out = home.path().join("out");
+        std::fs::create_dir(&out).unwrap();
+        doudou_build::configure().root(home.path()).out_dir(&out).try_compile("svc.rs").unwrap();
+        let code = std::fs::read_to_string(out.join("svc.rs")).unwrap();
+        assert_eq!(code.contains(".with_edition()"), expected);
+    }
 }

@@ -140,7 +140,12 @@ fn code_that_misses_a_variable_of_a_file_is_reported_under_cargo() {
     fs::create_dir_all(home.join("src/mail")).unwrap();
     let code = r#"// env::var("SENDER")
         config::var("SENDER"); env::var("EXPORTED"); env::var("HOME");
+        std::env::var("SENDER");
+        // doudou: keep
         std::env::var("SENDER");"#;
+    fs::create_dir_all(home.join("src/bin")).unwrap();
+    fs::write(home.join("src/bin/other.rs"), r#"env::var("SENDER")"#).unwrap();
+    fs::write(home.join("src/own.rs"), r#"dotenvy::dotenv(); env::var("SENDER")"#).unwrap();
     fs::write(home.join("src/mail/mod.rs"), code).unwrap();
     fs::write(home.join(".env"), "SENDER=a\nEXPORTED=b\nOTEL_SERVICE_NAME=c").unwrap();
     let variables = [("CARGO_MANIFEST_DIR", "."), ("EXPORTED", "b")];

@@ -3,6 +3,7 @@
 
 mod matrix;
 mod table;
+mod unions;
 
 use std::path::Path;
 use std::{fs, io};
@@ -19,6 +20,7 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     services.push(("matrix".to_owned(), fixture("types")? + &matrix));
     for name in [
         "bodies",
+        "conformance",
         "contract",
         "forms",
         "lenient",
@@ -26,16 +28,21 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         "queries",
         "results",
         "senders",
+        "warned",
         "wire_types",
     ] {
         services.push((name.to_owned(), fixture(name)?));
     }
+    services.push(("strict_unions".to_owned(), unions::source("")));
+    services.push(("lenient_unions".to_owned(), unions::source("#[lenient]")));
     let mut modules = String::new();
     for (name, source) in services {
         let (svc, api) = (out.join(&name).join("svc.rs"), out.join(format!("{name}_svc.rs")));
         fs::create_dir_all(out.join(&name))?;
         fs::write(&svc, source)?;
-        let builder = doudou_build::configure().root(out).out_dir(out).mock(true);
+        let builder = doudou_build::configure().root(out).out_dir(out);
+        let has_client = !name.ends_with("_unions");
+        let builder = builder.client(has_client).mock(has_client);
         let builder = builder.module(format!("crate::language::generated::{name}::svc"));
         // An error fails the one test program, not the whole package.
         let api = match builder.try_compile(format!("{name}/svc.rs")) {

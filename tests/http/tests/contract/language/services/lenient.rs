@@ -41,7 +41,7 @@ pub struct Pet {
     pub owner: Maybe<i64>,
     #[serde(flatten)]
     pub more: More,
-    #[serde(flatten)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub extra: BTreeMap<String, Value>,
 }
 

@@ -1,9 +1,12 @@
 //! Errors and warnings with a source location, rendered in rustc's style.
 
+mod keep;
+
 use std::fmt;
 
 use annotate_snippets::{AnnotationKind, Element, Level, Renderer, Snippet};
 
+use self::keep::OptOut;
 use crate::source::Sources;
 pub(crate) use crate::source::Span;
 
@@ -44,6 +47,12 @@ pub struct Diagnostic {
     /// Whether this is a warning only because a released version accepted the mistake.
     #[doc(hidden)]
     pub is_tolerated: bool,
+    /// The effect of the comment `// doudou: keep` on this warning.
+    opt_out: OptOut,
+    /// The name by which that comment refers to this warning.
+    subject: Option<Box<str>>,
+    /// Whether this warning becomes an error unless that comment covers it.
+    is_refused: bool,
 }
 
 impl Diagnostic {
@@ -58,6 +67,9 @@ impl Diagnostic {
             secondary: None,
             help: None,
             is_tolerated: false,
+            opt_out: OptOut::Unmentioned,
+            subject: None,
+            is_refused: false,
         }
     }
 
@@ -75,6 +87,26 @@ impl Diagnostic {
 
     pub(crate) fn tolerated_if(self, was_accepted: bool) -> Self {
         if was_accepted { self.tolerated() } else { self }
+    }
+
+    /// Adds the way to silence a warning to its help.
+    pub(crate) fn unless_meant(self) -> Self {
+        Self { opt_out: OptOut::Offered, ..self }
+    }
+
+    /// Lets only a comment with the warning's name silence it.
+    pub(crate) fn unless_named(self) -> Self {
+        Self { opt_out: OptOut::NeedsName, ..self }
+    }
+
+    /// Sets the name that tells a warning from others on its line.
+    pub(crate) fn about(self, subject: &str) -> Self {
+        Self { subject: Some(subject.into()), ..self }
+    }
+
+    /// Makes a warning an error unless a comment covers it.
+    pub(crate) fn refused(self) -> Self {
+        Self { is_refused: true, ..self }
     }
 
     pub(crate) fn by(self, reporter: Reporter) -> Self {
@@ -104,12 +136,13 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    /// Sorts the diagnostics by location, so that the output is deterministic.
+    /// Sorts the diagnostics by location, so that the output is deterministic, and removes the
+    /// warnings that a comment `// doudou: keep` covers.
     #[doc(hidden)]
     pub fn new(sources: Sources, mut found: Vec<Diagnostic>) -> Self {
         found.sort_by_key(|diagnostic| diagnostic.primary.0);
         found.dedup();
-        Self { sources, found }
+        Self { found: keep::apply(&sources, found), sources }
     }
 
     /// Lists the diagnostics in source order.

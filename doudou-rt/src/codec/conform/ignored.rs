@@ -1,0 +1,72 @@
+//! Finds the keys of a JSON request that no field takes, for the warnings about them.
+
+use super::object::Object;
+use super::tokens::Tokens;
+use super::walk::accepts;
+use crate::body::shape::Shape;
+use crate::codec::warnings;
+
+/// Maximum number of values that are examined in a request.
+const MOST_VALUES: u32 = 2_000;
+
+/// Maximum number of untagged enums on the way to a value. Each reads its content again.
+const MOST_UNTAGGED: u32 = 2;
+
+/// Reports the ignored keys of a document that has this shape.
+#[inline(never)]
+pub(super) fn report(tokens: &Tokens<'_>, shape: &Shape) {
+    Search { tokens, steps: MOST_VALUES }.visit(shape, 0, 0);
+}
+
+struct Search<'t> {
+    tokens: &'t Tokens<'t>,
+    /// The remaining work. The methods return `None` when it is spent.
+    steps: u32,
+}
+
+impl Search<'_> {
+    fn visit(&mut self, shape: &Shape, at: usize, untagged: u32) -> Option<()> {
+        self.steps = self.steps.checked_sub(1)?;
+        let tokens = self.tokens;
+        match (shape.unrestricted(), tokens.raw(at)) {
+            (Shape::Optional(inner) | Shape::Newtype(inner), _) => self.visit(inner, at, untagged),
+            (Shape::Untagged(variants), b"[" | b"{") if untagged < MOST_UNTAGGED => {
+                let variant = variants.iter().find(|shape| accepts(tokens, shape, at));
+                variant.map_or(Some(()), |shape| self.visit(shape, at, untagged + 1))
+            }
+            (Shape::List(item), b"[") => {
+                tokens.children(at).try_for_each(|at| self.visit(item, at, untagged))
+            }
+            (Shape::Tuple(items), b"[") => {
+                let mut pairs = items.iter().zip(tokens.children(at));
+                pairs.try_for_each(|(item, at)| self.visit(item, at, untagged))
+            }
+            (Shape::Any | Shape::Scalar | Shape::Untagged(_), _) => Some(()),
+            (_, b"{") => self.object(shape, at, untagged),
+            _ => Some(()),
+        }
+    }
+
+    fn object(&mut self, shape: &Shape, at: usize, untagged: u32) -> Option<()> {
+        let entries = Vec::from_iter(self.tokens.entries(at).take(self.steps as usize + 1));
+        self.steps = self.steps.checked_sub(entries.len() as u32)?;
+        let object = Object::of(shape, self.tokens, &entries);
+        let positions = Vec::from_iter(entries.iter().map(|(key, _)| object.position(key)));
+        for ((key, value), position) in entries.iter().zip(&positions) {
+            match (position, object.others) {
+                (Some(field), _) => self.visit(object.fields[*field].1, *value, untagged)?,
+                (None, Some(Shape::Map(item))) => self.visit(item, *value, untagged)?,
+                (None, None) if self.tokens.raw(*value) != b"null" && !object.is_unfit => {
+                    let key = String::from_utf8_lossy(key);
+                    let names = object.fields.iter().filter_map(|(names, _)| names.first());
+                    let meant = names.enumerate().find(|(field, name)| {
+                        warnings::is_typo(&key, name) && !positions.contains(&Some(*field))
+                    });
+                    warnings::ignored(&key, meant.map(|(_, name)| *name));
+                }
+                _ => {}
+            }
+        }
+        Some(())
+    }
+}

@@ -163,3 +163,14 @@ fn the_command_that_accepts_a_change_can_be_pasted() {
         }
     }
 }
+
+#[test]
+fn an_arc_in_the_constructor_of_a_server_gets_the_other_constructor() {
+    let package = Package::with("shared", SERVICE);
+    let call = "pub fn serve(app: std::sync::Arc<impl svc::Usersvc>) {
+        drop(doudou_rt::Server::new(usersvc::UsersvcServer::new(app)));
+    }";
+    package.edit("src/lib.rs", "pub mod svc;", &format!("pub mod svc;\n{call}"));
+    let text = package.check().rendered();
+    assert!(text.contains("call `UsersvcServer::from` instead"), "{text}");
+}

@@ -1,4 +1,4 @@
-//! Whole floats and `#[lenient]` accept more spellings, and never change a meaning.
+//! Checks that whole floats and `#[lenient]` accept more spellings without changing a meaning.
 
 use doudou_rt::client::{Client, ClientError};
 use doudou_rt::http::Method;

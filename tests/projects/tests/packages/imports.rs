@@ -9,8 +9,9 @@ fn generate(package: &Package, items: &str, ty: &str) -> Result<String, String> 
         |field| format!("#[derive(Serialize, Deserialize)] pub struct T {{ pub {field}: u8 }}");
     let items =
         items.replace("RIGHT", &declaration("right")).replace("WRONG", &declaration("wrong"));
-    let service =
-        format!("#[doudou_rt::service] pub trait S {{ async fn get(&self) -> Result<{ty}>; }}");
+    let service = format!(
+        "#[doudou_rt::service] pub trait S {{ async fn get(&self) -> doudou_rt::Result<{ty}>; }}"
+    );
     package.write("src/svc.rs", &(items + &service));
     let builder =
         package.builder().extern_type("other::type::Id", doudou_build::ExternType::string());

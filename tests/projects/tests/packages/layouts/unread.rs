@@ -18,7 +18,7 @@ fn the_compiler_decides_what_is_validated() {
 }
 
 fn with_type(name: &str, code: &str) -> Package {
-    let service = "#[doudou_rt::service] pub trait Depot { async fn put(&self, parcel: Parcel) -> Result<()>; }";
+    let service = "#[doudou_rt::service] pub trait Depot { async fn put(&self, parcel: Parcel) -> doudou_rt::Result<()>; }";
     Package::with(
         name,
         &format!("{service}\n{}", code.replace("SERDE", "#[derive(Serialize, Deserialize)]")),

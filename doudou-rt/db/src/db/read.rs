@@ -12,7 +12,7 @@ use super::unintended::warn_if_long;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
-use crate::sql::tree::{Node, Rows, Select};
+use crate::sql::tree::{Rows, Select};
 use crate::sql::{Builder, Statement};
 use crate::table::{Keyed, Table as _};
 use crate::value::Fetched;
@@ -120,7 +120,7 @@ impl Db {
     fn prepare_one(&self, operation: &str, query: impl IntoQuery) -> Result<Select> {
         let select = self.prepare(query);
         let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
-        if matches!(select.rows.node, Node::Absent) && !is_sorted && select.groups().is_none() {
+        if select.rows.is_omitted() && !is_sorted && select.groups().is_none() {
             let shape = select.rows.shape;
             let problem =
                 format!("every optional filter of `{operation}` on `{}` is `None`", shape.name());

@@ -271,7 +271,7 @@ impl Session<'_> {
         let is_computed = !matches!(computed, Node::Absent);
         let node = tests.fold(computed, |all, test| all.combine(BinOper::And, test));
         let (among, is_partial) =
-            (Rows { shape, node, with_deleted: !is_live }, condition.is_some());
+            (Rows { with_deleted: !is_live, ..Rows::new(shape, node) }, condition.is_some());
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = pairs.into_iter().map(stored).unzip();
         let restores_unasked =

@@ -259,11 +259,18 @@ pub(crate) struct Rows {
     pub(crate) shape: &'static Shape,
     pub(crate) node: Node,
     pub(crate) with_deleted: bool,
+    /// Whether it was combined with an omitted condition.
+    pub(crate) has_omitted: bool,
 }
 
 impl Rows {
     pub(crate) fn new(shape: &'static Shape, node: Node) -> Self {
-        Self { shape, node, with_deleted: false }
+        Self { shape, node, with_deleted: false, has_omitted: false }
+    }
+
+    /// Returns whether it has optional conditions, and nothing else that restricts the rows.
+    pub(crate) fn is_omitted(&self) -> bool {
+        matches!((&self.node, self.has_omitted), (Node::Absent, _) | (Node::Constant(true), true))
     }
 
     /// Matches the rows that have `values` in `columns`. Without columns, it matches none.
@@ -316,7 +323,8 @@ impl Rows {
     /// Joins two conditions. Soft-deleted rows are included if either includes them.
     pub(crate) fn combine(self, operator: BinOper, other: Self) -> Self {
         let with_deleted = self.with_deleted || other.with_deleted;
-        Self { shape: self.shape, node: self.node.combine(operator, other.node), with_deleted }
+        let has_omitted = self.is_omitted() || other.is_omitted();
+        Self { node: self.node.combine(operator, other.node), with_deleted, has_omitted, ..self }
     }
 
     pub(crate) fn with_deleted(self) -> Self {

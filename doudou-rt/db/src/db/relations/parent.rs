@@ -78,7 +78,7 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
         if !with_deleted {
             Column::<T, V, R>::new(self.step.column).warn_of_omission();
         }
-        let parents = Rows { shape: R::shape(), node: nested, with_deleted };
+        let parents = Rows { with_deleted, ..Rows::new(R::shape(), nested) };
         // Negated, it becomes a lookup for each row. For `IN`, SQLite would read all parents.
         let lacks = Node::Not(Box::new(Node::Has(self.step.relation(), Box::new(parents))));
         Node::Not(Box::new(lacks))

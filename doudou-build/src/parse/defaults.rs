@@ -192,7 +192,9 @@ impl Types<'_> {
         match expression {
             Expr::MethodCall(call)
                 if call.args.is_empty()
-                    && ["into", "to_owned", "to_string"].iter().any(|name| call.method == name) =>
+                    && ["into", "to_owned", "to_string"].iter().any(|name| call.method == name)
+                    // `Ulid::new().to_string()` isn't `String::new()`.
+                    && !matches!(&*call.receiver, Expr::Call(made) if made.args.is_empty()) =>
             {
                 self.evaluate(module, &call.receiver, ty, budget)
             }

@@ -295,7 +295,7 @@ pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, s
     let mut lines = headers.get_all(name).into_iter();
     let Some(value) = lines.next() else { return Ok(None) };
     if lines.any(|other| other != value) {
-        warnings::repeated(Place::Header, name)?;
+        warnings::repeated_header(name)?;
     }
     utf8(value.as_bytes(), Place::Header, name).map(|text| Some(Cow::Borrowed(text)))
 }

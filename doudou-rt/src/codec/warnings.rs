@@ -1,13 +1,11 @@
 //! Warnings about input that is accepted, but probably not handled as its sender expects.
 
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Arguments;
-use std::sync::{Mutex, PoisonError};
 
 use doudou_text::escape::OneLine;
-use doudou_text::is_alike;
 use doudou_text::keep::KEEP;
+use doudou_text::{is_alike, is_first};
 
 use super::parameter::invalid;
 use super::{Decoder, Place, Rejection};
@@ -45,20 +43,12 @@ pub(super) fn is_keyed() -> bool {
     KEYED.get()
 }
 
-/// Whether `name` is still to be reported for `place`, which must not contain a caller's text.
-pub(crate) fn is_new(place: &str, name: &str) -> bool {
-    static REPORTED: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
-    let mut reported = REPORTED.lock().unwrap_or_else(PoisonError::into_inner);
-    let names = reported.entry(place.to_owned()).or_default();
-    names.len() < MOST_NAMES && names.insert(name.to_owned())
-}
-
 /// Logs a warning about a name in a request for the current method, unless its comment keeps that
 /// name. `kind` selects the limit on the number of names.
 fn report(kind: &str, name: &str, problem: Arguments<'_>) {
     let Some(decoder) = Decoder::current().filter(|own| !own.kept.contains(&name)) else { return };
     let name = format!("{name:.64}");
-    if is_new(&format!("{kind} {}", decoder.method), &name) {
+    if is_first(&format!("{kind} {}", decoder.method), &name, MOST_NAMES) {
         tracing::warn!(
             "`{}` {}. If it is right as it is, write `{KEEP} {}` above the method",
             decoder.method,
@@ -139,6 +129,23 @@ pub(super) fn repeated(place: Place, name: &str) -> Result<(), Rejection> {
     let problem = format_args!(
         "got different values for the {place} `{name:.64}`, and used only one (a 400 in doudou's \
          edition 2027); correct the caller"
+    );
+    report("repeated", name, problem);
+    Ok(())
+}
+
+/// Like [`repeated`], but the lines of a list are no mistake of the caller: proxies add them.
+#[cold]
+pub(super) fn repeated_header(name: &str) -> Result<(), Rejection> {
+    const LISTS: &str = "accept accept-encoding accept-language baggage cache-control cookie \
+        forwarded if-match if-none-match prefer tracestate via x-forwarded-for x-forwarded-host \
+        x-forwarded-proto";
+    if !LISTS.split(' ').any(|list| list.eq_ignore_ascii_case(name)) {
+        return repeated(Place::Header, name);
+    }
+    let problem = format_args!(
+        "got several lines of the list header `{name}`, and used only the first; take a \
+         `Vec<String>`"
     );
     report("repeated", name, problem);
     Ok(())

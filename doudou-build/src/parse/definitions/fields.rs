@@ -336,9 +336,15 @@ impl Types<'_> {
                     Default::Type => (module, self.associated_body(module, "default")?),
                 };
                 let value = self.field_value(module, body, name)?;
-                // A known `None` would remove the field's null marker from existing `.proto` files.
-                let is_some = matches!(&value, syn::Expr::Call(call) if call.args.len() == 1);
-                (is_some || !matches!(ty, Type::Option(_)))
+                // A known `None` or empty collection would change the field in existing `.proto` files.
+                let is_empty = match &value {
+                    syn::Expr::Call(call) => call.args.is_empty(),
+                    syn::Expr::Macro(list) => list.mac.tokens.is_empty(),
+                    _ => matches!(ty, Type::Option(_)),
+                };
+                let is_scalar =
+                    matches!(ty, Type::Bool | Type::Integer(_) | Type::Float(_) | Type::String);
+                (is_scalar || !is_empty)
                     .then(|| DefaultSource::Expression(ty.clone(), module, Box::new(value)))
             }
             (None, None) => None,

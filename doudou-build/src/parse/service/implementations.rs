@@ -63,15 +63,19 @@ impl Types<'_> {
     fn warn_of_trait_objects(&mut self, name: &str, files: &Files) {
         for (_, path) in files.names_after("dyn ", "").into_iter().filter(|(own, _)| *own == name) {
             let Ok(file) = self.modules.sources.read(path) else { continue };
+            let text = self.modules.sources.text(file);
+            // Another crate may have a trait of this name.
+            let is_ours = text.lines().any(|line| {
+                word_at(line, &format!("trait {name}")).is_some()
+                    || line.contains("svc::") && word_at(line, name).is_some()
+            });
             let mut start = 0;
-            let mut lines = self.modules.sources.text(file).split_inclusive('\n');
-            let found = lines.find_map(|line| {
+            let found = text.split_inclusive('\n').find_map(|line| {
                 start += line.len();
-                let code = line.split(['"', '/']).next()?;
-                let at = code.find("dyn ").filter(|at| code[*at..].contains(name))?;
+                let at = word_at(line.split(['"', '/']).next()?, &format!("dyn {name}"))?;
                 Some(start - line.len() + at)
             });
-            let Some(at) = found else { continue };
+            let Some(at) = found.filter(|_| is_ours) else { continue };
             let message = format!("`dyn {name}` is impossible, because its methods are `async`");
             let help =
                 format!("take a type parameter `S: {name}`, or an enum of the implementations");
@@ -247,6 +251,13 @@ impl Types<'_> {
             }
         }
     }
+}
+
+/// Returns the offset of `words` in a line, unless a name continues after them.
+fn word_at(line: &str, words: &str) -> Option<usize> {
+    let continues =
+        |rest: &str| rest.starts_with(|next: char| next.is_alphanumeric() || next == '_');
+    line.match_indices(words).map(|(at, _)| at).find(|at| !continues(&line[at + words.len()..]))
 }
 
 /// Returns a parameter that has the name of another one in the trait, and its own name there.

@@ -1,12 +1,13 @@
 //! Parameters that share a segment or span several, and lists with a separator.
 
+use doudou_text::is_first;
 use doudou_text::keep::KEEP;
 use percent_encoding::utf8_percent_encode;
 use serde::Serialize;
 
 use super::{RESERVED, Request, push_pair};
 use crate::client::payload::Payload;
-use crate::codec::{Lookup, Place, text, warnings};
+use crate::codec::{Lookup, Place, text};
 use crate::path::template::{check_rest, last_separator};
 
 impl Request {
@@ -62,7 +63,7 @@ impl Request {
         let found = routes.name(&self.inner.method, &self.inner.url[self.inner.path_at..]);
         if let Some(other) = found.filter(|name| *name != own) {
             if self.inner.method.is_safe() {
-                if !kept.contains(&other) && warnings::is_new(&format!("route {own}"), other) {
+                if !kept.contains(&other) && is_first(&format!("route {own}"), other, usize::MAX) {
                     tracing::warn!(
                         "with these path parameters, the server runs `{other}` instead of `{own}`. \
                          If it is right as it is, write `{KEEP} {other}` above `{own}`"

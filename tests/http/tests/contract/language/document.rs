@@ -113,9 +113,11 @@ fn the_document_has_the_defaults_of_a_struct_its_given_name_and_the_range_of_its
             async fn get_b(&self, price: rust_decimal::Decimal) -> Result<()>;
         }
         #[derive(Serialize, Deserialize, Schema)] #[serde(default)] #[schema(rename = "Paging")]
-        pub struct Page { size: u64, sort: String, seed: u8 }
+        pub struct Page { size: u64, sort: String, seed: u8, id: String, tags: Vec<u8> }
         impl Default for Page {
-            fn default() -> Self { Self { size: 20, sort: "name".into(), seed: random() } }
+            fn default() -> Self {
+                Self { size: 20, sort: "name".into(), seed: random(), id: Ulid::new().to_string(), tags: vec![] }
+            }
         }
         #[derive(Serialize, Deserialize)] #[serde(default = "other")]
         pub struct Other { open: bool }
@@ -129,6 +131,7 @@ fn the_document_has_the_defaults_of_a_struct_its_given_name_and_the_range_of_its
         serde_json::json!(defaults.map(|field| &field["default"])),
         serde_json::json!([20, "name", null, true])
     );
+    assert!(page["id"]["default"].is_null() && page["tags"]["default"].is_null(), "{page}");
     assert_eq!(page["size"]["x-maximum"], u64::MAX);
     let price = &document["paths"]["/b"]["get"]["parameters"][0]["schema"];
     assert!(price["format"] == "decimal" && price["pattern"].is_string(), "{price}");

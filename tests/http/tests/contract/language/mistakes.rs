@@ -101,7 +101,7 @@ fn a_beginner_gets_the_cure() {
     const SERVICE: &str = "use doudou_rt::Result;\nuse crate::model::Book;
         #[doudou_rt::service] #[lenient] pub trait Books { async fn get(&self) -> Result<Book>; }
         // A `dyn Books` is impossible.
-        pub fn show(books: &impl Books, shelf: &dyn BooksShelf) {}";
+        pub fn show(books: &impl Books, shelf: &dyn BooksShelf, other: &dyn shop::Books) {}";
     for (right, wrong, cure) in [
         ("", "", ""),
         ("use doudou_rt::Result;", "use crate::made_by_a_macro::Result;", ""),

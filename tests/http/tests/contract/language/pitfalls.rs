@@ -294,7 +294,12 @@ fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
     check("", &format!("// doudou: keep annotation:roles\n{TWO}"), HOOK, "keep secret`");
     check("", &format!("// doudou: keep secret, annotation:roles\n{TWO}"), HOOK, "");
     assert_eq!(diagnose("", "", &format!("// doudou: keep\n{TWO}"), HOOK).iter().count(), 2);
-    for (comment, expected) in [("keep: it is public", ""), ("keep other", "sends `Hook.secret`")] {
+    for (comment, expected) in [
+        ("keep: it is public", ""),
+        ("keep as it is public", ""),
+        ("keep other", "sends `Hook.secret`"),
+        ("keep one, other", "sends `Hook.secret`"),
+    ] {
         let method = format!(
             "// doudou: {comment}\n/// Adds.\n#[post(\"/a\")]\nasync fn a(&self) -> Result<Hook>;"
         );

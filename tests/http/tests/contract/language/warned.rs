@@ -114,12 +114,13 @@ async fn only_a_probable_mistake_is_reported() {
         }
         warnings.expect(expected, &format!("{target} {body}"));
     }
-    for (second, expected) in [("a", ""), ("private", "the header `shop`")] {
-        let request = client
-            .request(Method::POST)
-            .literal("/choices")
-            .header("shop", "a")
-            .header("shop", second);
+    for (name, second, expected) in [
+        ("shop", "a", ""),
+        ("shop", "private", "the header `shop`"),
+        ("via", "b", "take a `Vec<String>`"),
+    ] {
+        let request =
+            client.request(Method::POST).literal("/choices").header(name, "a").header(name, second);
         request.send_empty::<doudou_rt::Error>().await.unwrap();
         warnings.expect(expected, second);
     }

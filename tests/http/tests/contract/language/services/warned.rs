@@ -24,8 +24,8 @@ pub trait Warned {
     }
 
     #[post("/choices")]
-    async fn choose(&self, #[form] id: Option<u8>, #[form] agree: Option<bool>, #[form] ids: Vec<u8>, #[header] shop: Option<String>) -> Result<()> {
-        drop((id, agree, ids, shop));
+    async fn choose(&self, #[form] id: Option<u8>, #[form] agree: Option<bool>, #[form] ids: Vec<u8>, #[header] shop: Option<String>, #[header] via: Option<String>) -> Result<()> {
+        drop((id, agree, ids, shop, via));
         Ok(())
     }
 

@@ -379,7 +379,7 @@ pub(crate) struct Compare {
 pub(crate) enum PlanFormat {
     /// Human-readable text.
     Text,
-    /// A script for the mysql client.
+    /// A script for the database's client: mysql, psql or sqlite3.
     Sql,
     /// Machine-readable JSON.
     Json,

@@ -3,23 +3,49 @@
 
 usage: api.py SITE_FOLDER RUSTDOC_FOLDER
 
-The manual links to doudou's crates on docs.rs. The copy has the same version as the manual.
+The manual links to source files, which a git host shows: `../doudou-rt/db/src/db/read.rs#Db.get`.
+The fragment names an item or a module, and then a method or a heading of its documentation.
 """
 
 import re
 import shutil
 import sys
+from functools import cache
 from pathlib import Path
 
-# A link to a crate that doesn't have the form `CRATE/latest/PATH` breaks, so check.py reports it.
-LINK = re.compile(r'href="https://docs\.rs/(?=doudou)([\w-]+/latest/)?')
+LINK = re.compile(r'href="(?:\.\./)+(doudou-[^"#]+)#(\w+)\.?([\w-]*)"')
+# The first folder that matches gives the crate that documents a source file.
+CRATES = {
+    "doudou-rt/db/": "doudou_db",
+    "doudou-rt/": "doudou_rt",
+    "doudou-build/macros/": "doudou_rt",
+    "doudou-build/": "doudou_build",
+    "doudou-ddl/": "doudou_ddl",
+}
 INDEX = '<meta http-equiv="refresh" content="0; url=doudou_rt/index.html">\n'
+
+
+@cache
+def api_path(rustdoc: Path, source: str, name: str, member: str) -> str:
+    """Returns the page and the anchor for a link. check.py reports one that doesn't exist."""
+    crate = next(crate for folder, crate in CRATES.items() if source.startswith(folder))
+    pages = [*rustdoc.glob(f"{crate}/**/*.{name}.html"), *rustdoc.glob(f"**/{name}/index.html")]
+    # rustdoc leaves a redirect at the private path of an item.
+    texts = {page.relative_to(rustdoc): page.read_text(encoding="utf-8") for page in pages}
+    pages = [page for page, text in texts.items() if page.parts[0] == crate and "http-equiv" not in text]
+    if not pages:
+        return f"{crate}/{name}"
+    # Of two items with one name, take the one whose module is in the path of the source.
+    page = min(pages, key=lambda page: (f"/{page.parent.name}" not in source, len(page.parts), page))
+    is_method = f'id="method.{member}"' in texts[page]
+    return f"{page}#{'method.' * is_method}{member}".rstrip("#")
 
 
 def main(site: Path, rustdoc: Path) -> None:
     for page in site.rglob("*.html"):
         root = "../" * (len(page.relative_to(site).parts) - 1)
-        text = LINK.sub(f'href="{root}api/', page.read_text(encoding="utf-8"))
+        text = page.read_text(encoding="utf-8")
+        text = LINK.sub(lambda link: f'href="{root}api/{api_path(rustdoc, *link.groups())}"', text)
         page.write_text(text, encoding="utf-8")
     shutil.copytree(rustdoc, site / "api", ignore=shutil.ignore_patterns(".lock"))
     (site / "api/index.html").write_text(INDEX, encoding="utf-8")

@@ -18,6 +18,30 @@ fn links(page: impl AsRef<Path>) -> Vec<String> {
     links.filter(|link| !link.contains(':')).map(str::to_owned).collect()
 }
 
+/// Whether a link of the manual leads to the documentation in a crate's source.
+fn is_of_api(link: &str) -> bool {
+    link.starts_with("../") && link.contains("../doudou-") && link.contains('#')
+}
+
+/// Whether a source file has what a fragment such as `Db.get` or `Jwt.id-tokens` names.
+fn documents(source: &str, fragment: &str) -> bool {
+    let Some((_, member)) = fragment.split_once('.') else {
+        // A crate or a module needn't name itself.
+        return !fragment.starts_with(char::is_uppercase) || source.contains(fragment);
+    };
+    source.lines().map(|line| line.trim_start_matches([' ', '/', '!'])).any(|line| {
+        line.starts_with('#') && anchor(line) == member
+            || line.split(['(', '<']).any(|part| part.ends_with(&format!("fn {member}")))
+    })
+}
+
+#[test]
+fn no_link_needs_the_crates_to_be_published() {
+    let pages = files(root(), "md").into_iter();
+    let pages = Vec::from_iter(pages.filter(|page| read(page).contains("docs.rs/doudou")));
+    assert!(pages.is_empty(), "link to the source instead: {pages:#?}");
+}
+
 #[test]
 fn links_lead_to_existing_files_and_headings() {
     let mut broken = Vec::new();
@@ -26,7 +50,11 @@ fn links_lead_to_existing_files_and_headings() {
             let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
             let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
             let is_heading = |line: &str| line.starts_with('#') && anchor(line) == heading;
-            if !target.exists() || !(heading.is_empty() || read(target).lines().any(is_heading)) {
+            let has_anchor = || match is_of_api(&link) {
+                true => documents(&read(&target), heading),
+                false => heading.is_empty() || read(&target).lines().any(is_heading),
+            };
+            if !target.exists() || !has_anchor() {
                 broken.push(format!("{}: {link}", page.display()));
             }
         }
@@ -34,12 +62,13 @@ fn links_lead_to_existing_files_and_headings() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
-/// The book has only the files in `docs`, and renames `README.md` to `index.html`.
+/// The book has only the files in `docs`, and renames `README.md` to `index.html`. Links to the
+/// API become links to its own API pages.
 #[test]
 fn the_links_of_the_manual_work_in_the_book() {
     let docs = root().join("docs").canonicalize().unwrap();
     for page in files(&docs, "md").iter().filter(|page| !page.ends_with("SUMMARY.md")) {
-        for link in links(page).iter().filter(|link| !link.starts_with('#')) {
+        for link in links(page).iter().filter(|link| !link.starts_with('#') && !is_of_api(link)) {
             let target = page.with_file_name(link.split('#').next().unwrap());
             let target = target.canonicalize().unwrap_or(target);
             let works = target.starts_with(&docs) && !target.ends_with("README.md");

@@ -6,7 +6,7 @@ pub mod http_tables;
 mod imported;
 pub mod notes_svc;
 
-use doudou_rt::{Result, Server, Service};
+use doudou_rt::{Context, Result, Server, Service};
 
 doudou_rt::include_tables!(mod dao, "http_tables");
 doudou_rt::include_service!(mod conduit_api, "excerpts_http_conduit_svc");
@@ -19,6 +19,19 @@ pub trait Prices {
 
     #[callers("orders")]
     async fn get_cost(&self) -> Result<u32>;
+}
+
+type User = u64;
+type Profile = String;
+type Webhook = String;
+
+#[doudou_rt::service]
+pub trait Kept {
+    #[get("/me")]
+    async fn get_me(&self, context: Context<User>) -> Result<Profile>;
+
+    #[post("/webhooks")]
+    async fn create_webhook(&self, url: String) -> Result<Webhook>;
 }
 
 async fn serve_with_middleware(service: impl Service) -> Result<()> {

@@ -287,8 +287,10 @@ def interruptions(lab):
     lab.paused.clear()
     lab.kubectl("rollout status deployment/orders")
     lab.configure("orders", "second", None)
+    lab.get("secrets/orders", patch={"stringData": {"TOKEN": "added"}})
     shell("doudou deploy -p orders")
     assert lab.releases("orders") == {("v0", "second", "new")}
+    assert all(variables["TOKEN"] == "added" for _, variables in lab.fresh_pods("orders"))
 
     # While the caller waits for its callee, it is scaled, or a colleague deploys it.
     shell("doudou link orders stock")
@@ -310,6 +312,56 @@ def interruptions(lab):
     lab.get("secrets/orders", patch={"stringData": {"DB_PASSWD": "rotated"}})
     shell("doudou rollback -p orders", "the secret orders is not rolled back")
     assert lab.releases("orders") == {("v3", "third", "rotated")}
+
+
+@scenario
+def other_hands(lab):
+    path = MANIFESTS["orders"]
+    lab.push("v0", "-p orders")
+    shell("doudou deploy -p orders")
+    # An image that was set with kubectl survives the rollback of a later setting.
+    lab.kubectl("set image deployment/orders orders=registry.example.com/orders:hotfix")
+    lab.kubectl("rollout status deployment/orders")
+    lab.configure("orders", "second", "good")
+    shell("doudou deploy -p orders --keep-image && doudou rollback -p orders")
+    assert lab.releases("orders") == {("hotfix", "first", "good")}
+
+    # The image of a release whose worker has failed isn't the running one.
+    lab.push("v1", "-p orders")
+    plain = Path(path).read_text()
+    append(path, WORKER.replace("- name: worker", "- name: worker\n          env: [{ name: MODE, value: typo }]"))
+    shell("doudou deploy -p orders", "pod worker-", code=2)
+    lab.kubectl("rollout status deployment/orders")
+    Path(path).write_text(plain + JOB)
+    shell("doudou deploy -p orders --keep-image")
+    assert lab.releases("orders") == {("hotfix", "second", "good")}
+
+    replace(path, "image: busybox", "image: alpine")
+    shell("doudou deploy -p orders", "delete job/once", code=2)
+    assert lab.releases("orders") == {("hotfix", "second", "good")}
+
+    # Version 0.1.10 records only the service's own workload.
+    Path(path).write_text(plain + WORKER)
+    records = [{**record, "others": None} for record in lab.history("orders")]
+    lab.get("configmaps/orders-releases", patch={"data": {"releases.json": json.dumps(records)}})
+    shell("doudou rollback -p orders", "deployment/worker has no earlier record")
+
+
+@scenario
+def few_rights(lab):
+    lab.push("v0", "-p orders")
+    shell("doudou deploy -p orders")
+    lab.kubectl("create role ci --verb '*' --resource deployments,statefulsets,replicasets,configmaps,services,pods,events,pdb")
+    lab.kubectl("create rolebinding ci --role ci --user ci")
+    config = json.loads(shell("kubectl config view --raw -o json"))
+    config["users"][0]["user"]["as"] = "ci"
+    Path("ci.json").write_text(json.dumps(config))
+    lab.configure("orders", "second", None)
+    shell("KUBECONFIG=ci.json doudou deploy -p orders", "can't read or change the secret")
+    lab.configure("orders", "third", "new")
+    shell("doudou deploy -p orders")
+    shell("KUBECONFIG=ci.json doudou rollback -p orders", "can't restore the secret orders")
+    assert lab.releases("orders") == {("v0", "second", "good")}
 
 
 @scenario
@@ -340,6 +392,8 @@ def gitops(lab):
     for app in WORKLOADS:
         lab.kubectl(f"rollout status {WORKLOADS[app]}/{app}")
         assert lab.releases(app) == {("v0", "second", "good")}
+    lab.push("v1", "-p orders")
+    shell(f"KUBECONFIG=none {command} --env staging", "orders in `staging` moves from")
 
 
 @scenario

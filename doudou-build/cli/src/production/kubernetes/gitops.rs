@@ -10,7 +10,7 @@ use doudou_text::yaml::Node;
 
 use super::documents::{self, set};
 use super::loaded::Manifest;
-use super::{identity, profile, routes, switch, workload};
+use super::{identity, profile, routes, switch, template, workload};
 use crate::arguments::production::Manifests;
 use crate::gateway::Table;
 use crate::keys::{self, OWN_KEY};
@@ -60,6 +60,11 @@ pub(in crate::production) fn write<'a>(
         let workload = workload::position(&written, name).map(|position| &written[position]);
         if workload.is_some_and(|workload| workload["kind"] != manifest.workload()["kind"]) {
             switch::check_edits(table, service, kind, &manifest)?;
+        }
+        let [old, new] = [workload, Some(manifest.workload())]
+            .map(|workload| template::own_image(workload?, name));
+        if let Some((old, new)) = old.zip(new).filter(|(old, new)| old != new) {
+            output::note(format_args!("{name} in `{}` moves from {old} to {new}", system.profile));
         }
     }
     profile::adapt(system, service, kind, &mut manifest, &routes)?;

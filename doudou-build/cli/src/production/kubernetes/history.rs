@@ -56,8 +56,8 @@ pub(super) struct History {
     images: Vec<String>,
     /// The image that all pods run, or else that of the last good release.
     pub(super) running_image: Option<String>,
-    /// The copy of the secret in a release that became ready after its deployment had stopped
-    /// waiting. The service's secret still lacks its values.
+    /// The service's secret with the unsaved values of a release that became ready after its
+    /// deployment had stopped waiting.
     pub(super) unpublished: Option<Secret>,
 }
 
@@ -108,7 +108,12 @@ impl History {
             unpublished: None,
         };
         history.observe(live)?;
-        let ready = live.all().find(|live| workload::is_rolled_out(live));
+        // A release can fail through another of its workloads.
+        let failed = history.records.last().filter(|last| !last.ready);
+        let ready = live.all().find(|live| {
+            workload::is_rolled_out(live)
+                && failed.is_none_or(|it| workload::images(&it.workload) != workload::images(live))
+        });
         let running = ready.or(history.good().map(|good| &good.workload)).or(live.all().next());
         history.running_image =
             running.and_then(|running| template::own_image(running, &history.service));
@@ -121,7 +126,7 @@ impl History {
         let recorded =
             live.all().find(|live| last.is_some_and(|last| id(&last.workload) == id(live)));
         let Some(live) = recorded.or(live.all().next()) else { return Ok(()) };
-        let Some(workload) = workload::last_applied(live) else { return Ok(()) };
+        let Some(workload) = workload::in_effect(live) else { return Ok(()) };
         // If the server refused the latest release, the good one still runs.
         let mut candidates = last.into_iter().chain(self.good());
         if !candidates.any(|record| workload::is_same(&record.workload, &workload)) {
@@ -131,8 +136,7 @@ impl History {
         }
         let Some(last) = self.records.last_mut().filter(|last| !last.ready) else { return Ok(()) };
         let runs = |document: &Value, live: &Value| {
-            workload::last_applied(live)
-                .is_some_and(|applied| workload::is_same(&applied, document))
+            workload::in_effect(live).is_some_and(|applied| workload::is_same(&applied, document))
                 && workload::images(document) == workload::images(live)
                 && workload::is_rolled_out(live)
         };
@@ -145,7 +149,9 @@ impl History {
         let copy = last.secret().filter(|_| is_ready && !last.digest.is_empty()).map(str::to_owned);
         let before = self.previous().and_then(|position| self.records[position].secret());
         if let Some(copy) = copy.filter(|copy| Some(&**copy) != before) {
-            self.unpublished = Some(Secret::read(&self.kubectl, &copy)?).filter(Secret::is_managed);
+            let read = |name: &str| Secret::read(&self.kubectl, name);
+            let (own, before) = (read(&self.service)?, before.map(read).transpose()?);
+            self.unpublished = own.with_changes(before.as_ref(), &read(&copy)?);
         }
         Ok(())
     }

@@ -52,8 +52,8 @@ impl Release {
         let (uses_gossip_key, mut secret) = (reads(GOSSIP_SECRET), None);
         if reads(&service.name) && !manifest.documents.iter().any(is_provided) {
             let mut own = Secret::read(&kubectl, &service.name)?;
-            if let Some(copy) = history.unpublished.as_ref().filter(|_| own.is_managed()) {
-                own.values.clone_from(&copy.values);
+            if let Some(unpublished) = &history.unpublished {
+                own.values.clone_from(&unpublished.values);
             }
             own.merge(&kubectl, &service.settings)?;
             check_secret(service, &own, &container, &variables)?;
@@ -137,8 +137,8 @@ impl Release {
     /// Gives all workloads an immutable copy of the service's secret, or else the secret itself.
     fn use_secret(&mut self, kubectl: &Kubectl, secret: &Secret) -> Result<()> {
         if secret.is_managed() {
-            if self.history.unpublished.is_some() {
-                self.history.publish_secret()?;
+            if let Some(unpublished) = &self.history.unpublished {
+                unpublished.save(kubectl)?;
             } else {
                 self.history.preserve_secret(secret)?;
             }
@@ -186,16 +186,20 @@ impl Release {
     }
 }
 
-/// Leaves out the jobs that exist with the same images. The server would refuse new settings for
-/// them, because their pod template is immutable.
+/// Leaves out the jobs that exist, because their pod template is immutable. Fails if one has other
+/// images.
 fn leave_out_existing_jobs(manifest: &mut Manifest) -> Result<()> {
     let mut existing = Vec::new();
     for job in manifest.documents.iter().filter(|document| document["kind"] == "Job") {
-        let live = manifest.kubectl.of(job).get("job", name(job))?.found();
-        if live.is_some_and(|live| workload::images(&live) == workload::images(job)) {
-            output::note(format_args!("{} exists, and runs again only if you delete it", id(job)));
-            existing.push(id(job));
+        let kubectl = manifest.kubectl.of(job);
+        let Some(live) = kubectl.get("job", name(job))?.found() else { continue };
+        if workload::images(&live) != workload::images(job) {
+            let delete = kubectl.advice(&format!("delete {}", id(job)));
+            return Err(failure!("{} exists with another image, and can't be changed", id(job))
+                .help(format!("remove it from {}; or, to run it again: {delete}", manifest.file)));
         }
+        output::note(format_args!("{} exists, and runs again only if you delete it", id(job)));
+        existing.push(id(job));
     }
     manifest.retain(|document| !existing.contains(&id(document)));
     Ok(())

@@ -1,5 +1,7 @@
 //! `doudou rollback`.
 
+use serde_json::Value;
+
 use super::documents::{annotation, id, set};
 use super::history::{History, Record};
 use super::kubectl::Kubectl;
@@ -27,7 +29,7 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
         }
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else { continue };
         let history = History::read(&manifest.own_kubectl(), &service.name, &manifest.live)?;
-        services.push((service, manifest.kubectl, history));
+        services.push((service, manifest, history));
     }
 
     if services.is_empty() {
@@ -59,8 +61,8 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
     let groups = order::callees_first(services.into_iter().map(|it| (it.0, it)).collect());
     for group in groups.into_iter().rev() {
         let mut rollouts = Vec::new();
-        for (service, kubectl, history) in group {
-            rollouts.extend(apply_previous(&service.name, &kubectl, history, &system.profile)?);
+        for (service, manifest, history) in group {
+            rollouts.extend(apply_previous(&service.name, &manifest, history, &system.profile)?);
         }
         rollout::wait(rollouts, &timeout, None)?;
     }
@@ -68,10 +70,10 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
     Ok(())
 }
 
-/// Applies the release before the latest one, if there is one. `kubectl` is the manifest's client.
+/// Applies the release before the latest one, if there is one.
 fn apply_previous(
     name: &str,
-    kubectl: &Kubectl,
+    manifest: &Manifest,
     mut history: History,
     own_profile: &str,
 ) -> Result<Vec<Rollout>> {
@@ -79,8 +81,10 @@ fn apply_previous(
         output::note(format_args!("{name} has no earlier release, and stays as it is"));
         return Ok(Vec::new());
     };
-    let (mut record, own) = (history.records[position].clone(), history.kubectl.clone());
+    let (kubectl, own) = (&manifest.kubectl, history.kubectl.clone());
     output::bold(format_args!("Rolling {name} back in {}", own.describe()));
+    bypass_unreadable_secret(name, &mut history, position)?;
+    let mut record = history.records[position].clone();
     for image in workload::images(&record.workload) {
         output::line(format_args!("  {image}"));
     }
@@ -100,18 +104,39 @@ fn apply_previous(
     workload::follow_cluster(kubectl, &mut documents, Live::copy_scale)?;
     kubectl.apply(&format!("{name}-release.yaml"), &documents)?;
     history.save()?;
-    let workloads = undone.iter().flat_map(Record::others).filter(|other| template::exists(other));
-    for added in workloads.filter(|other| !record.has(other)) {
-        if record.others.is_some() {
+    let is_further = |other: &&Value| template::exists(other) && !record.has(other);
+    if record.others.is_some() {
+        for added in undone.iter().flat_map(Record::others).filter(is_further) {
             workload::remove(&kubectl.of(added), added)?;
-        } else {
-            output::warning(format_args!(
-                "{} has no earlier record, and stays as it is",
-                id(added)
-            ));
+        }
+    } else {
+        let others = manifest.documents.iter().filter(|it| *it != manifest.workload());
+        for id in others.filter(is_further).filter(|it| it["kind"] != "Job").map(id) {
+            output::warning(format_args!("{id} has no earlier record, and stays as it is"));
         }
     }
     Ok(Rollout::all(kubectl, &documents, Some((live, history))))
+}
+
+/// Makes the release at `position` read its own copy of the service's secret, if this account can't
+/// restore that secret.
+fn bypass_unreadable_secret(name: &str, history: &mut History, position: usize) -> Result<()> {
+    let latest = history.records.last().and_then(Record::secret);
+    let copy = history.records[position].secret().filter(|copy| Some(*copy) != latest);
+    let Some(copy) = copy.map(str::to_owned) else { return Ok(()) };
+    if Secret::read(&history.kubectl, &copy)?.is_unknown() {
+        let Record { workload, others, .. } = &mut history.records[position];
+        for document in others.iter_mut().flatten().chain([workload]) {
+            if history.kubectl.of(document) == history.kubectl {
+                template::rename(document, template::SECRET, name, &copy);
+            }
+        }
+        output::warning(format_args!(
+            "this account can't restore the secret {name}. The pods get the earlier values from \
+             {copy}, but the next deployment takes those of {name}: have them checked first"
+        ));
+    }
+    Ok(())
 }
 
 /// Warns if a release has no copy of the service's secret, and that secret has changed since.

@@ -91,6 +91,19 @@ impl Secret {
         Ok(())
     }
 
+    /// Plans the changes from the copy `before` to the copy `after`, except for the values that were
+    /// changed here meanwhile. Returns `None` if this command may not change it.
+    pub(super) fn with_changes(mut self, before: Option<&Self>, after: &Self) -> Option<Self> {
+        let before = before.filter(|copy| copy.is_managed()).map(|copy| &copy.values);
+        for name in after.values.keys().chain(before.into_iter().flat_map(Variables::keys)) {
+            if before.is_none_or(|before| before.get(name) == self.values.get(name)) {
+                self.values.remove(name);
+                self.values.extend(after.values.get(name).map(|it| (name.clone(), it.clone())));
+            }
+        }
+        (self.is_managed() && after.is_managed()).then_some(self)
+    }
+
     /// Returns the name of an immutable copy with some values: one of the `known` copies, or a new
     /// one. Returns `None` if the account may not create it.
     pub(super) fn freeze<'a>(

@@ -55,6 +55,24 @@ pub(super) fn last_applied(live: &Value) -> Option<Value> {
     annotation(live, "kubectl.kubernetes.io/last-applied-configuration")?.parse().ok()
 }
 
+/// Like [`last_applied`], with the images of a finished `kubectl set image`.
+pub(super) fn in_effect(live: &Value) -> Option<Value> {
+    let mut applied = last_applied(live)?;
+    let sources = |workload| Vec::from_iter(containers(workload).map(|it| &it["envFrom"]));
+    // `kubectl rollout undo` changes the sources too.
+    if is_rolled_out(live) && sources(&applied) == sources(live) {
+        let own = applied.pointer_mut("/spec/template/spec/containers")?.as_array_mut()?;
+        for (own, live) in own.iter_mut().zip(containers(live)) {
+            // An admission webhook may only have replaced the registry.
+            let [old, new] = [&*own, live].map(|it| text(&it["image"]).rsplit('/').next());
+            if own["name"] == live["name"] && old != new {
+                set(own, &["image"], live["image"].clone());
+            }
+        }
+    }
+    Some(applied)
+}
+
 /// Whether the controller has seen the latest change of a workload.
 pub(super) fn is_observed(live: &Value) -> bool {
     live["status"]["observedGeneration"] == live["metadata"]["generation"]

@@ -171,11 +171,11 @@ impl History {
 
     /// Whether an image was first deployed before the `running` one.
     pub(super) fn is_superseded(&self, image: &str, running: &str) -> bool {
-        let [own, running] = [image, running].map(|image| {
+        let [own, newer] = [image, running].map(|image| {
             let hash = digest(&image.into());
             self.images.iter().position(|known| *known == hash)
         });
-        own.is_some() && own < running
+        own.is_some() && own < newer && !workload::is_same_image(image, running)
     }
 
     /// Makes a release the latest. Earlier ones that never became ready are dropped, and so is an

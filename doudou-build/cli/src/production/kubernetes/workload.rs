@@ -55,6 +55,11 @@ pub(super) fn last_applied(live: &Value) -> Option<Value> {
     annotation(live, "kubectl.kubernetes.io/last-applied-configuration")?.parse().ok()
 }
 
+/// Whether two images differ at most in their registry, which an admission webhook may replace.
+pub(super) fn is_same_image(one: &str, other: &str) -> bool {
+    one.rsplit('/').next() == other.rsplit('/').next()
+}
+
 /// Like [`last_applied`], with the images of a finished `kubectl set image`.
 pub(super) fn in_effect(live: &Value) -> Option<Value> {
     let mut applied = last_applied(live)?;
@@ -63,9 +68,9 @@ pub(super) fn in_effect(live: &Value) -> Option<Value> {
     if is_rolled_out(live) && sources(&applied) == sources(live) {
         let own = applied.pointer_mut("/spec/template/spec/containers")?.as_array_mut()?;
         for (own, live) in own.iter_mut().zip(containers(live)) {
-            // An admission webhook may only have replaced the registry.
-            let [old, new] = [&*own, live].map(|it| text(&it["image"]).rsplit('/').next());
-            if own["name"] == live["name"] && old != new {
+            if own["name"] == live["name"]
+                && !is_same_image(text(&own["image"]), text(&live["image"]))
+            {
                 set(own, &["image"], live["image"].clone());
             }
         }

@@ -11,6 +11,7 @@ mod forms;
 mod guide;
 mod habits;
 mod lenient;
+mod lookalikes;
 mod matrix;
 mod mistakes;
 mod names;

@@ -1,0 +1,74 @@
+//! A warning stays silent for correct code that resembles its mistake, and a comment silences it.
+//!
+//! `pitfalls.rs`, `habits.rs` and `warned.rs` have the same pairs for their own warnings.
+
+use doudou_build::{Severity, configure};
+
+use super::severity::diagnostics_of;
+
+const TAKES: &str = "async fn m(&self, s: S) -> Result<()>";
+const RETURNS: &str = "async fn m(&self) -> Result<S>";
+const FAILS: &str = "async fn m(&self) -> Result<(), E>";
+
+/// A method, other items, and a part of the warning. `«wrong¦right»` marks the difference.
+#[rustfmt::skip]
+const PAIRS: &[(&str, &str, &str)] = &[
+    ("#[doc = «made!()¦concat!(\"a\", \"b\")»] async fn m(&self) -> Result<()>", "", "can't read this documentation"),
+    ("«#[status(200)]¦» #[status(201)] async fn m(&self) -> Result<u8>", "", "only the last"),
+    ("#[get(\"/a/«:id¦b:c»\")] async fn m(&self) -> Result<()>", "", "{id}"),
+    ("#[doc = \"«GET¦POST» /m\"] async fn m(&self) -> Result<()>", "", "unlike its comment"),
+    ("async fn get_«csv¦csvs_name»(&self) -> Result<String>", "", "this result"),
+    ("async fn m(&self, «¦#[form]» body: String) -> Result<()>", "", "`body`"),
+    ("async fn get_a(&self, a: «serde_json::Number¦f64») -> Result<()>", "", "can't be read from text"),
+    (RETURNS, "#[derive(Schema)] pub struct S { #[header] pub «last_modified¦last_login»: chrono::DateTime<chrono::Utc> }", "HTTP date"),
+    ("async fn m(&self, #[header] «content_length¦content_size»: u64, s: S) -> Result<()>", "pub struct S {}", "set automatically"),
+    ("async fn m(&self, #[header«¦(\"size\")»] größe: u8) -> Result<()>", "", "valid header name"),
+    ("#[status(«302¦202»)] async fn m(&self) -> Result<()>", "", "has no target"),
+    ("async fn m(&self, #[garde(length(«¦chars,» max = 9))] a: String) -> Result<()>", "", "counts bytes"),
+    ("async fn m(&self, #[garde(pattern(\"«(?i)¦(?:b)»a\"))] a: String) -> Result<()>", "", "JavaScript"),
+    ("async fn get_a(&self, #[query] s: S) -> Result<()>", "pub struct S { #[serde(default«= \"one\"¦»)] pub a: Option<u8> } fn one() -> Option<u8> { Some(1) }", "can't spell"),
+    (TAKES, "pub struct S { «#[default(20)]¦#[serde(default)]» pub a: u8 }", "`#[serde(default)]`"),
+    (TAKES, "pub struct S { «¦#[serde(rename = \"user_id\")]» pub user_id: u8 }", "lowerCamel"),
+    (TAKES, "#[serde(«deny_unknown_fields¦default»)] pub struct S { #[serde(skip_deserializing)] pub a: u8 }", "refuses with a 400"),
+    (TAKES, "#[serde(deny_unknown_fields)] pub struct S { #[serde(«skip_deserializing¦skip»)] pub a: u8 }", "refuses with a 400"),
+    (TAKES, "pub struct S { #[serde(«skip_serializing¦skip_serializing_if = \"Option::is_none\"»)] pub a: Option<u8> }", "could never send it"),
+    (RETURNS, "pub struct S { #[serde(«skip_deserializing¦default»)] pub a: u8 }", "would lose its value"),
+    (RETURNS, "pub struct S { #[serde(«serialize_with¦with» = \"f\")] #[schema(type = \"string\")] pub a: u8 }", "deserialize_with"),
+    (TAKES, "pub struct S { #[serde(default, «¦with = \"doudou_rt::patch\",» skip_serializing_if = \"Option::is_none\")] pub a: Option<Option<u8>> }", "the same value"),
+    (TAKES, "pub struct S { #[serde(default, skip_serializing_if = \"Maybe::is_absent\")] pub a: doudou_rt::Maybe<«Option¦Vec»<u8>> }", "two values"),
+    (TAKES, "#[derive(Serialize, Deserialize, ToSchema)] pub struct S { #[schema(«write_only¦required»)] pub a: Option<u8> }", "skip_serializing"),
+    (TAKES, "pub struct S { #[cfg(«my_flag¦unix»)] pub a: u8 }", "my_flag"),
+    (TAKES, "«#[serde_inline_default]¦#[non_exhaustive]» #[derive(Serialize, Deserialize)] pub struct S {}", "effect on serde is unknown"),
+    (TAKES, "const P: &str = \"a\"; #[derive(Serialize, Deserialize, Validate)] pub struct S { #[garde(pattern(«P¦\"P\"»))] pub a: String }", "the pattern itself"),
+    ("async fn m(&self, #[body] s: std::collections::HashMap<«S¦String», u8>) -> Result<()>", "#[derive(Serialize, Deserialize, Validate, PartialEq, Eq, Hash)] pub struct S(#[garde(ascii)] pub String);", "keys are never checked"),
+    (TAKES, "pub struct S { #[serde(flatten)] pub a: A, #[serde(flatten)] pub b: B } #[serde(tag = \"t\")] pub enum A { X } #[serde(tag = \"«t¦u»\")] pub enum B { Y }", "the same keys"),
+    (RETURNS, "#[derive(Schema)] pub struct S { #[header] pub a: «serde_json::Number¦f64» }", "from a header"),
+    (RETURNS, "#[derive(Schema)] pub struct S { #[body(media_type = \"«text/csv¦text/json»\")] pub a: Vec<u32> }", "its media type isn't"),
+    (FAILS, "pub enum E { #[status(404)] «¦A,» #[status(410)] B }", "only the first"),
+    (FAILS, "pub enum E { #[status(404)] A { #[serde(«with¦rename» = \"f\")] #[schema(as = \"u8\")] a: u8 } }", "no effect on the fields of an error"),
+];
+
+#[test]
+fn only_the_mistake_gets_a_warning() {
+    let mut failures = Vec::new();
+    for &(method, items, text) in PAIRS {
+        let both = format!("#[doudou_rt::service] pub trait T {{ {method}; }} {items}");
+        let [start, wrong, right, end] = Vec::from_iter(both.split(['«', '¦', '»']))[..] else {
+            panic!("{both}")
+        };
+        for (part, comment, count) in
+            [(wrong, "", 1), (right, "", 0), (wrong, "// doudou: keep", 0)]
+        {
+            let source = format!("{start}{part}{end} {comment}");
+            let found = diagnostics_of(configure(), &source);
+            let is_expected = |it: &doudou_build::Diagnostic| {
+                it.severity == Severity::Warning
+                    && format!("{} {:?}", it.message, it.help).contains(text)
+            };
+            if found.iter().count() != count || !found.iter().all(is_expected) {
+                failures.push(format!("{source}\n{found}"));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}

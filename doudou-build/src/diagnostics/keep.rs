@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use doudou_text::keep::{Comment, KEEP};
+use doudou_text::keep::KEEP;
 
 use super::{Diagnostic, Severity};
 use crate::source::Sources;
@@ -23,10 +23,6 @@ pub(super) enum OptOut {
 /// A comment covers the warnings that it names. Without a name, it covers a warning only while
 /// there is no second one, so that it can't hide a later mistake.
 pub(super) fn apply(sources: &Sources, found: Vec<Diagnostic>) -> Vec<Diagnostic> {
-    let subjects = Vec::from_iter(found.iter().map(|own| subject(sources, own).to_owned()));
-    let is_bare = |comment: &Comment<'_>| {
-        comment.is_bare() || comment.may_be_reason() && !subjects.iter().any(|it| comment.has(it))
-    };
     let mut counts = HashMap::new();
     let mut open = Vec::new();
     for diagnostic in found {
@@ -39,7 +35,7 @@ pub(super) fn apply(sources: &Sources, found: Vec<Diagnostic>) -> Vec<Diagnostic
             }
             bare = own
                 .iter()
-                .find(|comment| is_bare(comment) && diagnostic.opt_out != OptOut::NeedsName)
+                .find(|comment| comment.is_bare() && diagnostic.opt_out != OptOut::NeedsName)
                 .map(|comment| (span.file, comment.line));
             *counts.entry(bare).or_insert(0) += 1;
         }

@@ -51,10 +51,12 @@ impl Types<'_> {
     pub(super) fn associated_body(&self, module: ModuleId, name: &str) -> Option<Expr> {
         let owner = &self.origins[self.current?.0].name;
         let blocks = self.modules.items(module).iter().filter_map(|item| match &**item {
-            Item::Impl(block) if matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.last().is_some_and(|last| last.ident == owner)) => Some(&block.items),
+            Item::Impl(block) if matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.last().is_some_and(|last| last.ident == owner)) => Some(block),
             _ => None,
         });
-        blocks.flatten().find_map(|item| match item {
+        // serde calls the trait's `default`, and `Self::new` is inherent.
+        let blocks = blocks.filter(|block| block.trait_.is_some() == (name == "default"));
+        blocks.flat_map(|block| &block.items).find_map(|item| match item {
             syn::ImplItem::Fn(function) if function.sig.ident == name => {
                 only_expression(&function.block)
             }
@@ -72,7 +74,9 @@ impl Types<'_> {
         }
         let Expr::Struct(literal) = body else { return None };
         let is_named = |field: &syn::FieldValue| matches!(&field.member, syn::Member::Named(own) if ident_text(own) == name);
-        literal.fields.into_iter().find(is_named).map(|field| field.expr)
+        // An attribute may be a `cfg`.
+        let field = literal.fields.into_iter().find(is_named)?;
+        field.attrs.is_empty().then_some(field.expr)
     }
 
     /// Evaluates a literal, or a constant defined as a literal.

@@ -26,11 +26,6 @@ impl<'t> Comment<'t> {
         self.names().next().is_none()
     }
 
-    /// Whether its words may be a reason without a colon, and not a list of names.
-    pub fn may_be_reason(self) -> bool {
-        self.names().nth(1).is_some_and(|second| !self.rest.contains(&format!(", {second}")))
-    }
-
     /// Whether it has this name.
     pub fn has(self, name: &str) -> bool {
         self.names().any(|own| own == name)

@@ -81,6 +81,8 @@ async fn a_read_of_one_row_without_a_filter_is_warned_of_and_refused_with_the_ed
     intended().await.unwrap();
     assert!(matches!(db.find(none()).await, Err(doudou_db::Error::Invalid { .. })));
     assert!(matches!(db.one(none()).await, Err(doudou_db::Error::Invalid { .. })));
+    let grouped = none().select((sale::ID, sale::ID.max()));
+    assert!(matches!(db.one(grouped).await, Err(doudou_db::Error::Invalid { .. })));
     let built = sale::all().and(none()).and(none());
     assert!(matches!(db.one(built).await, Err(doudou_db::Error::Invalid { .. })));
 }

@@ -65,9 +65,9 @@ impl Types<'_> {
             let Ok(file) = self.modules.sources.read(path) else { continue };
             let text = self.modules.sources.text(file);
             // Another crate may have a trait of this name.
-            let is_ours = text.lines().any(|line| {
-                word_at(line, &format!("trait {name}")).is_some()
-                    || line.contains("svc::") && word_at(line, name).is_some()
+            let is_ours = !text.lines().any(|line| {
+                let is_local = ["crate::", "super::", "svc::"].iter().any(|it| line.contains(it));
+                line.starts_with("use ") && !is_local && word_at(line, name).is_some()
             });
             let mut start = 0;
             let found = text.split_inclusive('\n').find_map(|line| {

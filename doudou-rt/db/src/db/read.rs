@@ -120,7 +120,8 @@ impl Db {
     fn prepare_one(&self, operation: &str, query: impl IntoQuery) -> Result<Select> {
         let select = self.prepare(query);
         let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
-        if select.rows.is_omitted() && !is_sorted && select.groups().is_none() {
+        if select.rows.is_omitted() && !is_sorted && select.groups().is_none_or(|by| !by.is_empty())
+        {
             let shape = select.rows.shape;
             let problem =
                 format!("every optional filter of `{operation}` on `{}` is `None`", shape.name());

@@ -31,8 +31,16 @@ impl Search<'_> {
         match (shape.unrestricted(), tokens.raw(at)) {
             (Shape::Optional(inner) | Shape::Newtype(inner), _) => self.visit(inner, at, untagged),
             (Shape::Untagged(variants), b"[" | b"{") if untagged < MOST_UNTAGGED => {
-                let variant = variants.iter().find(|shape| accepts(tokens, shape, at));
-                variant.map_or(Some(()), |shape| self.visit(shape, at, untagged + 1))
+                match variants.iter().find(|shape| accepts(tokens, shape, at)) {
+                    Some(shape)
+                        if matches!(shape.unrestricted(), Shape::Struct(..))
+                            && tokens.raw(at) == b"{" =>
+                    {
+                        self.object(shape, at, untagged + 1, variants)
+                    }
+                    Some(shape) => self.visit(shape, at, untagged + 1),
+                    None => Some(()),
+                }
             }
             (Shape::List(item), b"[") => {
                 tokens.children(at).try_for_each(|at| self.visit(item, at, untagged))
@@ -42,27 +50,32 @@ impl Search<'_> {
                 pairs.try_for_each(|(item, at)| self.visit(item, at, untagged))
             }
             (Shape::Any | Shape::Scalar | Shape::Untagged(_), _) => Some(()),
-            (_, b"{") => self.object(shape, at, untagged),
+            (_, b"{") => self.object(shape, at, untagged, &[]),
             _ => Some(()),
         }
     }
 
-    fn object(&mut self, shape: &Shape, at: usize, untagged: u32) -> Option<()> {
+    /// A misspelled key may have ruled out one of the `rivals`, which are variants of its enum.
+    fn object(&mut self, shape: &Shape, at: usize, untagged: u32, rivals: &[&Shape]) -> Option<()> {
         let entries = Vec::from_iter(self.tokens.entries(at).take(self.steps as usize + 1));
         self.steps = self.steps.checked_sub(entries.len() as u32)?;
         let object = Object::of(shape, self.tokens, &entries);
-        let positions = Vec::from_iter(entries.iter().map(|(key, _)| object.position(key)));
-        for ((key, value), position) in entries.iter().zip(&positions) {
-            match (position, object.others) {
-                (Some(field), _) => self.visit(object.fields[*field].1, *value, untagged)?,
+        let rivals = rivals.iter().map(|rival| Object::of(rival, self.tokens, &entries));
+        let rival_fields = Vec::from_iter(rivals.flat_map(|rival| rival.fields));
+        for (key, value) in &entries {
+            match (object.position(key), object.others) {
+                (Some(field), _) => self.visit(object.fields[field].1, *value, untagged)?,
                 (None, Some(Shape::Map(item))) => self.visit(item, *value, untagged)?,
                 (None, None) if self.tokens.raw(*value) != b"null" && !object.is_unfit => {
                     let key = String::from_utf8_lossy(key);
-                    let names = object.fields.iter().filter_map(|(names, _)| names.first());
-                    let meant = names.enumerate().find(|(field, name)| {
-                        warnings::is_typo(&key, name) && !positions.contains(&Some(*field))
+                    let is_sent = |name: &&str| entries.iter().any(|it| *it.0 == *name.as_bytes());
+                    let mut fields = object.fields.iter().chain(&rival_fields);
+                    let meant = fields.find_map(|(names, _)| {
+                        let name = *names.first()?;
+                        (warnings::is_typo(&key, name) && !names.iter().any(is_sent))
+                            .then_some(name)
                     });
-                    warnings::ignored(&key, meant.map(|(_, name)| *name));
+                    warnings::ignored(&key, meant);
                 }
                 _ => {}
             }

@@ -83,7 +83,8 @@ impl<'r> Expected<'r> {
         let Some(query) = self.query else { return Ok(form) };
         let mut sent = Vec::from_iter(self.parts.iter().map(|_| Slot::Absent));
         self.fields.read(Some(query), &[], &mut sent)?;
-        for ((part, slot), sent) in self.parts.iter().zip(&mut form.slots).zip(&mut sent) {
+        let slots = self.parts.iter().zip(&mut form.slots).zip(&mut sent);
+        for (index, ((part, slot), sent)) in slots.enumerate() {
             let Some(texts) = sent.list() else { continue };
             if part.kind == PartKind::File
                 || self.fields.reserved.contains(&part.name)
@@ -102,7 +103,11 @@ impl<'r> Expected<'r> {
             let is_exact = || super::query_fields(Some(query)).any(|(name, _)| name == part.name);
             match slot.values() {
                 None => *slot = Slot::Many(values, false),
-                Some(own) if own == values || is_exact() => {}
+                Some(own) if own == values => {}
+                Some(_) if is_exact() => {
+                    let shape = self.fields.members[index].1;
+                    slot.check_repeat(values.last(), shape, Place::Part, part.name)?;
+                }
                 Some(_) => {
                     return Err(invalid(
                         Place::Part,

@@ -114,9 +114,10 @@ fn the_document_has_the_defaults_of_a_struct_its_given_name_and_the_range_of_its
         }
         #[derive(Serialize, Deserialize, Schema)] #[serde(default)] #[schema(rename = "Paging")]
         pub struct Page { size: u64, sort: String, seed: u8, id: String, tags: Vec<u8> }
+        impl Page { fn default() -> Self { Self { size: 1 } } }
         impl Default for Page {
             fn default() -> Self {
-                Self { size: 20, sort: "name".into(), seed: random(), id: Ulid::new().to_string(), tags: vec![] }
+                Self { size: 20, sort: "name".into(), #[cfg(test)] seed: 0, #[cfg(not(test))] seed: 3, id: Ulid::new().to_string(), tags: vec![] }
             }
         }
         #[derive(Serialize, Deserialize)] #[serde(default = "other")]

@@ -296,9 +296,8 @@ fn a_comment_silences_any_warning_and_only_the_one_that_it_is_for() {
     assert_eq!(diagnose("", "", &format!("// doudou: keep\n{TWO}"), HOOK).iter().count(), 2);
     for (comment, expected) in [
         ("keep: it is public", ""),
-        ("keep as it is public", ""),
+        ("keep autor nmae", "sends `Hook.secret`"),
         ("keep other", "sends `Hook.secret`"),
-        ("keep one, other", "sends `Hook.secret`"),
     ] {
         let method = format!(
             "// doudou: {comment}\n/// Adds.\n#[post(\"/a\")]\nasync fn a(&self) -> Result<Hook>;"

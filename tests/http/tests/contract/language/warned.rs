@@ -80,6 +80,8 @@ async fn only_a_probable_mistake_is_reported() {
         ("/photos", &parts(&["captoin"]), "`upload` ignored `captoin`"),
         ("/photos", &parts(&["file; filename=a"]), "`file`, and got no `photo`"),
         ("/photos", &parts(&["caption", "caption"]), "the part `caption`"),
+        ("/photos?title=private0", &parts(&["title"]), ""),
+        ("/photos?title=other", &parts(&["title"]), "the part `title`"),
         ("/users", r#"{"nickname": "a", "address2": "b", "nickName": null}"#, ""),
         ("/users", r#"{"nickName": "a", "nick_name": "a"}"#, ""),
         (
@@ -91,6 +93,8 @@ async fn only_a_probable_mistake_is_reported() {
         ("/users", "nick_name=a&nick_name=private", "the form field `nick_name`"),
         ("/events", r#"[{"kind": "Noted", "Comment": "a"}]"#, ""),
         ("/events", r#"[{"kind": "Joined", "nik_name": "a"}]"#, "`add_events` ignored `nik_name`"),
+        ("/refunds", r#"[{"amount": 5, "reason": "a"}, {"note": "a"}]"#, ""),
+        ("/refunds", r#"[{"amuont": 5}]"#, "ignored `amuont`, and got no `amount`"),
         ("/files/1..2", "", ""),
         ("/files/%2FYQ%3D%3D/owner", "", ""),
         ("/users/a%2F..%2Fb", "", ""),

@@ -30,8 +30,8 @@ pub trait Warned {
     }
 
     #[post("/photos")]
-    async fn upload(&self, photo: Option<Upload>, caption: Option<String>) -> Result<()> {
-        drop((photo, caption));
+    async fn upload(&self, photo: Option<Upload>, caption: Option<String>, title: Option<String>) -> Result<()> {
+        drop((photo, caption, title));
         Ok(())
     }
 
@@ -44,6 +44,12 @@ pub trait Warned {
     #[post("/events")]
     async fn add_events(&self, #[body] events: Vec<Event>) -> Result<()> {
         drop(events);
+        Ok(())
+    }
+
+    #[post("/refunds")]
+    async fn add_refunds(&self, #[body] refunds: Vec<Refund>) -> Result<()> {
+        drop(refunds);
         Ok(())
     }
 
@@ -97,4 +103,11 @@ pub enum Event {
         #[serde(flatten)]
         more: std::collections::BTreeMap<String, String>,
     },
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Refund {
+    Partial { amount: u32 },
+    Full { reason: Option<String> },
 }

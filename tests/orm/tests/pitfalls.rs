@@ -200,7 +200,7 @@ async fn a_comparison_that_sqlite_gets_wrong_is_warned_of() {
         ("SELECT max(price), coalesce(price, 0), price p, clock FROM {} ORDER BY price, id", false),
         ("SELECT 1 FROM {} WHERE price IN (SELECT price FROM {}) AND clock > '01:00'", false),
         ("SELECT max(price, 50) FROM {}", true),
-        ("SELECT min(coalesce(price, 50)) FROM {}", true),
+        ("SELECT min(coalesce(price, 50)) FROM {}", false),
         ("SELECT CASE price WHEN 20 THEN 1 END FROM {}", true),
         ("SELECT 20 IN (SELECT price FROM {})", true),
         ("SELECT price p FROM {} ORDER BY p", true),

@@ -252,7 +252,9 @@ def upgrade(lab):
 def whole_manifest(lab):
     path = MANIFESTS["orders"]
     lab.push("v0", "-p orders")
-    append(path, "---\napiVersion: v1\nkind: ConfigMap\nmetadata: { name: own }\ndata: { OWN: good }")
+    # It comes first, because our kubelet doesn't try a pod again.
+    own = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: own }\ndata: { OWN: good }\n---\n"
+    Path(path).write_text(own + Path(path).read_text())
     replace(path, "envFrom:", "envFrom:\n            - { configMapRef: { name: own } }")
     shell("doudou deploy -p orders")
     lab.kubectl("create serviceaccount own")

@@ -33,8 +33,10 @@ impl Search<'_> {
             (Shape::Untagged(variants), b"[" | b"{") if untagged < MOST_UNTAGGED => {
                 match variants.iter().find(|shape| accepts(tokens, shape, at)) {
                     Some(shape)
-                        if matches!(shape.unrestricted(), Shape::Struct(..))
-                            && tokens.raw(at) == b"{" =>
+                        if matches!(
+                            shape.unrestricted(),
+                            Shape::Struct(..) | Shape::ObjectOnly(_)
+                        ) && tokens.raw(at) == b"{" =>
                     {
                         self.object(shape, at, untagged + 1, variants)
                     }

@@ -3,24 +3,28 @@
 use std::path::Path;
 use std::{env, fs};
 
+use doudou_connect::{Chosen, Target, Variable};
+use doudou_text::dotenv::{Files, process};
+
 use crate::origin::Origin;
 use crate::outcome::{Outcome, Result, failure};
 use crate::project::{Package, Source, Workspace};
-use crate::{files, output, port, tools};
+use crate::{files, output, port, production, tools};
 
 pub(crate) fn doctor() -> Outcome {
     let mut checks = vec![toolchain()];
     if cfg!(unix) {
         checks.push(c_compiler());
     }
-    let mut warning = None;
+    let mut warnings = Vec::new();
     let in_project = |dir: &Path| dir.ancestors().any(|dir| dir.join("Cargo.toml").is_file());
     if files::current_dir().is_ok_and(|dir| in_project(&dir)) {
         match Workspace::load() {
             Ok(workspace) => {
-                warning = workspace.origin().as_ref().and_then(Source::local_warning);
+                warnings.extend(workspace.origin().as_ref().and_then(Source::local_warning));
                 for package in workspace.services() {
                     checks.extend([versions(&workspace, package), settings(package)]);
+                    checks.extend(database(package, &mut warnings));
                 }
             }
             Err(failure) => checks.push(Err(failure)),
@@ -35,7 +39,7 @@ pub(crate) fn doctor() -> Outcome {
             }
         }
     }
-    warning.iter().for_each(|text| output::line(format_args!("warning  {text}")));
+    warnings.iter().for_each(|text| output::line(format_args!("warning  {text}")));
     let optional =
         [(&["git"][..], "diff"), (&["docker", "podman"], "push"), (&["kubectl"], "deploy")];
     for (programs, command) in optional {
@@ -103,4 +107,25 @@ fn settings(package: &Package) -> Result<String> {
     }
     port::listen(&config.host, config.port)?;
     Ok(format!("{}: the settings are valid, port {} is free", package.name, config.port))
+}
+
+/// Names the database that the service will choose. Its code may name another, so settings that
+/// name none only cause a warning.
+fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<String>> {
+    production::preferred_database(package)?;
+    let choose = || {
+        let files = Files::find();
+        Target::choose(&|name| Ok(Variable::find(name, &process, &files)), &files.profile)
+    };
+    let name = &package.name;
+    let chosen = package.in_folder(choose).ok()?;
+    let Chosen { target, origin, doubt, other_port, .. } =
+        chosen.map_err(|error| warnings.push(format!("{name}: {error}"))).ok()?;
+    if let Some(doubt) =
+        doubt.as_ref().filter(|_| doudou_build::syntax::has_edition(package.folder()))
+    {
+        return Some(Err(failure!("{name}: {doubt}")));
+    }
+    warnings.extend(doubt.or(other_port).map(|doubt| format!("{name}: {doubt}")));
+    Some(Ok(format!("{name}: the database is {target}, from {origin}")))
 }

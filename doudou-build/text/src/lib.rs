@@ -22,5 +22,5 @@ pub mod windows;
 pub mod yaml;
 
 pub use once::is_first;
-pub use similar::{closest, is_alike};
+pub use similar::{closest, is_alike, is_slip};
 pub use units::{binary_unit, parse_duration, parse_size};

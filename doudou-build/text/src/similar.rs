@@ -22,6 +22,12 @@ pub fn closest<'a>(
     best
 }
 
+/// Whether two names are [alike](is_alike), or one typing error apart.
+pub fn is_slip(one: &str, other: &str) -> bool {
+    let [a, b] = [one, other].map(|name| Vec::from_iter(name.to_ascii_uppercase().chars()));
+    is_alike(one, other) || a.len().abs_diff(b.len()) <= 1 && distance(&a, &b) <= 1
+}
+
 /// Returns the optimal string alignment distance between two strings.
 fn distance(a: &[char], b: &[char]) -> usize {
     let mut rows = vec![(0..=b.len()).collect::<Vec<_>>()];

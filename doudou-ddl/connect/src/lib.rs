@@ -4,6 +4,7 @@
 //! one can change in any release.
 #![cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 
+mod doubts;
 mod error;
 #[cfg(feature = "mysql")]
 mod flags;

@@ -54,7 +54,7 @@ impl<T> Setting<T> {
     }
 }
 
-/// The database. [`Target::from_variables`](crate::Target::from_variables) reads it.
+/// The database. [`Target::choose`](crate::Target::choose) reads it.
 pub const DATABASE_URL: About = About {
     name: "DATABASE_URL",
     accepts: "a `postgres:`, `mysql:`, `mariadb:` or `sqlite:` URL",

@@ -8,7 +8,7 @@ use super::*;
 fn choose(process: &[(&str, &str)], file: &str) -> Result<Chosen, String> {
     let files = Files::parse(Path::new(".env"), file.as_bytes(), &|_| None);
     let environment = |name: &str| process.iter().find(|it| it.0 == name).map(|it| it.1.to_owned());
-    Target::from_variables(&|name| Ok(Variable::find(name, &environment, &files)))
+    Target::choose(&|name| Ok(Variable::find(name, &environment, &files)), &files.profile)
         .map_err(|error| error.to_string())
 }
 
@@ -51,7 +51,9 @@ fn the_environment_wins_over_a_url_in_a_file() {
             let error = shown(&[part], &file);
             assert!(error.starts_with("two databases") && error.contains(part.0), "{error}");
         }
-        assert!(choose(&[("DB_PORT", "1")], &file).unwrap().doubt.unwrap().contains("DB_PORT"));
+        assert!(
+            choose(&[("DB_PORT", "1")], &file).unwrap().other_port.unwrap().contains("DB_PORT")
+        );
         let same =
             choose(&[("DB_HOST", "h"), ("DB_USER", "y"), ("DB_PASSWD", "q")], &file).unwrap();
         assert_eq!(same.target, Target::parse(&format!("{scheme}://y:q@h:7/s")).unwrap().0);

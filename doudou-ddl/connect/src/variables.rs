@@ -1,16 +1,17 @@
 //! The only reader of `DATABASE_URL` and of go-doudou's `DB_HOST`, `DB_PORT`, `DB_USER`,
 //! `DB_PASSWD`, `DB_SCHEMA` and `DB_CHARSET`, which describe a MySQL server.
 //!
-//! The URL wins over the other variables, except that the environment wins over a file.
+//! The URL wins over the other variables, except that the environment wins over a file, and so does
+//! the profile of `--env`.
 
 use std::cell::RefCell;
 use std::path::PathBuf;
 
-use doudou_text::dotenv::{Environment, Files};
+use doudou_text::dotenv::{Environment, Files, Profile, Selection};
 
 use super::Target;
-use crate::Error;
 use crate::target::EXAMPLES;
+use crate::{Error, doubts};
 
 /// The variables that describe a server without a URL.
 pub(crate) const PARTS: [&str; 6] =
@@ -27,14 +28,25 @@ pub struct Variable {
     pub value: String,
     /// The file that sets it, or `None` for the environment.
     pub file: Option<PathBuf>,
+    /// The precedence of its source: 0 for the environment, and more for each file.
+    pub rank: usize,
 }
 
 impl Variable {
+    /// Returns a variable of the environment.
+    pub fn exported(value: String) -> Self {
+        Self { value, file: None, rank: 0 }
+    }
+
     /// Looks a variable up in the environment, then in the files.
     pub fn find(name: &str, environment: Environment<'_>, files: &Files) -> Option<Self> {
         let found = match files.entry(name, environment) {
-            Some(entry) => Self { value: entry.value.clone(), file: Some(entry.file.clone()) },
-            None => Self { value: environment(name)?, file: None },
+            Some(entry) => Self {
+                value: entry.value.clone(),
+                file: Some(entry.file.clone()),
+                rank: 1 + files.paths.iter().take_while(|path| **path != entry.file).count(),
+            },
+            None => Self::exported(environment(name)?),
         };
         Some(found).filter(|found| !found.value.is_empty())
     }
@@ -42,6 +54,11 @@ impl Variable {
     /// Returns the name and the source for messages: `DB_PREFIX` or `DB_PREFIX in .env`.
     pub fn origin(&self, name: &str) -> String {
         self.file.as_ref().map_or(name.to_owned(), |file| format!("{name} in {}", file.display()))
+    }
+
+    /// Like [`origin`](Self::origin), but also names the environment.
+    pub(crate) fn source(&self, name: &str) -> String {
+        self.origin(name) + if self.file.is_none() { " in the environment" } else { "" }
     }
 }
 
@@ -58,25 +75,44 @@ pub struct Chosen {
     pub origin: String,
     /// Warnings about the URL and the account.
     pub warnings: Vec<String>,
-    /// A sign that another database may be meant. A program that changes tables refuses to go on.
+    /// A sign that another database is meant, with both sources. Nothing destructive may run then,
+    /// and with the edition nothing at all.
     pub doubt: Option<String>,
+    /// A `DB_PORT` that contradicts a file's URL. Kubernetes sets it for any service named `db`, so
+    /// only a command refuses to go on.
+    pub other_port: Option<String>,
+    /// The variable that decides: the URL, or the first of the host and the name.
+    pub(crate) winner: Variable,
+    pub(crate) has_url: bool,
 }
 
 impl Target {
-    /// Reads the variables that name the database.
+    /// Chooses the database of a service or a command. `profile` is that of the files in `lookup`.
     ///
     /// # Errors
-    /// Fails if they are incomplete or invalid, or name two databases.
-    pub fn from_variables(lookup: Lookup<'_>) -> Result<Chosen, Error> {
-        let exported = |name: &str| Some(lookup(name).ok()?.filter(|it| it.file.is_none())?.value);
+    /// Fails if the variables are incomplete or invalid, or if neither of two databases wins.
+    pub fn choose(lookup: Lookup<'_>, profile: &Profile) -> Result<Chosen, Error> {
+        let is_own = |it: &Variable| it.file.as_ref().is_none_or(|it| profile.paths.contains(it));
+        let hides_url = profile.selection == Selection::Name
+            && doubts::statements(profile).any(|(name, _)| REQUIRED.contains(&name));
+        let lookup = |name: &str| {
+            Ok(lookup(name)?.filter(|it| !(hides_url && name == "DATABASE_URL") || is_own(it)))
+        };
+        let mut chosen = Self::from_variables(&lookup)?;
+        chosen.doubt = doubts::find(&chosen, &lookup, profile);
+        Ok(chosen)
+    }
+
+    fn from_variables(lookup: Lookup<'_>) -> Result<Chosen, Error> {
+        let exported = |name: &str| Some(lookup(name).ok()?.filter(|it| it.rank == 0)?.value);
         let is_complete = exported("DATABASE_URL").is_none()
             && REQUIRED.into_iter().all(|name| exported(name).is_some());
-        let (mut chosen, file) = match from_url(lookup) {
+        let mut chosen = match from_url(lookup) {
             Ok(Some(found)) => found,
             Err(error) if !is_complete => return Err(error),
             _ => return from_parts(lookup),
         };
-        if file.is_none() {
+        if chosen.winner.rank == 0 {
             return Ok(chosen);
         }
         let differing = chosen.target.differing(&exported, is_complete);
@@ -89,8 +125,7 @@ impl Target {
         };
         match differing {
             Some(_) if is_complete => return from_parts(lookup),
-            // Kubernetes sets it for any service named `db`.
-            Some(name @ "DB_PORT") => chosen.doubt = Some(conflict(name)),
+            Some(name @ "DB_PORT") => chosen.other_port = Some(conflict(name)),
             Some(name) => return Err(Error::Options(conflict(name))),
             None => {}
         }
@@ -112,14 +147,8 @@ impl Target {
 
     /// Returns the first exported variable that names another database.
     fn differing(&self, exported: Environment<'_>, is_complete: bool) -> Option<&'static str> {
-        let (host, port, database): (&str, Option<u16>, &str) = match self {
-            #[cfg(feature = "mysql")]
-            Self::MySql(it) => (&it.host, Some(it.port), &it.schema),
-            #[cfg(feature = "postgres")]
-            Self::Postgres(it) => (&it.hosts[0].name, Some(it.hosts[0].port), &it.database),
-            #[cfg(feature = "sqlite")]
-            Self::Sqlite(_) => ("", None, ""),
-        };
+        let (hosts, port, database) = self.parts();
+        let host = hosts.first().copied().unwrap_or_default();
         let differs = |name: &str, own: &str| exported(name).is_some_and(|value| value != own);
         // Complete variables without a port mean the default one.
         let implied =
@@ -132,6 +161,21 @@ impl Target {
         ]
         .into_iter()
         .find_map(|(name, differs)| differs.then_some(name))
+    }
+
+    /// Returns the hosts, the port of the first, and the database's name. A file has none of them.
+    pub(crate) fn parts(&self) -> (Vec<&str>, Option<u16>, &str) {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(it) => (vec![&it.host], Some(it.port), &it.schema),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(it) => {
+                let hosts = it.hosts.iter().map(|host| &*host.name);
+                (hosts.collect(), Some(it.hosts[0].port), &it.database)
+            }
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => (Vec::new(), None, ""),
+        }
     }
 
     /// Returns the user and the password, if the database has accounts.
@@ -147,8 +191,14 @@ impl Target {
     }
 }
 
-/// Returns the database of `DATABASE_URL`, and the file that sets the variable.
-fn from_url(lookup: Lookup<'_>) -> Result<Option<(Chosen, Option<PathBuf>)>, Error> {
+impl Chosen {
+    fn new(target: Target, origin: String, winner: Variable) -> Self {
+        let warnings = Vec::new();
+        Self { target, origin, warnings, doubt: None, other_port: None, winner, has_url: false }
+    }
+}
+
+fn from_url(lookup: Lookup<'_>) -> Result<Option<Chosen>, Error> {
     let Some(url) = lookup("DATABASE_URL")? else { return Ok(None) };
     let origin = url.origin("DATABASE_URL");
     let refused = RefCell::new(None);
@@ -159,7 +209,11 @@ fn from_url(lookup: Lookup<'_>) -> Result<Option<(Chosen, Option<PathBuf>)>, Err
     let (target, warnings) =
         parsed.map_err(|error| Error::Options(format!("{origin}: {error}")))?;
     let warnings = warnings.iter().map(|warning| format!("{origin}: {warning}")).collect();
-    Ok(Some((Chosen { target, origin, warnings, doubt: None }, url.file)))
+    Ok(Some(Chosen {
+        warnings,
+        has_url: true,
+        ..Chosen::new(target, url.source("DATABASE_URL"), url)
+    }))
 }
 
 fn from_parts(lookup: Lookup<'_>) -> Result<Chosen, Error> {
@@ -167,16 +221,17 @@ fn from_parts(lookup: Lookup<'_>) -> Result<Chosen, Error> {
     for name in REQUIRED {
         missing.extend(lookup(name)?.is_none().then_some(name));
     }
+    if let (true, Some(host), Some(name)) =
+        (missing.is_empty(), lookup("DB_HOST")?, lookup("DB_SCHEMA")?)
+    {
+        let origin = match host.file == name.file {
+            true => host.source("DB_HOST and DB_SCHEMA"),
+            false => format!("{} and {}", host.source("DB_HOST"), name.source("DB_SCHEMA")),
+        };
+        let winner = if host.rank <= name.rank { host } else { name };
+        return Ok(Chosen::new(server(lookup)?, origin, winner));
+    }
     let message = match missing[..] {
-        [] => {
-            let origin = "the DB_* variables".to_owned();
-            return Ok(Chosen {
-                target: server(lookup)?,
-                origin,
-                warnings: Vec::new(),
-                doubt: None,
-            });
-        }
         [_, _, _] => "no database is named: in the environment or in .env, set".to_owned(),
         [name] => {
             format!("{name} is set neither in the environment nor in .env; alternatively, set")

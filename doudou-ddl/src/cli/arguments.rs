@@ -94,8 +94,8 @@ pub(crate) struct Common {
     /// Folder or file of the structs (default: `src/domain[.rs]` or `domain[.rs]`).
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) domain: Option<PathBuf>,
-    /// Read variables from this file only (default: `.env`, `.env.local` and those of the profile).
-    #[arg(long, global = true, value_name = "FILE")]
+    /// The profile, such as `prod`, or a file of variables (default: the service's `.env` files).
+    #[arg(long, global = true, value_name = "PROFILE|FILE")]
     pub(crate) env: Option<PathBuf>,
     /// The database URL, such as mysql://user:password@host:port/database.
     ///
@@ -206,6 +206,12 @@ pub(crate) enum Command {
         /// The name of the reader or service, or the id that `versions` shows.
         name: String,
     },
+    /// Make the database accept only saved plans.
+    #[command(after_long_help = long_help!("  doudou-ddl --env prod protect"))]
+    Protect,
+    /// Lift that protection, as on a restored dump.
+    #[command(after_long_help = long_help!("  doudou-ddl unprotect"))]
+    Unprotect,
 }
 
 #[derive(Debug, Args)]
@@ -225,6 +231,10 @@ pub(crate) struct Sync {
     /// Apply the plan that `plan --out` has saved, or refuse if its tables or the structs have changed.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["reverse", "algorithm", "lock"])]
     pub(crate) plan: Option<PathBuf>,
+    /// With --plan: also accept another database than the plan was saved for, such as production
+    /// after a rehearsal on staging, if the affected tables are equal.
+    #[arg(long, requires = "plan")]
+    pub(crate) any_database: bool,
     /// Allow truncating, rounding or replacing the values that the plan counts, including NULLs
     /// in a column that becomes NOT NULL.
     #[arg(long)]

@@ -1,6 +1,6 @@
 //! Compares structs and database: the `plan` and `check` commands.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::time::Duration;
 
@@ -12,11 +12,13 @@ use doudou_schema::fills;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, Error};
-use doudou_schema::release::{Forecast, Pass, Release, Role, Verdict, Version};
+use doudou_schema::release::{
+    Forecast, Identity, Pass, Release, Role, Verdict, Version, protection,
+};
 
 use super::arguments::{self, Compare, Online, PlanFormat};
 use super::outcome::{Failure, Outcome, refused};
-use super::plan_file::{self, Content};
+use super::plan_file::{self, Content, PlanFile};
 use super::session::{IN_DOUBT, Session};
 use super::{document, domain, output, pending, script, selection, text};
 
@@ -33,6 +35,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) forecast: Forecast,
     /// The tables that the package's jobs lack.
     pub(crate) for_jobs: Vec<Missing>,
+    /// Whether the database accepts only saved plans.
+    pub(crate) is_protected: bool,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -126,7 +130,7 @@ pub(crate) enum Purpose<'a> {
     /// A plan for a person or a tool to read.
     Review,
     /// A plan to run, which may have been saved.
-    Sync(&'a arguments::Sync, Option<&'a Content>),
+    Sync(&'a arguments::Sync, Option<&'a PlanFile>),
 }
 
 /// Compares the database with the structs, and passes the result to `then`. With `online`, the
@@ -138,18 +142,23 @@ pub(crate) async fn compare(
     online: Option<&Online>,
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
-    let (sync, saved) = match purpose {
-        Purpose::Sync(sync, saved) => (Some(sync), saved),
+    let (sync, file) = match purpose {
+        Purpose::Sync(sync, file) => (Some(sync), file),
         _ => (None, None),
     };
+    let saved = file.map(|file| &file.content);
     let waits = sync.map(arguments::Sync::waits).unwrap_or_default();
     let allowed = &sync.map(arguments::Sync::allowed).unwrap_or_default();
     if !matches!(purpose, Purpose::Check) {
         selection::require_prefix(session, compare)?;
     }
+    let external = selection::external(session, compare)?;
     // The structs come first, so that invalid ones create no database file.
     let declared = domain::declared(session)?;
     let target = session.database()?;
+    if matches!(purpose, Purpose::Check) {
+        session.note_database()?;
+    }
     if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
         return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
     }
@@ -171,6 +180,10 @@ pub(crate) async fn compare(
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
+    // A check lists all that differs, whoever may change it.
+    if !matches!(purpose, Purpose::Check) {
+        release.external_tables.clone_from(&external);
+    }
     release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
@@ -178,8 +191,14 @@ pub(crate) async fn compare(
             connection.measure_costs(wrapper)?;
         }
         release.keep_columns(connection, &compare.keep_column).await?;
-        let planned = match saved {
-            Some(saved) => Box::pin(release.follow(connection, &saved.plan, allowed)).await,
+        let planned = match file.zip(sync) {
+            Some((file, sync)) => {
+                let identity = Identity::read(connection).await?;
+                match file.plan_for(&target.place(), &identity, sync.any_database) {
+                    Ok(plan) => Box::pin(release.follow(connection, &plan, allowed)).await,
+                    Err(reason) => return Ok(refused(&[output::tame(&reason)])),
+                }
+            }
             None => release.plan(connection, allowed).await,
         };
         let warnings = connection.take_warnings();
@@ -216,6 +235,8 @@ pub(crate) async fn compare(
             for_jobs.extend(own_tables::missing(feature, connection, &session.prefix).await?);
         }
         for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
+        release.external_tables = external;
+        let is_protected = protection::is_on(connection).await?;
         then(Compared {
             declared,
             database,
@@ -224,6 +245,7 @@ pub(crate) async fn compare(
             pass,
             forecast,
             for_jobs,
+            is_protected,
             warnings,
         })
         .await
@@ -295,6 +317,7 @@ async fn write_plan(
                 let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
                 let content = Content {
                     database: session.database()?.place(),
+                    identity: Identity::read(connection).await?,
                     prefix: session.prefix.clone(),
                     options: arguments.compare.clone(),
                     own_tables: for_jobs.iter().map(|table| table.name.clone()).collect(),
@@ -354,6 +377,13 @@ fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcom
     if !session.common.quiet {
         output::print(&compared.text())?;
         output::print(&format!("drift: {}\n", compared.summary()))?;
+    }
+    let Compared { release, pass, .. } = compared;
+    let altered = pass.plan.statements.iter().map(|statement| &statement.table);
+    let tables =
+        BTreeSet::from_iter(altered.chain(pass.survey.differences().iter().map(|it| &it.table)));
+    for table in tables.into_iter().filter(|table| release.is_external(table)) {
+        session.note(&format!("`{table}`: {}", release.external_advice()));
     }
     Ok(Outcome::Drift)
 }

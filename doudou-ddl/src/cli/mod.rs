@@ -113,6 +113,8 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
             Command::Versions => records::versions(&session).await,
             Command::Reader { name, columns } => records::reader(&session, name, columns).await,
             Command::Forget { name } => records::forget(&session, name).await,
+            Command::Protect => records::protect(&session, true).await,
+            Command::Unprotect => records::protect(&session, false).await,
         }
     })
 }

@@ -1,12 +1,14 @@
 //! The file of a saved plan: a heading, the plan as text, the data for `sync` as JSON, and a checksum.
 //!
 //! The checksum covers the text too, so that an edited statement is an error instead of being
-//! ignored. While a run is unfinished, `FILE.progress` says so.
+//! ignored. While a run is unfinished, `FILE.progress` says so. For another database than the plan's
+//! own, that name also has a hash of the database.
 
+use std::cell::OnceCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use doudou_schema::release::{SavedPlan, Snapshot, fingerprint};
+use doudou_schema::release::{Identity, SavedPlan, Snapshot, fingerprint};
 use serde::{Deserialize, Serialize};
 
 use super::arguments::Compare;
@@ -24,6 +26,9 @@ const CHECKSUM: &str = "\nchecksum: ";
 pub(crate) struct Content {
     /// The server and the database, without the account.
     pub(crate) database: String,
+    /// Empty in the plans of earlier releases, which know only the address.
+    #[serde(default)]
+    pub(crate) identity: Identity,
     pub(crate) prefix: String,
     pub(crate) options: Compare,
     /// The tables to create for jobs, logins and topics.
@@ -51,7 +56,9 @@ fn tidy(text: &str) -> String {
 pub(crate) struct PlanFile {
     pub(crate) content: Content,
     checksum: String,
-    pub(crate) path: PathBuf,
+    path: PathBuf,
+    /// The progress file, if the plan runs on another database than its own.
+    other_progress: OnceCell<PathBuf>,
 }
 
 impl PlanFile {
@@ -81,21 +88,60 @@ impl PlanFile {
             .rsplit_once(DATA)
             .filter(|_| fingerprint(&[body]) == checksum)
             .ok_or_else(|| damaged("it was changed after it had been saved"))?;
-        let mut content: Content =
-            serde_json::from_str(data).map_err(|error| damaged(&error.to_string()))?;
-        let noted = fs::read(progress_file(path)).unwrap_or_default();
-        if let Ok((owner, tables)) = serde_json::from_slice::<(String, _)>(&noted)
-            && owner == checksum
-        {
-            content.plan.resume(tables);
+        let content = serde_json::from_str(data).map_err(|error| damaged(&error.to_string()))?;
+        let (checksum, path) = (checksum.to_owned(), path.to_owned());
+        Ok(Self { content, checksum, path, other_progress: OnceCell::new() })
+    }
+
+    /// Returns the plan with its progress on the database at `place`.
+    ///
+    /// # Errors
+    /// The reason why it was saved for another database, unless `is_for_any`.
+    pub(crate) fn plan_for(
+        &self,
+        place: &str,
+        identity: &Identity,
+        is_for_any: bool,
+    ) -> Result<SavedPlan, String> {
+        let Content { database, plan, .. } = &self.content;
+        if !self.content.identity.is(identity, database == place) {
+            if !is_for_any {
+                let now = match database == place {
+                    true => "that address leads to another server now".to_owned(),
+                    false => format!("the database is {place}"),
+                };
+                return Err(format!(
+                    "the plan was saved for {database}, but {now}; if you mean to apply it here, as \
+                     after a rehearsal or a failover, pass --any-database"
+                ));
+            }
+            let hash = fingerprint(&[identity.server.as_deref().unwrap_or(place)]);
+            self.other_progress
+                .get_or_init(|| progress_file(&self.path.with_added_extension(hash)));
         }
-        Ok(Self { content, checksum: checksum.to_owned(), path: path.to_owned() })
+        let mut plan = plan.clone();
+        let noted = fs::read(self.progress()).unwrap_or_default();
+        if let Ok((owner, tables)) = serde_json::from_slice::<(String, _)>(&noted)
+            && owner == self.checksum
+        {
+            plan.resume(tables);
+        }
+        Ok(plan)
+    }
+
+    fn progress(&self) -> PathBuf {
+        self.other_progress.get().cloned().unwrap_or_else(|| progress_file(&self.path))
+    }
+
+    /// Notes that the run has finished.
+    pub(crate) fn finish(&self) {
+        let _ = fs::remove_file(self.progress());
     }
 
     /// Notes that a run has begun or, with the tables that it leaves, that it has stopped.
     pub(crate) fn note(&self, tables: Option<&Snapshot>) {
         let noted = serde_json::json!([self.checksum, tables]).to_string();
-        let progress = progress_file(&self.path);
+        let progress = self.progress();
         if let Err(error) = fs::write(&progress, noted) {
             output::warn([format!(
                 "{} can't be written, so an interrupted run may need a new plan: {error}",

@@ -1,9 +1,10 @@
-//! The commands for the records of a database: `history`, `versions`, `reader` and `forget`.
+//! The commands for the records of a database: `history`, `versions`, `reader`, `forget`,
+//! `protect` and `unprotect`.
 
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::plan::Error;
 use doudou_schema::release::history::{self, Event};
-use doudou_schema::release::{Version, records};
+use doudou_schema::release::{Version, protection, records};
 
 use super::outcome::{Failure, Outcome};
 use super::output;
@@ -77,6 +78,23 @@ pub(crate) async fn forget(session: &Session<'_>, name: &str) -> Result<Outcome,
             .iter()
             .map(|label| format!("forgot {label}"))
             .collect())
+    })
+    .await
+}
+
+pub(crate) async fn protect(session: &Session<'_>, is_wanted: bool) -> Result<Outcome, Failure> {
+    if session.is_in_doubt()? {
+        return Err(Failure::new(IN_DOUBT));
+    }
+    let database = session.database()?.place();
+    run(session, async |connection| {
+        let state = match (is_wanted, protection::set(connection, is_wanted).await?) {
+            (true, true) => "is protected now: it accepts only saved plans",
+            (true, false) => "is protected already",
+            (false, true) => "is no longer protected",
+            (false, false) => "is not protected",
+        };
+        Ok(vec![format!("{database} {state}")])
     })
     .await
 }

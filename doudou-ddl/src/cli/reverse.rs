@@ -1,11 +1,13 @@
 //! The `sync --reverse` command: tables → structs.
 
+use std::collections::HashSet;
+
 use doudou_ddl::Parsed;
-use doudou_ddl::emit::{EmitError, FileEdit, update_for_rows, write};
+use doudou_ddl::emit::{EmitError, FileEdit, list_as_external, update_for_rows, write};
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::has_wide_columns;
 use doudou_schema::connection::{Connection, Waits};
-use doudou_schema::declared::Described;
+use doudou_schema::declared::{Described, Table};
 use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
@@ -64,7 +66,11 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     output::warn(warnings);
     let Described { tables, omitted: kept, approximate } = described;
     let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional, "");
-    let edits = edits.map_err(|error| failed(&error))?;
+    let mut edits = edits.map_err(|error| failed(&error))?;
+    let own =
+        parsed.declared.iter().chain(&parsed.views).map(Table::full_name).collect::<HashSet<_>>();
+    let new = tables.iter().filter(|table| !own.contains(&table.full_name()));
+    edits.extend(list_as_external(&folder, prefix, new));
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {
         write(&edits).map_err(|error| failed(&error))?;

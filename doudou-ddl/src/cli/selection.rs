@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use doudou_ddl::parse::ignored_tables;
+use doudou_ddl::parse::{external_tables, ignored_tables};
 use doudou_schema::declared::{Described, Table};
-use doudou_schema::matching::{Fate, Name, Scope};
+use doudou_schema::matching::{Fate, Name, Scope, is_listed};
 use doudou_schema::plan::{Effect, Kept, Options};
 use doudou_schema::release::Pass;
 
@@ -33,6 +33,25 @@ pub(crate) fn require_prefix(session: &Session<'_>, compare: &Compare) -> Result
         }
         _ => Ok(()),
     }
+}
+
+/// Returns the patterns of the tables that another program owns. Fails if the options could drop one.
+pub(crate) fn external(session: &Session<'_>, compare: &Compare) -> Result<Vec<String>, Failure> {
+    let patterns = external_tables(&domain::target(session.common.domain.as_deref()));
+    let mut dropped = compare.drop_table.iter().map(|name| full_name(name, &session.prefix));
+    if let Some(name) = dropped.find(|name| is_listed(&patterns, &session.prefix, name)) {
+        return Err(Failure::new(format!(
+            "`{name}` can't be dropped: another program owns it, as `external-tables` in Cargo.toml \
+             says"
+        )));
+    }
+    if compare.prune && !patterns.is_empty() {
+        return Err(Failure::new(
+            "`--prune` would drop the tables of the program that owns the `external-tables` of \
+             Cargo.toml: name your own table with `--drop-table`",
+        ));
+    }
+    Ok(patterns)
 }
 
 /// Returns a warning if the plan creates tables that exist under the prefix that the service uses.

@@ -4,16 +4,18 @@ use std::cell::OnceCell;
 
 use doudou_connect::Target;
 use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
+use doudou_ddl::parse::has_edition;
 use doudou_schema::connection::{Connection, Waits};
 
 use super::arguments::Common;
+use super::domain;
 use super::outcome::Failure;
 use super::output::{DIM, tame, tell, warn};
-use super::settings::{self, Variables};
+use super::settings::{self, Database, Variables};
 
 /// The refusal of a destructive command while the session [is in doubt](Session::is_in_doubt).
 pub(crate) const IN_DOUBT: &str =
-    "nothing is dropped, renamed or overwritten while `--env` and the environment disagree";
+    "nothing is dropped, renamed or overwritten while the settings disagree about the database";
 
 /// The global options, table prefix and variables of a run.
 #[derive(Debug)]
@@ -21,7 +23,7 @@ pub(crate) struct Session<'a> {
     pub(crate) common: &'a Common,
     pub(crate) prefix: String,
     pub(crate) variables: Variables,
-    target: OnceCell<Target>,
+    database: OnceCell<Database>,
 }
 
 impl<'a> Session<'a> {
@@ -29,7 +31,7 @@ impl<'a> Session<'a> {
     pub(crate) fn begin(common: &'a Common) -> Result<Self, Failure> {
         let variables = Variables::read(common.env.as_deref())?;
         let (prefix, note) = settings::prefix(common.pre.as_ref(), &variables)?;
-        let session = Self { common, prefix, variables, target: OnceCell::new() };
+        let session = Self { common, prefix, variables, database: OnceCell::new() };
         if let Some(note) = note {
             session.note(&note);
         }
@@ -43,18 +45,34 @@ impl<'a> Session<'a> {
 
     /// Resolves the database without connecting.
     pub(crate) fn database(&self) -> Result<&Target, Failure> {
-        if let Some(target) = self.target.get() {
-            return Ok(target);
-        }
-        let (target, origin) = settings::target(self.common, &self.variables)?;
-        self.detail(&format!("connecting to {target}, from {origin}"));
-        warn(self.variables.disagreement(self.common, &target));
-        Ok(self.target.get_or_init(|| target))
+        Ok(&self.chosen()?.target)
     }
 
-    /// Whether `--env` and the environment disagree, so that another database may be meant.
+    fn chosen(&self) -> Result<&Database, Failure> {
+        if let Some(database) = self.database.get() {
+            return Ok(database);
+        }
+        let database = settings::database(self.common, &self.variables)?;
+        match database.doubt {
+            Some(doubt) if has_edition(&domain::target(self.common.domain.as_deref())) => {
+                return Err(Failure::new(doubt));
+            }
+            _ => warn(database.doubt.clone()),
+        }
+        self.detail(&format!("connecting to {}, from {}", database.target, database.origin));
+        Ok(self.database.get_or_init(|| database))
+    }
+
+    /// Names the database and its source.
+    pub(crate) fn note_database(&self) -> Result<(), Failure> {
+        let Database { target, origin, .. } = self.chosen()?;
+        self.note(&format!("the database is {target}, from {origin}"));
+        Ok(())
+    }
+
+    /// Whether the settings disagree, so that another database may be meant.
     pub(crate) fn is_in_doubt(&self) -> Result<bool, Failure> {
-        Ok(self.variables.disagreement(self.common, self.database()?).is_some())
+        Ok(self.chosen()?.doubt.is_some())
     }
 
     /// Connects, does the work, and closes the connection.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use doudou_connect::settings::Setting;
 use doudou_connect::{Error, Target, TlsFlags, Variable};
-use doudou_text::dotenv::{self, Files};
+use doudou_text::dotenv::{self, Files, Selection};
 
 use super::arguments::Common;
 use super::outcome::Failure;
@@ -21,65 +21,31 @@ pub(crate) struct Variables {
 }
 
 impl Variables {
-    /// Reads the environment and `file`, or else the `.env` files that a service would read.
+    /// Reads the environment and the files of `--env`, or else the `.env` files that a service would read.
     pub(crate) fn read(file: Option<&Path>) -> Result<Self, Failure> {
         let files = match file {
-            Some(file) => Files::of_file(file, &dotenv::process),
+            Some(file) => Files::of_argument(file),
             None => Files::find(),
         };
         let files = files.checked().map_err(|error| Failure::new(error.to_string()))?;
         output::warn(files.warnings(&dotenv::process, dotenv::is_of_database));
-        let variables = Self { process: env::vars_os().collect(), files };
-        output::warn(variables.ignored_host());
-        Ok(variables)
+        Ok(Self { process: env::vars_os().collect(), files })
     }
 
-    /// Returns a warning if a `DB_HOST` was meant to override the `DATABASE_URL` of another file.
-    fn ignored_host(&self) -> Option<String> {
-        let url = self.files.entries.get("DATABASE_URL")?;
-        let host = self.files.entries.get("DB_HOST")?;
-        let rank = |file| self.files.paths.iter().position(|path| path == file);
-        let is_exported = self.in_environment("DATABASE_URL") || self.in_environment("DB_HOST");
-        (rank(&host.file) < rank(&url.file) && !is_exported && !url.value.is_empty()).then(|| {
+    /// Describes how the environment overrides the prefix of a profile that this run has named.
+    fn other_prefix(&self, common: &Common) -> Option<String> {
+        let profile = &self.files.profile;
+        let named = profile.entries.get("DB_PREFIX").filter(|entry| !entry.value.is_empty())?;
+        let used = self.get("DB_PREFIX").ok()??;
+        let is_named = !matches!(profile.selection, Selection::File(_));
+        let is_overridden = used.file.is_none() && used.value != named.value;
+        (common.pre == Some(None) && is_named && is_overridden).then(|| {
             format!(
-                "{}: DB_HOST has no effect, because {} sets DATABASE_URL; set DATABASE_URL here",
-                host.location(),
-                url.location()
-            )
-        })
-    }
-
-    /// Describes how the environment overrides the database or the prefix of the file in `--env`.
-    pub(crate) fn disagreement(&self, common: &Common, used: &Target) -> Option<String> {
-        let file = common.env.as_ref()?.display();
-        // The environment can also override a variable that the file's own URL refers to.
-        let others =
-            |name: &str| dotenv::process(name).filter(|_| !self.files.entries.contains_key(name));
-        // A pipe can't be read again.
-        let alone =
-            common.env.as_ref().filter(|it| it.is_file()).map(|it| Files::of_file(it, &others));
-        let in_file =
-            |name: &str| Variable::find(name, &|_| None, alone.as_ref().unwrap_or(&self.files));
-        let has_parts = ["DB_HOST", "DB_SCHEMA"].into_iter().any(|name| in_file(name).is_some());
-        let file_first = |name: &str| {
-            let is_hidden = has_parts && name == "DATABASE_URL";
-            let found = in_file(name).or_else(|| self.get(name).ok()?.filter(|_| !is_hidden));
-            Ok(found.map(|found| Variable { file: common.env.clone(), ..found }))
-        };
-        let named = Target::from_variables(&file_first)
-            .map_or("another database".to_owned(), |chosen| chosen.target.place());
-        let used = used.place();
-        if common.url.is_none() && named != used {
-            return Some(format!(
-                "{file} names {named}, but the environment overrides that with {used}; unset \
-                 DATABASE_URL and the DB_* variables, or leave out `--env`"
-            ));
-        }
-        let (named, used) = in_file("DB_PREFIX").map(|prefix| prefix.value).zip(self.prefix())?;
-        (common.pre == Some(None) && named != used).then(|| {
-            format!(
-                "{file} has the prefix `{named}`, but the environment overrides that with \
-                 `{used}`; unset DB_PREFIX, or give `--pre` a value"
+                "{} has the prefix `{}`, but the environment overrides that with `{}`; unset \
+                 DB_PREFIX, or give `--pre` a value",
+                named.file.display(),
+                named.value,
+                used.value
             )
         })
     }
@@ -93,10 +59,6 @@ impl Variables {
     pub(crate) fn setting<T>(&self, setting: &Setting<T>) -> Result<T, Error> {
         let value = self.get(setting.about.name)?.map(|variable| variable.value);
         setting.read(&|_| value.clone())
-    }
-
-    fn in_environment(&self, name: &str) -> bool {
-        self.process.get(OsStr::new(name)).is_some_and(|value| !value.is_empty())
     }
 
     /// Returns a variable, preferring the environment to the file. Empty values count as unset.
@@ -151,21 +113,34 @@ pub(crate) fn prefix(
     }
 }
 
-/// Returns the database and a description of its source.
-pub(crate) fn target(common: &Common, variables: &Variables) -> Result<(Target, String), Failure> {
-    let (mut target, origin) = match &common.url {
+/// The database of a run.
+#[derive(Debug)]
+pub(crate) struct Database {
+    pub(crate) target: Target,
+    /// The flag, or the variable and its file.
+    pub(crate) origin: String,
+    /// A sign that another database or prefix is meant.
+    pub(crate) doubt: Option<String>,
+}
+
+/// Chooses the database: that of `--url`, or else the service's.
+pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Database, Failure> {
+    let (lookup, profile) = (|name: &str| variables.get(name), &variables.files.profile);
+    let (mut target, origin, doubt) = match &common.url {
         Some(url) => {
-            let others = |name: &str| Some(variables.get(name).ok()??.value);
-            let (target, warnings) = Target::parse_with(url, &others)
-                .map_err(|error| failed(format!("--url: {error}")))?;
+            let (target, warnings) =
+                Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
+                    .map_err(|error| failed(format!("--url: {error}")))?;
             output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
-            (target, "--url".to_owned())
+            let other = target.contradiction(&lookup, profile);
+            output::warn(other.map(|it| format!("{it}, but --url selects {}", target.place())));
+            (target, "--url".to_owned(), None)
         }
         None => {
-            let chosen = Target::from_variables(&|name| variables.get(name)).map_err(failed)?;
-            chosen.doubt.map_or(Ok(()), |doubt| Err(failed(doubt)))?;
+            let chosen = Target::choose(&lookup, profile).map_err(failed)?;
+            chosen.other_port.map_or(Ok(()), |conflict| Err(failed(conflict)))?;
             output::warn(chosen.warnings);
-            (chosen.target, chosen.origin)
+            (chosen.target, chosen.origin, chosen.doubt)
         }
     };
     let flags = TlsFlags {
@@ -175,7 +150,7 @@ pub(crate) fn target(common: &Common, variables: &Variables) -> Result<(Target, 
         key: common.tls_key.clone(),
     };
     flags.apply(&mut target).map_err(failed)?;
-    Ok((target, origin))
+    Ok(Database { target, origin, doubt: doubt.or_else(|| variables.other_prefix(common)) })
 }
 
 #[cfg(test)]
@@ -194,9 +169,9 @@ mod tests {
     fn connect(arguments: &str, variables: &Variables) -> Result<ConnectOptions, String> {
         let words = std::iter::once("doudou-ddl").chain(arguments.split_whitespace());
         let common = Arguments::try_parse_from(words).unwrap().common;
-        match target(&common, variables).map_err(|failure| failure.to_string())? {
-            (Target::MySql(options), _) => Ok(*options),
-            (other, _) => panic!("{other}"),
+        match database(&common, variables).map_err(|failure| failure.to_string())?.target {
+            Target::MySql(options) => Ok(*options),
+            other => panic!("{other}"),
         }
     }
 

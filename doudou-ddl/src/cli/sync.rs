@@ -8,13 +8,13 @@ use std::time::Duration;
 use doudou_schema::connection::Connection;
 use doudou_schema::plan::rendered::Plan;
 use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Report};
-use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, records};
+use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, protection, records};
 
 use super::arguments::{Compare, Sync};
 use super::compare::{Compared, Purpose, compare, failure};
 use super::outcome::{Failure, Outcome, refused};
 use super::output::{self, RED, tell};
-use super::plan_file::{self, Content, PlanFile};
+use super::plan_file::{Content, PlanFile};
 use super::progress::{Interrupt, Watch};
 use super::session::Session;
 use super::wrap::wrap;
@@ -24,7 +24,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     let file = arguments.plan.as_deref().map(PlanFile::read).transpose()?;
     let saved = file.as_ref().map(|file| &file.content);
     if let Some(saved) = saved
-        && let Some(reason) = mismatch(session, arguments, saved)?
+        && let Some(reason) = mismatch(session, arguments, saved)
     {
         return Ok(refused(&[output::tame(&reason)]));
     }
@@ -57,7 +57,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
                 let outcome = Box::pin(apply(connection, &mut release, pass, &run)).await;
                 if let Some(file) = &file {
                     match outcome {
-                        Ok(Outcome::Done) => plan_file::forget_progress(&file.path),
+                        Ok(Outcome::Done) => file.finish(),
                         _ => file.note(
                             release.tables_of(connection, &file.content.plan).await.ok().as_ref(),
                         ),
@@ -75,25 +75,18 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     let online =
         (arguments.algorithm.is_none() && arguments.lock.is_none()).then_some(&arguments.online);
     let options = saved.map_or(&arguments.compare, |saved| &saved.options);
-    Box::pin(compare(session, options, Purpose::Sync(arguments, saved), online, work)).await
+    Box::pin(compare(session, options, Purpose::Sync(arguments, file.as_ref()), online, work)).await
 }
 
 /// Returns the reason why a saved plan is not for this command.
-fn mismatch(
-    session: &Session<'_>,
-    arguments: &Sync,
-    saved: &Content,
-) -> Result<Option<String>, Failure> {
-    let database = session.database()?.place();
-    Ok(if saved.database != database {
-        Some(format!("the plan was saved for {}, but the database is {database}", saved.database))
-    } else if saved.prefix != session.prefix {
+fn mismatch(session: &Session<'_>, arguments: &Sync, saved: &Content) -> Option<String> {
+    if saved.prefix != session.prefix {
         Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
     } else {
         (arguments.compare != Compare::default() && arguments.compare != saved.options).then(|| {
             "the plan was saved with other options, such as `--prune`: leave them out".to_owned()
         })
-    })
+    }
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
@@ -113,6 +106,9 @@ fn review(
     let shown = format!("{}{}\n", compared.text(), compared.summary());
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
+    }
+    if compared.is_protected && arguments.plan.is_none() {
+        return Ok(Break(refused(&[protection::REFUSAL.to_owned()])));
     }
     let mut refusals = compared.refusals(session, &pass.allow)?;
     // A saved plan is applied whole or not at all.

@@ -66,6 +66,8 @@
 
 mod attribute;
 mod describe;
+#[cfg(feature = "commands")]
+mod external;
 mod fresh;
 mod keys;
 mod module;
@@ -80,6 +82,10 @@ mod update;
 #[cfg(test)]
 mod tests;
 
+#[cfg(feature = "commands")]
+#[doc(hidden)]
+pub use external::list_as_external;
+#[doc(hidden)]
 pub use fresh::File;
 #[doc(hidden)]
 pub use fresh::{emit_declared, emit_for_service};
@@ -87,5 +93,4 @@ pub use mysql::{emit, emit_wide, update, update_understood};
 #[doc(hidden)]
 pub use types::type_path;
 pub use update::{EmitError, FileEdit, write};
-#[doc(hidden)]
 pub use update::{update_declared, update_for_rows};

@@ -86,7 +86,9 @@ fn a_local_file_causes_a_warning_only_if_it_has_no_effect() {
         assert!(!overridden.err.contains("warning"), "{overridden:?}");
     }
     let ignored = run(url, host);
-    assert!(ignored.err.starts_with("warning: .env.local:2: DB_HOST has no effect"), "{ignored:?}");
+    let warning =
+        "warning: two databases are configured: DB_HOST in .env.local is `localhost`, but";
+    assert!(ignored.err.starts_with(warning), "{ignored:?}");
 }
 
 #[test]

@@ -1,11 +1,13 @@
-//! The databases that a service has drivers for.
+//! The databases that a service has drivers for, and the one that a profile gives it.
 
-use doudou_connect::Target;
+use doudou_connect::{Chosen, Target, Variable};
 use doudou_schema::Kind;
+use doudou_text::dotenv::Profile;
 
 use super::settings::Settings;
-use crate::output;
+use crate::outcome::{Result, failure};
 use crate::project::Package;
+use crate::{files, output};
 
 /// The features of doudou-rt that link each driver. The best database for production comes first.
 const DRIVERS: [(Kind, &[&str]); 3] = [
@@ -20,7 +22,7 @@ fn links(package: &Package, features: &[&str]) -> bool {
 }
 
 /// Returns the database that suits production best among those that a package links.
-pub(super) fn preferred(package: &Package) -> Option<Kind> {
+pub(crate) fn preferred(package: &Package) -> Option<Kind> {
     DRIVERS.iter().find(|(_, features)| links(package, features)).map(|(kind, _)| *kind)
 }
 
@@ -42,4 +44,34 @@ pub(super) fn warn_of_missing_driver(package: &Package, settings: &Settings) {
             name = package.name,
         ));
     }
+}
+
+/// Returns the database that a container will choose, unless the profile's files don't name it
+/// completely. The variables of all files reach it as equals.
+fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
+    let lookup = |name: &str| {
+        Ok(settings.entry(name).map(|entry| Variable {
+            file: Some(files::shown(&entry.file).into()),
+            ..Variable::exported(entry.value.clone())
+        }))
+    };
+    preferred(package).and(Target::choose(&lookup, &Profile::default()).ok())
+}
+
+/// Prints the database of a profile, and any doubt about it.
+///
+/// # Errors
+/// There is a doubt, and the service has the edition, so it wouldn't start.
+pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
+    let Some(Chosen { target, origin, doubt, .. }) = chosen(package, settings) else {
+        return Ok(());
+    };
+    match doubt {
+        Some(doubt) if doudou_build::syntax::has_edition(package.folder()) => {
+            return Err(failure!("{}: {doubt}", package.name));
+        }
+        doubt => doubt.iter().for_each(output::warning),
+    }
+    output::line(format_args!("  the database is {target}, from {origin}"));
+    Ok(())
 }

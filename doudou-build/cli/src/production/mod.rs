@@ -11,6 +11,7 @@ mod routes;
 mod service;
 mod settings;
 
+pub(crate) use database::preferred as preferred_database;
 pub(crate) use image::project_files;
 
 use crate::arguments::production::Command;

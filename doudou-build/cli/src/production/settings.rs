@@ -171,9 +171,14 @@ impl Settings {
 
     /// Returns a value that the files set and that isn't empty, including the secret ones.
     pub(super) fn value(&self, name: &str) -> Option<&str> {
+        self.entry(name).map(|entry| &*entry.value)
+    }
+
+    /// Returns the assignment of such a value.
+    pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
         let entry =
             [&self.secret, &self.public, &self.inherited].iter().find_map(|it| it.get(name));
-        entry.map(|entry| &*entry.value).filter(|value| !value.is_empty())
+        entry.filter(|entry| !entry.value.is_empty())
     }
 
     /// Returns the names that `.env.PROFILE` sets, but whose values look confidential.

@@ -4,6 +4,7 @@
 //! kept. dotenvy can't be used: it reads `pa$word` as `pa`. No message shows a value.
 
 mod parse;
+mod profile;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -11,6 +12,8 @@ mod value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{env, fmt, fs, io};
+
+pub use profile::{Profile, Selection};
 
 /// The variable that names the profile.
 pub const PROFILE: &str = "GDD_ENV";
@@ -44,6 +47,8 @@ pub struct Files {
     pub entries: BTreeMap<String, Entry>,
     /// The first error. The other lines and files are still read.
     pub error: Option<Error>,
+    /// The selected profile.
+    pub profile: Profile,
     profile_warnings: Vec<String>,
 }
 
@@ -98,12 +103,19 @@ impl Files {
     /// Reads the first directory that has any files: the working directory, the package directory
     /// (when started by cargo), or the parent of the working directory.
     pub fn find() -> Self {
+        Self::search(&process)
+    }
+
+    fn search(environment: Environment<'_>) -> Self {
         let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
         let package = package.filter(|package| env::current_dir().ok().as_ref() != Some(package));
-        let mut files = Self::default();
-        for directory in [Some(PathBuf::new()), package, Some("..".into())].into_iter().flatten() {
+        let mut files = Self::of_directory(Path::new(""), environment);
+        for directory in package.into_iter().chain(["..".into()]) {
             if files.paths.is_empty() {
-                files.append(Self::of_directory(&directory, &process));
+                let mut found = Self::of_directory(&directory, environment);
+                found.profile_warnings.append(&mut files.profile_warnings);
+                found.profile.others.append(&mut files.profile.others);
+                files = found;
             }
         }
         files
@@ -112,47 +124,53 @@ impl Files {
     /// Reads `.env.{profile}.local`, `.env.local`, `.env.{profile}` and `.env`. The profile comes
     /// from the environment, `.env.local` or `.env`.
     pub fn of_directory(directory: &Path, environment: Environment<'_>) -> Self {
-        let read = |name: &str| match directory.join(name) {
-            // Python's virtual environments are often directories named `.env`.
-            path if path.is_dir() || matches!(path.try_exists(), Ok(false)) => Self::default(),
-            path => Self::of_file(&path, environment),
+        let read = |name: &str| Self::if_present(&directory.join(name), environment);
+        let named_by = |files: &Self| {
+            let entry = files.entries.get(PROFILE)?;
+            Some((entry.value.trim().to_owned(), Selection::File(entry.file.clone())))
         };
-        let trimmed = |name: &str| name.trim().to_owned();
-        let named_by = |files: &Self| files.entries.get(PROFILE).map(|it| trimmed(&it.value));
-        let exported = environment(PROFILE).filter(|name| !name.is_empty()).map(|it| trimmed(&it));
+        let exported = environment(PROFILE).filter(|name| !name.is_empty());
+        let exported = exported.map(|name| (name.trim().to_owned(), Selection::Environment));
         let base = read(".env");
         // Tests must not depend on a developer's local overrides.
-        let is_test = exported.clone().or_else(|| named_by(&base)).is_some_and(|it| it == "test");
-        let mut local = if is_test { Self::default() } else { read(".env.local") };
-        let profile = exported.or_else(|| named_by(&local)).or_else(|| named_by(&base));
-        let profile = profile.unwrap_or_default();
+        let is_test = exported.clone().or_else(|| named_by(&base)).is_some_and(|it| it.0 == "test");
+        let local = if is_test { Self::default() } else { read(".env.local") };
+        let selected = exported.or_else(|| named_by(&local)).or_else(|| named_by(&base));
 
         let mut files = Self::default();
-        let [own_local, own] = [".local", ""].map(|suffix| {
-            if profile.is_empty() {
-                let path = directory.join(format!(".env.dev{suffix}"));
-                if path.is_file() {
-                    files.profile_warnings.push(format!(
-                        "{} is not read because {PROFILE} is not set, although go-doudou would \
-                         read it; set {PROFILE}=dev to use it",
-                        path.display()
-                    ));
-                }
-                Self::default()
-            } else if is_profile(&profile) {
-                read(&format!(".env.{profile}{suffix}")).without_profile(&profile)
-            } else {
-                Self { error: Some(Error::Profile(profile.clone())), ..Self::default() }
+        let [own_local, own] = match selected.filter(|(name, _)| !name.is_empty()) {
+            Some((name, _)) if !is_profile(&name) => {
+                files.error = Some(Error::Profile(name));
+                Default::default()
             }
-        });
-        // A `.env.local` that selects the profile is meant for it.
-        if !is_development(&profile) && named_by(&local).as_ref() != Some(&profile) {
-            local.warn_of_other_database(&own);
-        }
+            Some((name, selection)) => {
+                files.profile = Profile::new(name, selection);
+                let own = [".local", ""].map(|it| files.profile.read(directory, it, environment));
+                files.profile.list_others(directory);
+                own
+            }
+            None => {
+                let unread = [".env.dev.local", ".env.dev"].map(|name| directory.join(name));
+                files.profile_warnings.extend(unread.iter().filter(|it| it.is_file()).map(
+                    |path| {
+                        format!(
+                            "{} is not read because {PROFILE} is not set, although go-doudou would \
+                         read it; set {PROFILE}=dev to use it",
+                            path.display()
+                        )
+                    },
+                ));
+                Default::default()
+            }
+        };
         for file in [own_local, local, own, base] {
             files.append(file);
         }
         files
+    }
+
+    fn if_present(path: &Path, environment: Environment<'_>) -> Self {
+        if is_present(path) { Self::of_file(path, environment) } else { Self::default() }
     }
 
     /// Reads one file, which must exist.
@@ -166,35 +184,6 @@ impl Files {
     fn unreadable(path: &Path, error: io::Error) -> Self {
         let error = Some(Error::Unreadable(path.to_owned(), error));
         Self { paths: vec![path.to_owned()], error, ..Self::default() }
-    }
-
-    /// Removes `GDD_ENV` from a profile's file, which can't select another profile.
-    fn without_profile(mut self, profile: &str) -> Self {
-        if let Some(entry) = self.entries.remove(PROFILE).filter(|it| it.value.trim() != profile) {
-            self.profile_warnings.push(format!(
-                "{}: {PROFILE} has no effect here; set it in the environment, .env.local or .env",
-                entry.location()
-            ));
-        }
-        self
-    }
-
-    /// Adds a warning to each variable that selects another database than the profile's file does.
-    fn warn_of_other_database(&mut self, profile: &Self) {
-        for name in ["DATABASE_URL", "DB_HOST", "DB_PORT", "DB_SCHEMA"] {
-            if let Some(entry) = self.entries.get_mut(name)
-                && let Some(hidden) = profile.entries.get(name)
-                && !hidden.value.is_empty()
-                && hidden.value != entry.value
-            {
-                entry.warnings.push(format!(
-                    "overrides {}, so the profile's database is not used; set the intended value \
-                     in {}.local or in the environment",
-                    hidden.location(),
-                    hidden.file.display()
-                ));
-            }
-        }
     }
 
     /// Adds files of lower precedence.
@@ -239,6 +228,11 @@ impl Files {
         }
         warnings
     }
+}
+
+/// Whether there may be a file. Python's virtual environments are often directories named `.env`.
+fn is_present(path: &Path) -> bool {
+    !path.is_dir() && !matches!(path.try_exists(), Ok(false))
 }
 
 /// Whether a variable is a database setting.

@@ -97,8 +97,11 @@ fn generate(bindings: &Bindings) -> String {
         (bindings.has_topics, ".with_topics()"),
         (bindings.has_edition, ".with_edition()"),
     ];
-    let calls: String =
+    let mut calls: String =
         features.iter().filter_map(|(is_on, call)| is_on.then_some(*call)).collect();
+    if !bindings.external_tables.is_empty() {
+        calls += &format!(".with_external(&{:?})", bindings.external_tables);
+    }
     code.push(&format!("]){calls};"));
     let structs =
         bindings.tables.iter().map(|it| (it.table.full_name(), &*it.layout.path)).collect();

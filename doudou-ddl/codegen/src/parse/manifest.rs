@@ -1,6 +1,6 @@
 //! The settings of a domain in its package's `Cargo.toml`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use doudou_build::Diagnostic;
 use doudou_build::syntax::{
@@ -14,6 +14,8 @@ use super::files::package_of;
 const WIDE_COLUMNS: &str = "wide-columns";
 const DISTRIBUTE_TENANTS: &str = "distribute-tenants";
 const IGNORE_TABLES: &str = "ignore-tables";
+/// The key for the tables that another program owns.
+pub const EXTERNAL_TABLES: &str = "external-tables";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
@@ -89,7 +91,8 @@ pub fn has_wide_columns(domain: &Path) -> bool {
 }
 
 /// Whether the package of a domain has the edition.
-pub(super) fn has_edition(domain: &Path) -> bool {
+#[must_use]
+pub fn has_edition(domain: &Path) -> bool {
     syntax::has_edition(&package_of(domain))
 }
 
@@ -106,8 +109,24 @@ fn flag(domain: &Path, name: &str) -> Option<bool> {
 /// Returns the patterns of `ignore-tables` in the package of a domain. The domain need not exist.
 #[must_use]
 pub fn ignored_tables(domain: &Path) -> Vec<String> {
+    list(domain, IGNORE_TABLES)
+}
+
+/// Returns the patterns of `external-tables` in the package of a domain.
+#[must_use]
+pub fn external_tables(domain: &Path) -> Vec<String> {
+    list(domain, EXTERNAL_TABLES)
+}
+
+fn list(domain: &Path, name: &str) -> Vec<String> {
     let settings = package_settings(&package_of(domain)).into_iter();
-    settings.filter(|(key, _)| key == IGNORE_TABLES).map(|(_, pattern)| pattern).collect()
+    settings.filter(|(key, _)| key == name).map(|(_, value)| value).collect()
+}
+
+/// Returns the path of the manifest of a domain's package.
+#[must_use]
+pub fn manifest_path(domain: &Path) -> PathBuf {
+    package_of(domain).join("Cargo.toml")
 }
 
 /// Reports invalid settings, and records the manifest as an input of the build script.
@@ -121,11 +140,12 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
         let span = modules.sources.setting(&package, &key);
         let Some(span) = span.filter(|_| !syntax::is_edition_key(&key)) else { continue };
         modules.diagnostics.push(match (&*key, &*value) {
-            (IGNORE_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ',']) => {
+            (IGNORE_TABLES | EXTERNAL_TABLES, _) if value.contains(['%', '?', '^', '|', '[', ','])
+                || key == EXTERNAL_TABLES && matches!(&*value, "true" | "false") => {
                 Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
                     .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
             }
-            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false") | (IGNORE_TABLES, _) => continue,
+            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false") | (IGNORE_TABLES | EXTERNAL_TABLES, _) => continue,
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
             // After a mere warning, `--prune` would drop the tables.
@@ -133,8 +153,13 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                 Diagnostic::error(format!("unknown setting `{key}`"), span, "")
                     .with_help(format!("write `{IGNORE_TABLES}`"))
             }
+            // After a mere warning, a sync would alter them.
+            _ if key.starts_with("extern") && key.contains("table") => {
+                Diagnostic::error(format!("unknown setting `{key}`"), span, "")
+                    .with_help(format!("write `{EXTERNAL_TABLES}`"))
+            }
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `edition`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

@@ -96,9 +96,11 @@ use std::path::{Path, PathBuf};
 
 pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
-pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 #[doc(hidden)]
-pub use manifest::{depends_on, mapping, runtime_name};
+pub use manifest::{
+    EXTERNAL_TABLES, depends_on, external_tables, has_edition, manifest_path, mapping, runtime_name,
+};
+pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 pub use mysql::parse;
 pub use names::{column_name, snake_case};
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};

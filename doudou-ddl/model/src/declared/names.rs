@@ -16,6 +16,9 @@ pub const STEPS: &str = "doudou_steps";
 /// The table of the statements that syncs have run.
 pub const HISTORY: &str = "doudou_history";
 
+/// The table whose existence protects a database: it then accepts only saved plans.
+pub const PROTECTION: &str = "doudou_protection";
+
 /// The table of the locks that hold across the nodes of a Galera cluster.
 pub const LOCKS: &str = "doudou_locks";
 
@@ -46,7 +49,7 @@ const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCR
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]
 pub fn is_ours(table: &str) -> bool {
-    [VERSIONS, STEPS, HISTORY, LOCKS].contains(&table)
+    [VERSIONS, STEPS, HISTORY, PROTECTION, LOCKS].contains(&table)
         || PREFIXED.iter().any(|name| table.ends_with(name))
 }
 

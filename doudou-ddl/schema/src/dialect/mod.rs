@@ -124,6 +124,21 @@ pub(crate) trait Dialect: Sync {
     /// Returns a query that has a row if the account can read a table or view of this name.
     fn exists(&self, name: &TableName) -> String;
 
+    /// Like [`exists`](Self::exists), also for a table that the account may not read.
+    fn is_in_catalogue(&self, name: &TableName) -> String {
+        self.exists(name)
+    }
+
+    /// Returns queries whose rows tell this server from all others, whatever its address.
+    fn server_identity(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Returns queries whose rows are the same on all nodes of a cluster. Other servers have none.
+    fn cluster_identity(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Returns a condition that holds unless the values are exactly the same, or both `NULL`.
     fn differs(&self, one: &str, other: &str) -> String;
 

@@ -13,5 +13,5 @@ mod tests;
 
 pub use columns::Columns;
 pub use names::{Case, Name, Rename};
-pub use scope::{Fate, Scope};
+pub use scope::{Fate, Scope, is_listed};
 pub use tables::Tables;

@@ -62,15 +62,7 @@ impl<'a> Scope<'a> {
     #[must_use]
     pub fn fate(&self, table: &str) -> Fate<'_> {
         let name = local(table).to_lowercase();
-        let bare = name.strip_prefix(&self.options.prefix.to_lowercase());
-        let spellings = [&table.to_lowercase(), &name, bare.unwrap_or(&name)];
-        // The tables of the connection's own schema are named without it.
-        let patterns = self.options.ignored_tables.iter().map(|pattern| pattern.to_lowercase());
-        let mut patterns = patterns.map(|pattern| match pattern.strip_prefix("public.") {
-            Some(rest) if !table.contains('.') => rest.to_owned(),
-            _ => pattern,
-        });
-        if patterns.any(|pattern| spellings.iter().any(|name| matches(&pattern, name))) {
+        if is_listed(&self.options.ignored_tables, &self.options.prefix, table) {
             return Fate::Ignored;
         }
         if self.options.dropped_tables.iter().any(|dropped| dropped == table) {
@@ -82,6 +74,22 @@ impl<'a> Scope<'a> {
             None => Fate::Kept,
         }
     }
+}
+
+/// Whether a pattern of a manifest names a table. Letter case is ignored, and the pattern may omit
+/// the prefix and the schema.
+#[must_use]
+pub fn is_listed(patterns: &[String], prefix: &str, table: &str) -> bool {
+    let name = local(table).to_lowercase();
+    let bare = name.strip_prefix(&prefix.to_lowercase());
+    let spellings = [&table.to_lowercase(), &name, bare.unwrap_or(&name)];
+    // The tables of the connection's own schema are named without it.
+    let patterns = patterns.iter().map(|pattern| pattern.to_lowercase());
+    let mut patterns = patterns.map(|pattern| match pattern.strip_prefix("public.") {
+        Some(rest) if !table.contains('.') => rest.to_owned(),
+        _ => pattern,
+    });
+    patterns.any(|pattern| spellings.iter().any(|name| matches(&pattern, name)))
 }
 
 /// Removes the schema from a name.

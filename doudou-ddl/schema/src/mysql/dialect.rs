@@ -70,6 +70,23 @@ impl Dialect for MySql {
         )
     }
 
+    /// MariaDB has no `server_uuid`, and a copy of MySQL's files has the same.
+    fn server_identity(&self) -> &'static [&'static str] {
+        &[
+            "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_uuid', 'server_uid', 'server_id', \
+           'hostname', 'port', 'datadir')",
+        ]
+    }
+
+    fn cluster_identity(&self) -> &'static [&'static str] {
+        &[
+            "SHOW GLOBAL STATUS WHERE Variable_name = 'wsrep_cluster_state_uuid' \
+             AND Value <> '' AND Value NOT LIKE '00000000-%'",
+            "SHOW GLOBAL VARIABLES WHERE Variable_name = 'group_replication_group_name' \
+             AND Value <> ''",
+        ]
+    }
+
     /// A collation takes different texts for equal, and a float's text is rounded.
     fn differs(&self, one: &str, other: &str) -> String {
         format!("(NOT ({one} <=> {other} AND CAST({one} AS BINARY) <=> CAST({other} AS BINARY)))")

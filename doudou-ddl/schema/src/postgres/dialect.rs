@@ -95,13 +95,22 @@ impl Dialect for Postgres {
     }
 
     fn exists(&self, name: &TableName) -> String {
+        self.is_in_catalogue(name) + " AND has_table_privilege(pg_class.oid, 'SELECT')"
+    }
+
+    fn is_in_catalogue(&self, name: &TableName) -> String {
         let namespace = name.namespace.as_deref().map_or("current_schema()".into(), names::string);
         format!(
             "SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace \
-             WHERE nspname = {namespace} AND relname = {} \
-             AND has_table_privilege(pg_class.oid, 'SELECT')",
+             WHERE nspname = {namespace} AND relname = {}",
             names::string(names::clip(&name.name))
         )
+    }
+
+    /// A restored base backup keeps the identifier, but gets another timeline.
+    fn server_identity(&self) -> &'static [&'static str] {
+        &["SELECT system_identifier::text, timeline_id::text, current_setting('port'), \
+           current_schema()::text FROM pg_control_system(), pg_control_checkpoint()"]
     }
 
     /// Some types have no equality, and some collations take different texts for equal.

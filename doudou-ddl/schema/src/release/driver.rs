@@ -16,7 +16,7 @@ use std::time::Duration;
 use super::facts::Facts;
 use super::history::Entry;
 use super::transition::Action;
-use super::{Learned, Mode, Pass, Recording, Release, Role, store};
+use super::{Learned, Mode, Pass, Recording, Release, Role, protection, store};
 use crate::Connection;
 use crate::connection::Guard;
 use crate::plan::{
@@ -205,6 +205,9 @@ impl Release {
         // them.
         let kept = pass.plan.kept.iter().filter(|_| self.options.prune);
         self.options.ignored_tables.extend(kept.map(|kept| kept.table.clone()));
+        if self.saved.is_none() && !pass.is_empty() && protection::is_on(connection).await? {
+            return Err(Error::Unsupported(protection::REFUSAL.into()));
+        }
         let mut cautions: BTreeSet<_> = pass.survey.cautions().collect();
         for number in 0..MAX_PASSES {
             pass = self.without_blocking(connection, pass, &apply.allow).await?;

@@ -136,7 +136,9 @@ impl Release {
     pub(super) async fn read(&self, connection: &mut Connection) -> Result<Facts, Error> {
         let mut facts =
             Facts::new(connection.kind(), store::read(connection).await?, self.tables.clone());
-        let is_plain = facts.records.is_empty() && !facts.wanted.iter().any(bridge::has_history);
+        let is_plain = facts.records.is_empty()
+            && self.external_tables.is_empty()
+            && !facts.wanted.iter().any(bridge::has_history);
         if self.mode == Mode::Off || self.role == Role::Command && is_plain {
             return Ok(Facts { is_shallow: true, ..facts });
         }

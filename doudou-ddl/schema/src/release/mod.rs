@@ -69,14 +69,17 @@ mod definition;
 mod difference;
 mod driver;
 mod expression;
+mod external;
 mod facts;
 mod forecast;
 pub mod history;
+mod identity;
 mod kept;
 mod logins;
 mod meaning;
 mod operations;
 mod pass;
+pub mod protection;
 pub mod records;
 mod rehearsal;
 mod removal;
@@ -104,6 +107,7 @@ pub use compare::compare;
 pub use difference::{Difference, Refusal, Verdict};
 pub use driver::{Locking, MigrationLock};
 pub use forecast::Forecast;
+pub use identity::Identity;
 pub use pass::Pass;
 pub use saved::{SavedPlan, Snapshot};
 pub use store::heartbeat_interval;
@@ -145,6 +149,8 @@ pub struct Release {
     /// Whether the caller creates the records after this sync. As with existing records, a default
     /// name then doesn't prove that a struct has made an object.
     pub begins_records: bool,
+    /// The patterns of the tables that another program owns. They are compared, but never changed.
+    pub external_tables: Vec<String>,
     /// The saved plan that this sync must keep to.
     saved: Option<SavedPlan>,
     tables: Vec<Table>,
@@ -202,6 +208,7 @@ impl Release {
             replicas: Replicas::default(),
             allowed_drops: Vec::new(),
             begins_records: false,
+            external_tables: Vec::new(),
             saved: None,
             tables,
             options,

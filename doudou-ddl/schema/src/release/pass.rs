@@ -89,7 +89,7 @@ impl Release {
         loop {
             let mut survey = self.survey(connection).await?;
             if !survey.has_started && self.role != Role::Command {
-                refuse_unreadable(connection, &mut survey).await?;
+                refuse_unreadable(self, connection, &mut survey).await?;
             }
             if survey.refusals().is_empty() {
                 self.refuse_firing(connection, &mut survey).await?;
@@ -100,6 +100,7 @@ impl Release {
             }
             let Survey { bridge, facts, .. } = &pass.survey;
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
+            self.refuse_external(&pass.plan)?;
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
             let planned = BTreeSet::from_iter(bridge.tables.iter().map(|table| &table.name));
@@ -191,7 +192,11 @@ pub(super) async fn count(connection: &mut Connection, query: &str) -> Result<Op
 
 /// Turns a postponed change into a refusal if the column already holds values that this version's
 /// field can't read.
-async fn refuse_unreadable(connection: &mut Connection, survey: &mut Survey) -> Result<(), Error> {
+async fn refuse_unreadable(
+    release: &Release,
+    connection: &mut Connection,
+    survey: &mut Survey,
+) -> Result<(), Error> {
     let dialect = connection.dialect();
     for difference in &mut survey.bridge.differences {
         let unreadable = difference.unreadable.as_ref().filter(|_| difference.is_pending());
@@ -213,9 +218,12 @@ async fn refuse_unreadable(connection: &mut Connection, survey: &mut Survey) -> 
         let query = format!("SELECT count(*) FROM {} WHERE {condition}", dialect.table(table));
         if let Some(rows @ 1..) = count(connection, &query).await? {
             difference.caution = None;
+            let cure = match release.is_external(&difference.table) {
+                true => release.external_advice(),
+                false => format!("run the version that wrote them, change those rows, or {cure}"),
+            };
             difference.verdict = Verdict::refused(format!(
-                "rows with a value that the field can't read: {rows}; run the version that \
-                 wrote them, change those rows, or {cure}"
+                "rows with a value that the field can't read: {rows}; {cure}"
             ));
         }
     }

@@ -37,13 +37,20 @@ impl Release {
         let mut versions = records.versions.iter().chain(&records.unreadable);
         let production = versions.find(|version| version.needed_for.is_some());
         if production.is_some() {
-            self.recording = Recording::Off;
-            self.role = Role::Unrecorded;
-            if self.mode == Mode::Apply {
-                self.mode = Mode::Check;
-            }
+            self.stand_back();
         }
         Ok(production.map(Version::label))
+    }
+
+    /// Makes a service's sync change no table. A development run then records nothing either.
+    pub fn stand_back(&mut self) {
+        if self.role == Role::Development {
+            self.recording = Recording::Off;
+            self.role = Role::Unrecorded;
+        }
+        if self.mode == Mode::Apply {
+            self.mode = Mode::Check;
+        }
     }
 
     /// Records this version before it changes the schema, so that an older version doesn't undo the

@@ -238,6 +238,7 @@ impl Release {
             obstacles: &self.learned.obstacles,
             filled: &self.learned.filled,
         });
+        self.leave_external(&mut bridge);
         // A version that has started before must be able to restart. So a refused change that it
         // doesn't need is left to an operator, and doesn't fail the startup.
         let has_started = self.has_started(records);

@@ -108,6 +108,9 @@ impl Db {
     /// # Ok(()) }
     /// ```
     pub async fn connect_with(options: Options) -> Result<Self> {
+        if let Some(origin) = &options.origin {
+            doudou_text::log!(INFO, "the database is {}, from {origin}", options.target);
+        }
         let pool = backend::open(&options).await?;
         crate::options::settings::publish(&options);
         let db = Self::new(pool, options);

@@ -47,6 +47,7 @@ impl Db {
     /// ```
     #[doc(alias("raw SQL", "query_as"))]
     pub async fn query<R: Read>(&self, sql: &str, arguments: impl Arguments) -> Result<Vec<R>> {
+        self.note_raw_sql(sql);
         let outcome = self.run_script("query", sql, arguments.into_arguments(), true).await?;
         let error = match outcome.rows.all_by_name(outcome.has_star) {
             Err(error) if outcome.writes => return Err(error.after_write()),
@@ -96,7 +97,14 @@ impl Db {
     /// ```
     #[doc(alias("raw SQL"))]
     pub async fn execute(&self, sql: &str, arguments: impl Arguments) -> Result<u64> {
+        self.note_raw_sql(sql);
         Ok(self.run_script("execute", sql, arguments.into_arguments(), false).await?.affected)
+    }
+
+    fn note_raw_sql(&self, sql: &str) {
+        if self.0.shared.options.is_stand_in {
+            crate::sql::stand_in::warn(sql, self.0.view.as_deref());
+        }
     }
 
     pub(super) async fn run_script(

@@ -20,23 +20,35 @@ impl Db {
     /// that takes more than a second, it goes on in the background, and the runtime's end waits for it.
     ///
     /// It is SQLite in memory, unless `DB_TEST_URL` names a server. `DATABASE_URL` is never used.
+    /// In a program with a server's driver, raw SQL on that default warns once, because the server
+    /// may read it differently.
     ///
     /// # Panics
     /// If the database cannot be created.
     pub async fn test(tables: Tables) -> Self {
-        let url = crate::env::load().unwrap_or_else(|error| panic!("{error}"))(
-            doudou_connect::settings::TEST_URL,
-        );
-        Self::test_on(url.as_ref().map_or(backend::TEST_URL, |url| &url.value), tables).await
+        let files = crate::env::load().unwrap_or_else(|error| panic!("{error}"));
+        let url = crate::env::lookup(&files)(doudou_connect::settings::TEST_URL);
+        let is_stand_in = url.is_none() && cfg!(any(feature = "mysql", feature = "postgres"));
+        let url = url.as_ref().map_or(backend::TEST_URL, |url| &url.value);
+        Self::scratch(url, tables, is_stand_in).await
     }
 
     /// Like [`test`](Self::test), in a new database on the server at `url`.
     ///
     /// The database or file that the URL names is not touched.
     pub async fn test_on(url: &str, tables: Tables) -> Self {
+        Self::scratch(url, tables, false).await
+    }
+
+    async fn scratch(url: &str, tables: Tables, is_stand_in: bool) -> Self {
         let create = async {
-            let mut options =
-                Options { sync: SyncMode::Apply, is_development: true, ..Options::new(url)? };
+            let mut options = Options {
+                sync: SyncMode::Apply,
+                is_development: true,
+                is_scratch: true,
+                is_stand_in,
+                ..Options::new(url)?
+            };
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);

@@ -176,6 +176,7 @@ impl Session<'_> {
     #[inline]
     pub(super) fn assume(&mut self, view: Option<&Arc<View>>) {
         self.builder.assume(view, &self.shared.tenant_tables);
+        self.builder.is_stand_in = self.shared.options.is_stand_in;
     }
 
     /// Returns the settings for a statement. Only raw SQL needs the role of tenants.

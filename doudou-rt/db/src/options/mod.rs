@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use doudou_connect::settings::{self as declared, Values, WINDOWS};
 use doudou_connect::{Replicas, Variable};
-use doudou_text::dotenv::is_development;
+use doudou_text::dotenv::{Profile, is_development};
 
 use crate::error::{Error, Result};
 use settings::{Setting, Source, describe};
@@ -56,6 +56,14 @@ impl Isolation {
 #[non_exhaustive]
 pub struct Options {
     pub(crate) target: Target,
+    /// The variable and the file that name `target`, unless the program does.
+    pub(crate) origin: Option<String>,
+    /// A sign that another database is meant.
+    pub(crate) doubt: Option<String>,
+    /// Whether `target` is the database of a test, in which all tables are the program's own.
+    pub(crate) is_scratch: bool,
+    /// Whether it is SQLite only by default, in a program with a server's driver.
+    pub(crate) is_stand_in: bool,
     /// `DB_PREFIX`: the prefix of table names. Default: none.
     pub prefix: String,
     /// `DB_POOL_SIZE`: the maximum number of connections. Default: 10. SQLite in memory uses 1.
@@ -145,6 +153,10 @@ impl Options {
                 || declared::PIPELINE.read(&|name| std::env::var(name).ok()).unwrap_or(true));
         Ok(Self {
             target,
+            origin: None,
+            doubt: None,
+            is_scratch: false,
+            is_stand_in: false,
             prefix: declared::PREFIX.read(values)?,
             pool_size: declared::POOL_SIZE.read(values)?.get(),
             wait: millis(declared::WAIT_MS.read(values)?.get()),
@@ -185,16 +197,21 @@ impl Options {
     ///
     /// A `DATABASE_URL` from a file never overrides `DB_HOST`, `DB_SCHEMA`, `DB_USER` or
     /// `DB_PASSWD` of the environment. `doudou-ddl` chooses in the same way.
+    ///
+    /// If the settings name two databases, or a profile names none, a warning has both sources. With
+    /// the edition, [`Db::sync`](crate::Db::sync) and [`Db::release`](crate::Db::release) then fail.
     pub fn from_env() -> Result<Self> {
-        Self::read(crate::env::load()?)
+        let files = crate::env::load()?;
+        Self::read(crate::env::lookup(&files), &files.profile)
     }
 
     /// Like [`from_env`](Self::from_env), for options that no code will change.
     pub(crate) fn only_from_env() -> Result<Self> {
-        let lookup = crate::env::load()?;
+        let files = crate::env::load()?;
+        let lookup = crate::env::lookup(&files);
         let options = Self {
             is_sync_unset: lookup(declared::SYNC.about.name).is_none(),
-            ..Self::read(&lookup)?
+            ..Self::read(&lookup, &files.profile)?
         };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
@@ -205,16 +222,18 @@ impl Options {
     /// `DB_SCHEMA` and `DB_CHARSET`. Development means that `GDD_ENV` is `dev`, `development`,
     /// `local` or `test`, or that it is unset in a debug build.
     pub fn from_variables(lookup: impl Fn(&str) -> Option<String>) -> Result<Self> {
-        let variable = |value| Variable { value, file: None };
-        Self::read(|name| lookup(name).filter(|value| !value.is_empty()).map(variable))
+        let variable =
+            |name: &str| lookup(name).filter(|it| !it.is_empty()).map(Variable::exported);
+        Self::read(variable, &Profile::default())
     }
 
-    fn read(lookup: impl Fn(&str) -> Option<Variable>) -> Result<Self> {
-        let chosen = Target::from_variables(&|name| Ok(lookup(name))).map_err(invalid)?;
-        warn(chosen.warnings.into_iter().chain(chosen.doubt));
+    fn read(lookup: impl Fn(&str) -> Option<Variable>, profile: &Profile) -> Result<Self> {
+        let chosen = Target::choose(&|name| Ok(lookup(name)), profile).map_err(invalid)?;
+        warn(chosen.warnings.into_iter().chain(chosen.other_port).chain(chosen.doubt.clone()));
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = is_development(&get("GDD_ENV").unwrap_or_default());
         let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
+        let options = Self { origin: Some(chosen.origin), doubt: chosen.doubt, ..options };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 

@@ -39,6 +39,8 @@ pub(crate) struct Builder {
     pub(super) tenant_tables: Option<Arc<TenantTables>>,
     /// Whether it has built a condition with a raw SQL subquery.
     pub(crate) has_raw_query: AtomicBool,
+    /// Whether its operation runs on a test's SQLite, in place of the program's server.
+    pub(crate) is_stand_in: bool,
 }
 
 /// The part that all builders of a database share.
@@ -95,7 +97,13 @@ impl Builder {
     }
 
     fn of(common: Arc<Common>) -> Self {
-        Self { common, view: None, tenant_tables: None, has_raw_query: false.into() }
+        Self {
+            common,
+            view: None,
+            tenant_tables: None,
+            has_raw_query: false.into(),
+            is_stand_in: false,
+        }
     }
 
     /// Returns a builder without a view that shares the texts of this one.

@@ -22,6 +22,7 @@ mod select;
 mod shadowing;
 mod shards;
 mod shortcut;
+pub(crate) mod stand_in;
 mod subquery;
 mod tenant;
 pub(crate) mod tokens;

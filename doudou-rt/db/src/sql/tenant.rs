@@ -380,6 +380,9 @@ impl Scope<'_> {
 
     /// Returns a raw SQL condition. Only its subqueries can reach the rows of other tenants.
     pub(super) fn raw_sql(&self, sql: &str, values: &[Bound]) -> Result<Expr> {
+        if self.builder.is_stand_in {
+            super::stand_in::warn(sql, self.builder.view.as_deref());
+        }
         let mut tables = self.shape.domain.0.to_vec();
         self.builder.tenant_tables.iter().for_each(|known| tables.extend(known.all().iter()));
         let has_subquery = || {

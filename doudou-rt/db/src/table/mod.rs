@@ -47,6 +47,8 @@ pub struct Tables(
     pub(crate) &'static [&'static Shape],
     /// A bit for each [`Feature`] whose tables belong to them, and [`EDITION`].
     u8,
+    /// The patterns of the tables that another program owns.
+    pub(crate) &'static [&'static str],
 );
 
 const EDITION: u8 = 1 << 7;
@@ -54,7 +56,7 @@ const EDITION: u8 = 1 << 7;
 impl Tables {
     #[doc(hidden)]
     pub const fn new(shapes: &'static [&'static Shape]) -> Self {
-        Self(shapes, 0)
+        Self(shapes, 0, &[])
     }
 
     /// Adds the tables of jobs.
@@ -82,7 +84,14 @@ impl Tables {
     #[doc(hidden)]
     #[must_use]
     pub const fn with_edition(self) -> Self {
-        Self(self.0, self.1 | EDITION)
+        Self(self.0, self.1 | EDITION, self.2)
+    }
+
+    /// Notes the `external-tables` of the package.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_external(self, patterns: &'static [&'static str]) -> Self {
+        Self(self.0, self.1, patterns)
     }
 
     pub(crate) fn has_edition(self) -> bool {
@@ -90,7 +99,7 @@ impl Tables {
     }
 
     const fn with(self, feature: Feature) -> Self {
-        Self(self.0, self.1 | 1 << feature as u8)
+        Self(self.0, self.1 | 1 << feature as u8, self.2)
     }
 
     pub(crate) fn features(self) -> impl Iterator<Item = Feature> {

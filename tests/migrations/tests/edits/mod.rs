@@ -3,13 +3,16 @@
 //! `DOUDOU_SOAK` is the number of random edits on each database, and `DOUDOU_SEED` the first seed.
 
 mod blocking;
+mod choice;
 mod consent;
 mod costs;
 mod examples;
 mod on_sqlite;
 mod origins;
+mod ownership;
 mod package;
 mod project;
+mod protection;
 mod replicated;
 mod routes;
 mod saved;

@@ -6,7 +6,7 @@ use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
 use doudou_connect::Target;
@@ -20,7 +20,7 @@ use super::consent::declare;
 use super::project::{PREFIX, Project};
 use super::wrapper::{tool, with_wrapper, wrapped};
 
-async fn until(db: &Db, count: &str) {
+pub(super) async fn until(db: &Db, count: &str) {
     let minutes = super::variable("DOUDOU_ROWS").map_or(3, |_| 60);
     let began = Instant::now();
     while !db.query::<i64>(count, ()).await.is_ok_and(|rows| rows[0] > 0) {
@@ -30,9 +30,10 @@ async fn until(db: &Db, count: &str) {
 }
 
 /// Returns a project on a new MySQL or MariaDB, and the URL of its replica.
-async fn replicated(letter: char) -> (Project, String) {
+pub(super) async fn replicated(letter: char) -> (Project, String) {
+    static SERVERS: AtomicU8 = AtomicU8::new(0);
     let start = |id: u8| {
-        let suffix = format!("-replicated-{letter}{id}");
+        let suffix = format!("-replicated-{letter}{}", SERVERS.fetch_add(1, Ordering::Relaxed));
         let options = [
             &*format!("--server-id={id}"),
             if id == 1 { "--log-bin=binlog" } else { "--skip-log-bin" },

@@ -193,7 +193,7 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
         for text in [format!("DATABASE_URL={}", staging.url), "DB_SCHEMA=staging".to_owned()] {
             std::fs::write(&file, text).unwrap();
             declare(&project, "a: i32, b: Option<i32>");
-            project.run("--env staging -q sync").ended(0).prints("the environment overrides");
+            project.run("--env staging -q sync").ended(0).prints("two databases");
             for fields in ["b: Option<i32>", r#"#[dd(rename_from = "a")] c: i32, b: Option<i32>"#] {
                 declare(&project, fields);
                 project.run(&format!("--env staging {SYNC}")).ended(1).prints("disagree");
@@ -210,7 +210,7 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
         // Another password is no other database.
         std::fs::write(&file, format!("DATABASE_URL={}", project.url.replace("secret", "other")))
             .unwrap();
-        assert!(!project.run("--env staging sync").ended(0).err.contains("overrides"));
+        assert!(!project.run("--env staging sync").ended(0).err.contains("two databases"));
     }
 }
 

@@ -1,9 +1,11 @@
 //! `plan --out` and `sync --plan`.
 
 use std::fs;
+use std::process::Command;
 
 use super::consent::declare;
 use super::project::Project;
+use crate::cli::{Run, executable};
 
 const SAVE: &str = "plan --out a.plan";
 const APPLY: &str = "sync --plan a.plan";
@@ -198,17 +200,77 @@ async fn the_review_of_the_guide_works() {
     let guide = include_str!("../../../../docs/guides/reviewing-migrations.md");
     let commands =
         Vec::from_iter(guide.lines().filter_map(|line| line.strip_prefix("$ doudou ddl ")));
-    assert_eq!(commands.len(), 4);
-    for mut project in Project::on("maps").await {
+    assert_eq!(commands.len(), 8);
+    for (mut project, mut staging) in
+        Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+    {
         let book = "#[derive(Table)] pub struct Book { #[dd(pk)] id: i32, author: Option<String> }";
-        project.write("mod.rs", book);
-        project.run("sync").ended(0);
+        for each in [&mut project, &mut staging] {
+            each.write("mod.rs", book);
+            each.run("--pre=shop_ sync").ended(0);
+        }
         project.write(
             "mod.rs",
             &book.replace("author: Option<String>", "#[dd(default = 0)] stock: u32"),
         );
-        fs::write(project.root().join(".env.prod.local"), format!("DATABASE_URL={}", project.url))
-            .unwrap();
-        commands.iter().for_each(|command| _ = project.run(command).ended(0));
+        for (file, text) in [
+            ("Cargo.toml", "[package.metadata.doudou]\nedition = \"2027\"".to_owned()),
+            (".env", "DB_PREFIX=shop_\nDATABASE_URL=sqlite://dev.db?mode=rwc".to_owned()),
+            (".env.prod.local", format!("DATABASE_URL={}", project.url)),
+            (".env.staging.local", format!("DATABASE_URL={}", staging.url)),
+        ] {
+            fs::write(project.root().join(file), text).unwrap();
+        }
+        for command in &commands {
+            let code = i32::from(command.ends_with(" sync"));
+            let mut program = Command::new(executable());
+            program.args(command.split(' ')).current_dir(project.root()).env_clear();
+            Run::from(program.output().unwrap()).ended(code);
+        }
+        for each in [&mut project, &mut staging] {
+            each.sql("SELECT stock FROM shop_book").await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_rehearsed_plan_runs_on_request_where_the_tables_are_equal() {
+    for (mut staging, mut shard) in
+        Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+    {
+        staging.begin("a: i32, old: Option<i32>", "SELECT 1").await;
+        shard.begin("a: i32, old: Option<i32>", "INSERT INTO north_item VALUES (1, 2, 3)").await;
+        declare(&staging, "a: i32, new: Option<i32>");
+        staging.run(SAVE).ended(0);
+        // A run that was killed on staging says nothing about the shard.
+        let saved = fs::read_to_string(staging.root().join("a.plan")).unwrap();
+        let begun = format!("[{:?},null]", saved.split_whitespace().last().unwrap());
+        let progress = staging.root().join("a.plan.progress");
+        fs::write(&progress, begun).unwrap();
+
+        let apply = format!("{APPLY} --allow-drop --url {}", shard.url);
+        staging.run(&apply).ended(1).prints("--any-database");
+        let apply = apply + " --any-database";
+        // The reviewer was told that the column is empty.
+        staging.run(&apply).ended(1).prints("outdated").prints("`old`");
+        shard.sql("UPDATE north_item SET old = NULL").await.unwrap();
+        shard.sql("CREATE INDEX mine ON north_item (a)").await.unwrap();
+        staging.run(&apply).ended(1).prints("outdated").prints("mine");
+        let on = if "ma".contains(shard.letter) { " ON north_item" } else { "" };
+        shard.sql(&format!("DROP INDEX mine{on}")).await.unwrap();
+        staging.run(&apply).ended(0);
+        shard.sql("SELECT new FROM north_item").await.unwrap();
+        assert!(progress.exists());
+    }
+}
+
+#[tokio::test]
+async fn a_plan_follows_its_server_to_another_name() {
+    for mut project in Project::on("map").await {
+        declare(&project, "a: i32");
+        project.run(SAVE).ended(0);
+        let url = project.url.replace("127.0.0.1", "localhost");
+        assert_ne!(url, project.url);
+        project.run(&format!("{APPLY} --url {url}")).ended(0).prints("1 to create");
     }
 }

@@ -12,6 +12,7 @@ use super::workload;
 use super::{documents, gossip, order, routes, switch};
 use crate::arguments::production::{Deploy, ManifestChoice};
 use crate::outcome::{Result, failure};
+use crate::production::database;
 use crate::production::service::{self, Kind, Service, System};
 use crate::{files, output, tools};
 
@@ -66,6 +67,7 @@ fn apply_services<'a>(
         };
         let (place, profile) = (manifest.own_kubectl().describe(), &system.profile);
         output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
+        database::announce(service.package, &service.settings)?;
         switch::check(&table, service, kind, &manifest)?;
         let routes = routes::prepare(system, &table, service, &manifest)?;
         let mut release = Release::prepare(system, service, kind, manifest, routes)?;

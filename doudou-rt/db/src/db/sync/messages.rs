@@ -1,10 +1,10 @@
 //! The log lines and error messages of a schema migration.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 use doudou_schema::plan::{Change, Effect, Kept, Object, Progress, Sign, Statement};
-use doudou_schema::release::{Difference, Mode, Pass, Release, Survey, Verdict};
+use doudou_schema::release::{Difference, Mode, Pass, Release, Survey, Verdict, protection};
 
 use super::steps::Step;
 use crate::error::{Error, Result};
@@ -87,25 +87,46 @@ pub(super) fn log_foreign_steps(steps: &[Step], survey: &Survey, release: &Relea
     }
 }
 
-/// Says why a development run changes nothing.
-fn guest(production: &str) -> String {
-    format!(
-        "a development run changes nothing here, because {production} uses this database in \
-         production; connect to a database of your own"
-    )
+/// The reason why a sync changes no table.
+#[derive(Clone)]
+pub(super) enum Restraint {
+    /// A development run has found this version in production.
+    Production(String),
+    /// The database accepts only saved plans.
+    Protected,
+    /// A change is destructive, and there is this sign that another database is meant.
+    Doubt(String),
 }
 
-pub(super) fn refuse_step(name: &str, production: Option<&str>) -> Error {
-    super::failed(match production {
-        Some(production) => format!("the step `{name}` has not run; {}", guest(production)),
+impl fmt::Display for Restraint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Production(version) => write!(
+                f,
+                "a development run changes nothing here, because {version} uses this database in \
+                 production; connect to a database of your own"
+            ),
+            Self::Protected => f.write_str(protection::REFUSAL),
+            Self::Doubt(doubt) => write!(f, "nothing is dropped, renamed or overwritten: {doubt}"),
+        }
+    }
+}
+
+pub(super) fn refuse_step(name: &str, restraint: Option<&Restraint>) -> Error {
+    super::failed(match restraint {
+        Some(restraint) => format!("the step `{name}` has not run; {restraint}"),
         None => format!("the step `{name}` needs the lock, and a record that it has run"),
     })
 }
 
 pub(super) fn command(options: &Options) -> String {
+    command_with("sync", options)
+}
+
+fn command_with(arguments: &str, options: &Options) -> String {
     match &*options.prefix {
-        "" => "`doudou ddl sync`".to_owned(),
-        prefix => format!("`doudou ddl --pre={prefix} sync`"),
+        "" => format!("`doudou ddl {arguments}`"),
+        prefix => format!("`doudou ddl --pre={prefix} {arguments}`"),
     }
 }
 
@@ -171,7 +192,7 @@ pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
 pub(super) fn review(
     pass: &Pass,
     release: &Release,
-    production: Option<&str>,
+    restraint: Option<&Restraint>,
     options: &Options,
 ) -> Result<()> {
     let differences = pass.survey.differences();
@@ -180,9 +201,14 @@ pub(super) fn review(
         pass.survey.cautions().for_each(|caution| Log.warned(&caution));
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
-        let cure = match production {
-            Some(production) => format!("{}, or run {}", guest(production), command(options)),
-            None => format!("run {}, or set DB_SYNC=apply", command(options)),
+        let cure = match restraint {
+            Some(it @ Restraint::Production(_)) => format!("{it}, or run {}", command(options)),
+            Some(restraint) => restraint.to_string(),
+            None => format!(
+                "run {}, or set DB_SYNC=apply; if another program migrates these tables, run {}",
+                command(options),
+                command_with("sync --reverse", options)
+            ),
         };
         let text = format!(
             "the tables differ from the structs:\n{}{}{cure}",

@@ -20,10 +20,11 @@ use doudou_schema::plan::{self, ApplyOptions};
 use doudou_schema::release::history::Entry;
 use doudou_schema::release::{
     DEVELOPMENT, Difference, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict, Version,
+    protection,
 };
 use doudou_schema::{Connection, Fill};
 
-use self::messages::Log;
+use self::messages::{Log, Restraint};
 use self::readable::Doubt;
 use self::steps::Step;
 use super::handle::Db;
@@ -47,8 +48,8 @@ fn failed(error: impl std::fmt::Display) -> Error {
 pub(super) struct Sync {
     tables: Tables,
     release: Release,
-    /// The production version for which a development run changes nothing.
-    production: Option<String>,
+    /// The reason why it changes nothing, whatever `DB_SYNC` says.
+    restraint: Option<Restraint>,
     /// The statement that records that the version still runs.
     heartbeat: Option<String>,
     /// The time after which a postponed change may be due.
@@ -61,7 +62,8 @@ impl Sync {
     /// Takes note of the changes that remain.
     fn conclude(&mut self, survey: &Survey, has_failed: bool, window: Duration) {
         let count = |test: fn(&Verdict) -> bool| {
-            survey.differences().iter().filter(|change| test(&change.verdict)).count()
+            let own = survey.differences().iter().filter(|it| !self.release.is_external(&it.table));
+            own.filter(|change| test(&change.verdict)).count()
         };
         self.unfinished = [
             count(|verdict| matches!(verdict, Verdict::Waits { .. })),
@@ -85,6 +87,9 @@ impl Db {
     /// or a constraint, and never cuts a value or adds one that its field cannot read. Each change
     /// is logged, and each difference that stays is logged as a warning. The one exception is a key
     /// that is replaced by the same key with the tenant column.
+    ///
+    /// It changes no table of a protected database, and none that the manifest lists as
+    /// `external-tables`.
     ///
     /// Tables that the structs cannot work with are an [`Error::Schema`] that names the cure. So is a
     /// SQLite table that another tool made: `doudou ddl sync` converts it, and [`SyncMode::Off`] uses
@@ -121,11 +126,15 @@ impl Db {
         };
         release.replicas = settings.backfill_replicas.clone();
         release.finishes_renames |= settings.finish_renames;
+        release.finishes_renames &= settings.doubt.is_none();
+        if !settings.is_scratch {
+            release.external_tables = tables.2.iter().map(|&pattern| pattern.into()).collect();
+        }
         release.blocking_rows = (role == Role::Recorded).then_some(settings.blocking_rows);
         Sync {
             tables,
             release,
-            production: None,
+            restraint: None,
             heartbeat: None,
             next_due: None,
             unfinished: [0; 3],
@@ -138,6 +147,11 @@ impl Db {
             return Err(Error::Unsupported(
                 "call `sync` on the pool, outside any transaction".into(),
             ));
+        }
+        if let Some(doubt) =
+            self.0.shared.options.doubt.as_ref().filter(|_| sync.tables.has_edition())
+        {
+            return Err(Error::Config(doubt.clone()));
         }
         if sync.release.mode == Mode::Off && !sync.release.is_recorded() {
             if self.0.shared.options.tenant_role.is_some() || self.is_distributed() {
@@ -182,8 +196,13 @@ impl Db {
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
         let settings = &self.0.shared.options;
         let mut connection = self.admin().await?;
-        sync.production =
-            sync.release.yield_to_production(&mut connection).await.map_err(failed)?;
+        sync.restraint = if protection::is_on(&mut connection).await.map_err(failed)? {
+            sync.release.stand_back();
+            Some(Restraint::Protected)
+        } else {
+            let production = sync.release.yield_to_production(&mut connection).await;
+            production.map_err(failed)?.map(Restraint::Production)
+        };
         sync.release.steps = steps.iter().map(|step| step.key.clone()).collect();
         if sync.release.mode != Mode::Off {
             // A step may store a job.
@@ -194,7 +213,9 @@ impl Db {
                 sync.release.mode == Mode::Apply,
             )
             .await?;
-            let foreign = connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
+            let mut foreign =
+                connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
+            foreign.retain(|table| !sync.release.is_external(table));
             messages::refuse_foreign(&foreign, settings)?;
         }
         let mut migration_lock = MigrationLock::new(Locking::Patient);
@@ -252,13 +273,20 @@ impl Db {
                 doudou_text::log!(WARN, "{warning}");
             }
             let mut pass = pass.map_err(failed)?;
-            messages::review(&pass, &sync.release, sync.production.as_deref(), settings)?;
+            if let Some(doubt) =
+                settings.doubt.as_ref().filter(|_| sync.release.mode == Mode::Apply)
+                && pass.plan.changes().any(plan::Change::is_destructive)
+            {
+                sync.release.mode = Mode::Check;
+                sync.restraint = Some(Restraint::Doubt(doubt.clone()));
+            }
+            messages::review(&pass, &sync.release, sync.restraint.as_ref(), settings)?;
             messages::log_foreign_steps(&steps, &pass.survey, &sync.release);
             steps.retain(|step| !pass.survey.has_finished(&step.key));
             if let Some(step) =
                 steps.first().filter(|_| !sync.release.is_recorded() || !migration_lock.is_taken())
             {
-                return Err(messages::refuse_step(&step.name, sync.production.as_deref()));
+                return Err(messages::refuse_step(&step.name, sync.restraint.as_ref()));
             }
             let applies = sync.release.mode == Mode::Apply;
             let mut doubts = Vec::new();

@@ -1,6 +1,7 @@
 //! Creates the tables of jobs, logins and topics, or requires them where no table may be changed.
 
 use doudou_model::own_tables::Feature;
+use doudou_schema::release::protection;
 use doudou_schema::{Connection, own_tables};
 
 use super::failed;
@@ -60,10 +61,15 @@ async fn require(
     let missing =
         own_tables::missing(feature, connection, &options.prefix).await.map_err(failed)?;
     let command = command(options);
+    let is_protected =
+        !missing.is_empty() && protection::is_on(connection).await.map_err(failed)?;
+    let cure = match is_protected {
+        true => protection::REFUSAL.to_owned(),
+        false => format!("run {command}, or start with DB_SYNC=apply"),
+    };
     let provided = match missing.first() {
-        Some(table) if !applies => Err(Error::Schema(format!(
-            "{} need the table `{}`, which is missing or may not be read; run {command}, or start \
-             with DB_SYNC=apply",
+        Some(table) if !applies || is_protected => Err(Error::Schema(format!(
+            "{} need the table `{}`, which is missing or may not be read; {cure}",
             feature.name(),
             table.name
         ))),

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use doudou_build::syntax::segments_of;
 use doudou_connect::{Target, Variable};
-use doudou_ddl::emit::update_for_rows;
+use doudou_ddl::emit::{list_as_external, update_for_rows};
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::bindings::{self, PREFIX, TableBinding};
 use doudou_ddl::parse::{database, declare, has_wide_columns};
@@ -106,10 +106,11 @@ impl Domain {
     }
 
     fn connect(&self, package: &Package) -> Result<Source> {
-        let chosen =
-            Target::from_variables(&|name| Ok(Variable::find(name, &process, &self.settings)));
-        let target = chosen.context("can't find the database")?.target;
-        package.in_folder(|| Source::open(&target))?
+        let lookup = |name: &str| Ok(Variable::find(name, &process, &self.settings));
+        let chosen = Target::choose(&lookup, &self.settings.profile);
+        let chosen = chosen.context("can't find the database")?;
+        chosen.doubt.iter().for_each(output::warning);
+        package.in_folder(|| Source::open(&chosen.target))?
     }
 
     /// Generates the missing structs from the database. Returns the names of all wanted tables, and
@@ -165,6 +166,14 @@ impl Domain {
             declare(&self.path, &prefix, database(&self.path)).context("can't read the structs")?;
         let edits =
             update_for_rows(&self.path, &prefix, &parsed, &tables, None, optional, &omitted);
+        if let Some(edit) = list_as_external(&self.path, &prefix, &tables) {
+            match edit.before.as_ref() == Some(&edit.after) {
+                true => {
+                    edit.changes.iter().for_each(|it| output::warning(it.trim_start_matches("! ")));
+                }
+                false => journal.write(&edit.path, &edit.after)?,
+            }
+        }
         for edit in edits.context("can't generate the structs")? {
             if edit.before.as_ref() != Some(&edit.after) {
                 journal.write(&edit.path, &edit.after)?;

@@ -1,0 +1,167 @@
+//! The selected profile: who selected it, and what its own files say.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::{
+    Entry, Environment, Error, Files, PROFILE, is_development, is_present, is_profile, process,
+};
+
+/// The endings of `.env.*` files that are no profiles.
+const NO_PROFILES: &str = "local example sample template dist defaults bak backup old orig swp";
+
+/// The way in which a profile was selected.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Selection {
+    /// There is no profile.
+    #[default]
+    None,
+    /// `GDD_ENV` in this file.
+    File(PathBuf),
+    /// `GDD_ENV` in the environment.
+    Environment,
+    /// `--env` with its name.
+    Name,
+    /// `--env` with the path of its only file.
+    Path,
+}
+
+/// A profile, or the file of `--env`.
+#[derive(Debug, Default)]
+pub struct Profile {
+    /// The name, or the path of the file.
+    pub name: String,
+    /// The way in which it was selected.
+    pub selection: Selection,
+    /// Its own files that exist, by descending precedence.
+    pub paths: Vec<PathBuf>,
+    /// The assignments of those files, as if no other source overrode any of their variables.
+    pub entries: BTreeMap<String, Entry>,
+    /// The files of the other profiles that may have been meant, if this one has none.
+    pub others: Vec<String>,
+}
+
+impl Profile {
+    pub(super) fn new(name: String, selection: Selection) -> Self {
+        Self { name, selection, ..Self::default() }
+    }
+
+    /// Whether it is a profile for development.
+    pub fn is_development(&self) -> bool {
+        self.selection != Selection::Path && is_development(&self.name)
+    }
+
+    /// Reads its file with this suffix, if that exists.
+    pub(super) fn read(
+        &mut self,
+        directory: &Path,
+        suffix: &str,
+        environment: Environment<'_>,
+    ) -> Files {
+        let path = directory.join(format!(".env.{}{suffix}", self.name));
+        let mut files =
+            if is_present(&path) { self.add(&path, environment) } else { Files::default() };
+        // A profile's file can't select another profile.
+        if let Some(entry) = files.entries.remove(PROFILE).filter(|it| it.value.trim() != self.name)
+        {
+            files.profile_warnings.push(format!(
+                "{}: {PROFILE} has no effect here; set it in the environment, .env.local or .env",
+                entry.location()
+            ));
+        }
+        files
+    }
+
+    /// Reads a file of its own. That may be a pipe, which can be read only once.
+    fn add(&mut self, path: &Path, environment: Environment<'_>) -> Files {
+        self.paths.push(path.to_owned());
+        let bytes = match fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) => return Files::unreadable(path, error),
+        };
+        let files = Files::parse(path, &bytes, environment);
+        // The environment can also override a variable that the file's own URL refers to.
+        let others = |name: &str| environment(name).filter(|_| !files.entries.contains_key(name));
+        for (name, entry) in Files::parse(path, &bytes, &others).entries {
+            self.entries.entry(name).or_insert(entry);
+        }
+        files
+    }
+
+    pub(super) fn list_others(&mut self, directory: &Path) {
+        if self.paths.is_empty() {
+            let entries = fs::read_dir(directory.join(".")).into_iter().flatten().flatten();
+            let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+            // Development needs no file, so only `dev` beside `.env.development` is suspicious.
+            let is_rival = |other: &str| match self.is_development() {
+                true => other.starts_with(&self.name) || self.name.starts_with(other),
+                false => !is_development(other),
+            };
+            self.others = names.filter(|file| profile_of(file).is_some_and(is_rival)).collect();
+            self.others.sort();
+        }
+    }
+}
+
+/// Returns the profile that a file with this name belongs to.
+fn profile_of(file: &str) -> Option<&str> {
+    let name = file.strip_prefix(".env.")?;
+    let name = name.strip_suffix(".local").unwrap_or(name);
+    Some(name).filter(|name| is_profile(name) && !NO_PROFILES.split(' ').any(|it| it == *name))
+}
+
+impl Files {
+    /// Reads the files of `--env`: a file with this path, or else the profile with this name.
+    pub fn of_argument(argument: &Path) -> Self {
+        let is_name = |name: &&str| !name.is_empty() && is_profile(name) && *name != "local";
+        match argument.to_str().filter(is_name) {
+            Some(name) if !is_present(argument) => Self::of_name(name),
+            _ => Self::of_path(argument),
+        }
+    }
+
+    /// Reads the files that `doudou deploy` does: also those in the root of a workspace, but not
+    /// a developer's `.env.local`, unless the profile is for development.
+    fn of_name(name: &str) -> Self {
+        let mut profile = Profile::new(name.to_owned(), Selection::Name);
+        let is_member = Path::new("../Cargo.toml").is_file();
+        let directories = &[Path::new(""), Path::new("..")][..=usize::from(is_member)];
+        let mut files = Self::default();
+        for (suffix, shared) in [(".local", ".env.local"), ("", ".env")] {
+            directories.iter().for_each(|it| files.append(profile.read(it, suffix, &process)));
+            if suffix.is_empty() || profile.is_development() && name != "test" {
+                let path = directories.iter().map(|it| it.join(shared)).find(|it| is_present(it));
+                path.iter().for_each(|path| files.append(Self::of_file(path, &process)));
+            }
+        }
+        if profile.paths.is_empty() {
+            let cause =
+                format!("it is no file, and no profile with .env.{name} or .env.{name}.local");
+            files.error = Some(Error::Unreadable(name.into(), io::Error::other(cause)));
+        }
+        Self { profile, ..files }
+    }
+
+    /// Reads one file. Unless that has a prefix, the project's stays: it names the tables, not the
+    /// database.
+    fn of_path(path: &Path) -> Self {
+        const PREFIX: &str = "DB_PREFIX";
+        let mut profile = Profile::new(path.display().to_string(), Selection::Path);
+        let mut files = profile.add(path, &process);
+        let own = path.file_name().and_then(|file| profile_of(file.to_str()?));
+        let mut project = Self::search(&|name| match own {
+            Some(own) if name == PROFILE => Some(own.to_owned()),
+            _ => process(name),
+        });
+        project.entries.retain(|name, _| name == PREFIX);
+        if !files.entries.contains_key(PREFIX) && !project.entries.is_empty() {
+            files.append(Self {
+                entries: project.entries,
+                paths: project.paths,
+                ..Self::default()
+            });
+        }
+        Self { profile, ..files }
+    }
+}

@@ -1,0 +1,136 @@
+//! Finds the signs that the chosen database is not the one that was meant.
+//!
+//! The precedence of the sources always gives an answer. It is in doubt if it overrules a source that
+//! was written for this run: the selected profile, or variables that rank no lower than the URL.
+
+use doudou_text::dotenv::{Entry, Profile, Selection};
+
+use crate::{Chosen, Lookup, Target, settings};
+
+const URL: &str = "DATABASE_URL";
+/// The variables that name a database, as opposed to an account.
+const NAMING: [&str; 4] = [URL, "DB_HOST", "DB_SCHEMA", "DB_PORT"];
+
+/// Returns the first doubt.
+pub(crate) fn find(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+    let is_selected = profile.selection != Selection::None;
+    let of_profile = is_selected.then(|| match statements(profile).next() {
+        Some(_) => overruled_profile(chosen, lookup, profile),
+        None => silent_profile(chosen, profile),
+    });
+    of_profile.flatten().or_else(|| overruled_part(chosen, lookup))
+}
+
+/// Returns what a profile says about its database. Its URL replaces the parts in its later files.
+pub(crate) fn statements(profile: &Profile) -> impl Iterator<Item = (&'static str, &Entry)> {
+    let get = |name| profile.entries.get(name).filter(|entry| !entry.value.is_empty());
+    let rank = |entry: &Entry| profile.paths.iter().position(|path| *path == entry.file);
+    let all = NAMING.into_iter().filter_map(move |name| Some((name, get(name)?)));
+    all.filter(move |(_, entry)| get(URL).is_none_or(|url| rank(entry) <= rank(url)))
+}
+
+impl Target {
+    /// Describes the first statement of a profile that names another database.
+    pub fn contradiction(&self, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+        statements(profile).find_map(|(name, entry)| {
+            let named = self.other(name, &entry.value, lookup)?;
+            Some(format!("{name} in {} is {named}", entry.file.display()))
+        })
+    }
+
+    /// Returns a variable's value in a form without secrets, if it doesn't describe this database.
+    fn other(&self, name: &str, value: &str, lookup: Lookup<'_>) -> Option<String> {
+        let (hosts, port, database) = self.parts();
+        let fits = match name {
+            URL => {
+                let parsed = Self::parse_with(value, &|name| Some(lookup(name).ok()??.value));
+                let place = parsed.map_or("another URL".to_owned(), |(named, _)| named.place());
+                return Some(place).filter(|place| *place != self.place());
+            }
+            "DB_HOST" => {
+                let mut all = hosts.iter().flat_map(|list| list.split(',').chain([*list]));
+                all.any(|host| is_same_host(host, value))
+            }
+            "DB_SCHEMA" => database == value,
+            // Kubernetes sets it to a URL for any service named `db`.
+            _ => port.zip(value.trim().parse().ok()).is_none_or(|(own, it): (_, u16)| own == it),
+        };
+        (!fits).then(|| format!("`{value}`"))
+    }
+}
+
+fn is_same_host(one: &str, other: &str) -> bool {
+    let is_loopback = |host| ["localhost", "127.0.0.1", "::1", "[::1]"].contains(&host);
+    one.eq_ignore_ascii_case(other) || is_loopback(one) && is_loopback(other)
+}
+
+fn two_databases(loser: &str, chosen: &Chosen, cure: &str) -> String {
+    let Chosen { origin, target, .. } = chosen;
+    let place = target.place();
+    format!("two databases are configured: {loser}, but {place} is used, from {origin}; {cure}")
+}
+
+/// Finds a `DB_*` variable that loses to the URL of the same source, or of a later one.
+fn overruled_part(chosen: &Chosen, lookup: Lookup<'_>) -> Option<String> {
+    NAMING[1..].iter().filter(|_| chosen.has_url && chosen.other_port.is_none()).find_map(|name| {
+        let part = lookup(name).ok()?.filter(|part| part.rank <= chosen.winner.rank)?;
+        let value = chosen.target.other(name, &part.value, lookup)?;
+        let loser = format!("{} is {value}", part.source(name));
+        Some(two_databases(&loser, chosen, "remove one of them"))
+    })
+}
+
+fn overruled_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+    let loser = chosen.target.contradiction(lookup, profile)?;
+    let cure = match (&chosen.winner.file, &profile.selection) {
+        // Developers override their own profile, and a file that selects one is meant for it.
+        (Some(_), _) | (None, Selection::File(_)) if profile.is_development() => return None,
+        (Some(file), Selection::File(selecting)) if file == selecting => return None,
+        (Some(file), _) if profile.paths.contains(file) => "remove one of them".to_owned(),
+        (Some(_), Selection::Environment | Selection::File(_)) => {
+            format!("set {URL} in .env.{}.local", profile.name)
+        }
+        _ => "unset the variables in the environment, or give them the same database".to_owned(),
+    };
+    Some(two_databases(&loser, chosen, &cure))
+}
+
+/// Finds the reason why a profile that names no database was probably expected to.
+fn silent_profile(chosen: &Chosen, profile: &Profile) -> Option<String> {
+    let Profile { name, selection, others, .. } = profile;
+    let subject = match selection {
+        Selection::Path => name.clone(),
+        _ => format!("the profile `{name}`"),
+    };
+    // The file that selects a profile is meant for it, and so is `.env.local` beside such a `.env`.
+    let is_borrowed = |file| match selection {
+        Selection::File(selecting) => selecting != file && !selecting.ends_with(".env"),
+        _ => true,
+    };
+    let falls_back =
+        !profile.is_development() && chosen.winner.file.as_ref().is_some_and(is_borrowed);
+    let (problem, cure) = if let Some((wrong, entry, meant)) = misspelling(profile) {
+        (format!("names no database ({} has {wrong})", entry.location()), format!("write {meant}"))
+    } else if *selection == Selection::Path {
+        ("names no database".to_owned(), format!("set {URL} there, or leave out `--env`"))
+    } else if !others.is_empty() {
+        let cure = format!("correct the name, or create .env.{name}");
+        (format!("has no file (there is {})", others.join(", ")), cure)
+    } else if falls_back {
+        let cure = format!("set {URL} in .env.{name}.local or in the environment");
+        ("names no database".to_owned(), cure)
+    } else {
+        return None;
+    };
+    let (place, origin) = (chosen.target.place(), &chosen.origin);
+    Some(format!("{subject} {problem}, so {place} is used, from {origin}; {cure}"))
+}
+
+/// Finds a variable of a profile that nearly has the name of one that names a database.
+fn misspelling(profile: &Profile) -> Option<(&str, &Entry, &'static str)> {
+    let mut unknown = profile.entries.iter().filter(|(it, _)| settings::names().all(|n| n != *it));
+    unknown.find_map(|(name, entry)| {
+        let meant = NAMING.into_iter().find(|meant| doudou_text::is_slip(name, meant))?;
+        Some((&**name, entry, meant))
+    })
+}

@@ -1,0 +1,58 @@
+//! Keeps a sync away from the tables that another program owns.
+//!
+//! They are compared as usual, so that a version which can't work with them doesn't start. But they
+//! are left out of the plan, and each difference is resolved by changing the struct.
+
+use super::Release;
+use super::bridge::Bridge;
+use super::difference::Verdict;
+use super::usage::former_names;
+use crate::matching::is_listed;
+use crate::plan::{Conflict, Error, Plan};
+
+impl Release {
+    /// Whether another program owns a table, also one that its struct would rename.
+    #[must_use]
+    pub fn is_external(&self, table: &str) -> bool {
+        let is_listed = |name: &str| is_listed(&self.external_tables, &self.options.prefix, name);
+        let renamed = self.tables.iter().filter(|own| own.renamed_from.is_some());
+        let mut own = renamed.filter(|own| own.full_name().to_string() == table);
+        !self.external_tables.is_empty()
+            && (is_listed(table) || own.any(|own| former_names(own).any(|name| is_listed(&name))))
+    }
+
+    /// Returns the cure for a difference in such a table.
+    #[must_use]
+    pub fn external_advice(&self) -> String {
+        let pre = match &*self.options.prefix {
+            "" => String::new(),
+            prefix => format!("--pre={prefix} "),
+        };
+        format!(
+            "another program owns the table, so update the struct with `doudou ddl {pre}sync \
+             --reverse`, or take the table over: remove it from `external-tables` in Cargo.toml"
+        )
+    }
+
+    pub(super) fn leave_external(&self, bridge: &mut Bridge) {
+        if self.external_tables.is_empty() {
+            return;
+        }
+        bridge.tables.retain(|table| !self.is_external(&table.full_name().to_string()));
+        bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
+        for difference in bridge.differences.iter_mut().filter(|it| self.is_external(&it.table)) {
+            let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
+            difference.verdict = verdict(self.external_advice());
+            difference.caution = None;
+        }
+    }
+
+    /// Fails if the change of an own table would reach such a table, as through a foreign key.
+    pub(super) fn refuse_external(&self, plan: &Plan) -> Result<(), Error> {
+        let Some(statement) = plan.statements.iter().find(|it| self.is_external(&it.table)) else {
+            return Ok(());
+        };
+        let message = "this sync would have to alter it too, but another program owns it".into();
+        Err(Error::Conflicts(vec![Conflict { table: statement.table.clone(), message }]))
+    }
+}

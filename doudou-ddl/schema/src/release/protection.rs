@@ -1,0 +1,45 @@
+//! Protected databases, which accept only saved plans.
+//!
+//! The mark is the existence of a table. So it reaches replicas, and survives a failover, but an
+//! account that may only write rows can't remove it. It reaches a restored dump too.
+
+use super::{history, store};
+use crate::Connection;
+use crate::declared::TableName;
+use crate::declared::names::{HISTORY, PROTECTION};
+use crate::plan::Error;
+
+/// The reason why a change without a saved plan is refused.
+pub const REFUSAL: &str = "the database is protected, so it needs `doudou ddl plan --out FILE` \
+    and `doudou ddl sync --plan FILE`; if it is only a copy, such as a restored dump, lift that \
+    with `doudou ddl unprotect`";
+
+/// Whether the database is protected.
+///
+/// # Errors
+/// The query fails.
+pub async fn is_on(connection: &mut Connection) -> Result<bool, Error> {
+    let name = TableName { namespace: None, name: PROTECTION.to_owned() };
+    let query = connection.dialect().is_in_catalogue(&name);
+    Ok(!connection.query("reading the tables", &query).await?.is_empty())
+}
+
+/// Turns the protection on or off. Returns whether that changed it.
+///
+/// # Errors
+/// The account may not create or drop the table.
+pub async fn set(connection: &mut Connection, is_wanted: bool) -> Result<bool, Error> {
+    if is_on(connection).await? == is_wanted {
+        return Ok(false);
+    }
+    if is_wanted {
+        // Clusters demand a primary key.
+        store::create(connection, PROTECTION, "id integer NOT NULL PRIMARY KEY").await?;
+    } else {
+        connection.query("lifting the protection", &format!("DROP TABLE {PROTECTION}")).await?;
+    }
+    if store::exists(connection, HISTORY).await? {
+        history::note(connection, if is_wanted { "protect" } else { "unprotect" }).await?;
+    }
+    Ok(true)
+}

@@ -1,0 +1,280 @@
+//! The service and the command choose the same database, and never silently another than the named
+//! one. Random layouts of files, profiles, variables and flags are compared with a model.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::process::Command;
+
+use doudou_db::{Db, Error};
+use doudou_test_support::ddl_program::{Folder, Run};
+use doudou_test_support::fails;
+use doudou_test_support::orm::connect;
+use doudou_test_tables::dao;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+
+use super::project::Project;
+
+/// Makes a test act as a service.
+const AS_SERVICE: &str = "DOUDOU_AS_SERVICE";
+
+/// The way in which a source names a database.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Form {
+    Url,
+    Parts,
+    NameAlone,
+}
+
+/// The sources by descending precedence, with `P` for the profile.
+const SOURCES: [&str; 5] = ["", ".env.P.local", ".env.local", ".env.P", ".env"];
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Selection {
+    None,
+    Variable,
+    /// `GDD_ENV` with a name that has no files.
+    Misspelt,
+    Name,
+    File,
+}
+
+#[derive(Debug)]
+struct Layout {
+    sources: [Option<(Form, &'static str)>; 5],
+    selection: Selection,
+    has_edition: bool,
+}
+
+impl Layout {
+    fn random(random: &mut StdRng) -> Self {
+        let forms = [Form::Url, Form::Url, Form::Parts, Form::NameAlone];
+        let selections = [
+            Selection::None,
+            Selection::Variable,
+            Selection::Misspelt,
+            Selection::Name,
+            Selection::File,
+        ];
+        let names = &["one", "two", "three"][..random.random_range(1..=3)];
+        let sources = [0.3, 0.5, 0.3, 0.5, 0.8].map(|chance| {
+            let source = (*forms.choose(random).unwrap(), *names.choose(random).unwrap());
+            random.random_bool(chance).then_some(source)
+        });
+        Self {
+            sources,
+            selection: *selections.choose(random).unwrap(),
+            has_edition: random.random(),
+        }
+    }
+
+    /// Returns the sources that are read, with their positions.
+    fn read(&self) -> Vec<(usize, Form, &'static str)> {
+        let positions: &[usize] = match self.selection {
+            Selection::None | Selection::Misspelt => &[0, 2, 4],
+            Selection::Variable => &[0, 1, 2, 3, 4],
+            Selection::Name => &[0, 1, 3, 4],
+            Selection::File => &[0, 1],
+        };
+        let source = |&at: &usize| self.sources[at].map(|(form, name)| (at, form, name));
+        positions.iter().filter_map(source).collect()
+    }
+
+    /// Returns the database that the profile names.
+    fn named(&self) -> Option<&'static str> {
+        self.read().into_iter().find(|it| matches!(it.0, 1 | 3)).map(|it| it.2)
+    }
+
+    /// Returns the database by the documented precedence, or `None` for an error.
+    fn chosen(&self) -> Option<&'static str> {
+        let mut read = self.read();
+        if self.selection == Selection::Name && self.named().is_some() {
+            read.retain(|&(at, form, _)| (at, form) != (4, Form::Url));
+        }
+        let url = read.iter().find(|it| it.1 == Form::Url);
+        match (read.first()?, url) {
+            (&(0, Form::Url | Form::Parts, name), _) => Some(name),
+            (&(0, Form::NameAlone, name), Some(url)) => (name == url.2).then_some(name),
+            (_, Some(url)) => Some(url.2),
+            (first, None) => read.iter().any(|it| it.1 == Form::Parts).then_some(first.2),
+        }
+    }
+
+    /// Whether a user has reason to expect another database than `used`, or can't have one.
+    fn is_doubtful(&self, used: &str) -> Option<bool> {
+        let read = self.read();
+        let is_exported = read[0].0 == 0;
+        Some(match (self.selection, self.named()) {
+            (_, Some(named)) if named != used => true,
+            (Selection::Misspelt, _) | (Selection::File, None) => true,
+            (Selection::Variable | Selection::Name, None) if !is_exported => true,
+            _ if read[0].2 != used => true,
+            // The environment may repeat the name of a file's URL, or hide a file's disagreement.
+            (Selection::Variable | Selection::Name, None) if read[0].1 != Form::Url => return None,
+            _ if read.iter().all(|it| it.2 == used) || read[0].1 == Form::Url && read[0].0 != 0 => {
+                false
+            }
+            _ => return None,
+        })
+    }
+
+    /// Writes the files, and returns the environment and the flags.
+    fn write(&self, folder: &Folder, port: u16) -> (BTreeMap<&'static str, String>, &'static str) {
+        let mut environment = BTreeMap::new();
+        for (file, source) in SOURCES.into_iter().zip(self.sources) {
+            let mut variables = BTreeMap::new();
+            match source {
+                Some((Form::Url, name)) => {
+                    variables.insert("DATABASE_URL", format!("mysql://u@127.0.0.1:{port}/{name}"));
+                }
+                Some((form, name)) => {
+                    variables.insert("DB_SCHEMA", name.to_owned());
+                    let rest = [
+                        ("DB_HOST", "127.0.0.1"),
+                        ("DB_PORT", &port.to_string()),
+                        ("DB_USER", "u"),
+                    ];
+                    let rest = rest.map(|(name, value)| (name, value.to_owned()));
+                    variables.extend(rest.into_iter().filter(|_| form == Form::Parts));
+                }
+                None => {}
+            }
+            let text = variables.iter().map(|(name, value)| format!("{name}={value}\n"));
+            let text =
+                String::from_iter(text) + if file == ".env" { "DB_PREFIX=shop_" } else { "" };
+            match file {
+                "" => environment = variables,
+                file => folder.write(&file.replace('P', "staging"), &text),
+            }
+        }
+        let edition = if self.has_edition { "edition = \"2027\"" } else { "" };
+        folder.write("Cargo.toml", &format!("[package.metadata.doudou]\n{edition}"));
+        let (profile, flags) = match self.selection {
+            Selection::None => (None, ""),
+            Selection::Variable => (Some("staging"), ""),
+            Selection::Misspelt => (Some("stagign"), ""),
+            Selection::Name => (None, "--env staging"),
+            Selection::File => (None, "--env .env.staging.local"),
+        };
+        environment.extend(profile.map(|name| ("GDD_ENV", name.to_owned())));
+        (environment, flags)
+    }
+}
+
+/// Returns the name of the database in the line with `start`.
+fn database<'a>(log: &'a str, start: &str) -> Option<&'a str> {
+    log.split_once(start)?.1.split_once(", from ")?.0.rsplit('/').next()
+}
+
+#[tokio::test]
+async fn random_settings_select_the_database_of_the_model() {
+    if env::var_os(AS_SERVICE).is_some() {
+        return drop(Db::from_env().await);
+    }
+    // Nothing listens there, so both programs stop after they have named their database.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let mut doubts = [0, 0];
+    for seed in 0..super::variable("DOUDOU_SOAK").unwrap_or(300) as u64 {
+        let layout = Layout::random(&mut StdRng::seed_from_u64(seed));
+        let folder = Folder::new();
+        let (environment, flags) = layout.write(&folder, socket.local_addr().unwrap().port());
+        let variables = Vec::from_iter(environment.iter().map(|(name, value)| (*name, &**value)));
+        let log = folder.run(&format!("-v {flags} --pre= lock-status"), &variables).err;
+        let context = format!("seed {seed}: {layout:?}\n{log}");
+
+        let (chosen, used) = (layout.chosen(), database(&log, "connecting to "));
+        let is_warned = log.contains("warning: ");
+        let is_refused = chosen.is_some() && used.is_none();
+        assert!(used == chosen || is_refused && layout.has_edition, "{context}");
+        assert!(!(is_warned && layout.has_edition), "{context}");
+        if let Some(is_doubtful) = chosen.and_then(|chosen| layout.is_doubtful(chosen)) {
+            assert_eq!(is_warned || is_refused, is_doubtful, "{context}");
+            doubts[usize::from(is_doubtful)] += 1;
+        }
+        if let Some(chosen) = chosen.filter(|_| is_warned || is_refused) {
+            assert!(log.contains(&format!("/{chosen} is used, from ")), "{context}");
+        }
+        if !flags.is_empty() {
+            folder
+                .run(&format!("{flags} --pre lock-status"), &variables)
+                .prints("prefix is `shop_`");
+            continue;
+        }
+        let mut service = Command::new(env::current_exe().unwrap());
+        service.args([std::thread::current().name().unwrap(), "--exact", "--nocapture"]);
+        service.current_dir(&folder.0).env_clear().envs(variables).env(AS_SERVICE, "1");
+        let log = Run::from(service.output().unwrap()).err;
+        assert_eq!(database(&log, "the database is "), chosen, "{context}{log}");
+        assert_eq!(log.contains("WARN"), is_warned || is_refused, "{context}{log}");
+    }
+    assert!(doubts.iter().all(|&count| count > 30), "{doubts:?}");
+}
+
+#[tokio::test]
+async fn a_profile_drops_nothing_in_another_database() {
+    for mut project in Project::on("maps").await {
+        project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
+        super::consent::declare(&project, "");
+        for (profile, text) in
+            [("staging", "DB_SCHEMA=other"), ("staging", "DATABSE_URL=x"), ("stagign", "")]
+        {
+            std::fs::write(project.root().join(".env.staging"), text).unwrap();
+            for (arguments, code) in [("sync --allow-drop", 1), ("protect", 2), ("unprotect", 2)] {
+                let run = project.command(arguments).env("GDD_ENV", profile).output().unwrap();
+                Run::from(run).ended(code).prints(".env.staging").prints("disagree");
+            }
+        }
+        project.run("--env stagign check").ended(2).prints(".env.stagign.local");
+        project.run("check").ended(1).prints(", from DATABASE_URL in the environment");
+    }
+}
+
+#[tokio::test]
+async fn a_service_in_doubt_destroys_nothing_and_with_the_edition_fails() {
+    use doudou_migration_tests::{after_dao, before_dao};
+    for project in Project::on("maps").await {
+        let db = connect(&project.url, &[("DB_SCHEMA", "other"), ("GDD_ENV", "dev")]).await;
+        fails!(db.sync(dao::TABLES.with_edition()), Error::Config(_), "two databases");
+        db.sync(before_dao::TABLES).await.unwrap();
+        fails!(db.sync(after_dao::TABLES), Error::Schema(_), "nothing is dropped, renamed");
+    }
+}
+
+#[tokio::test]
+async fn raw_sql_on_a_stand_in_for_the_server_warns_once() {
+    if let Ok(kind) = env::var(AS_SERVICE) {
+        let db = Db::test(dao::TABLES.with_logins().with_topics()).await;
+        db.release(dao::TABLES, "shop", "1.0.0").once("step", async |_| Ok(())).await.unwrap();
+        for _ in 0..2 {
+            match &*kind {
+                "query" => _ = db.query::<i64>("SELECT 1", ()).await.unwrap(),
+                "execute" => _ = db.execute("DELETE FROM user", ()).await.unwrap(),
+                "filter" => {
+                    _ = db
+                        .count(dao::user::ID.eq(1).and(doudou_db::Condition::raw("1 = 1", ())))
+                        .await
+                        .unwrap();
+                }
+                _ => _ = db.count(dao::user::ID.eq(1)).await.unwrap(),
+            }
+        }
+        return;
+    }
+    let folder = Folder::new();
+    for (kind, url, warnings) in [
+        ("query", "", 1),
+        ("execute", "", 1),
+        ("filter", "", 1),
+        ("typed", "", 0),
+        ("query", "sqlite::memory:", 0),
+    ] {
+        // The harness captures the output, as it does for a user.
+        let mut test = Command::new(env::current_exe().unwrap());
+        test.args([std::thread::current().name().unwrap(), "--exact"]).current_dir(&folder.0);
+        test.env_clear().env(AS_SERVICE, kind).env("DB_TEST_URL", url);
+        let run = Run::from(test.output().unwrap()).ended(0).prints("1 passed");
+        assert_eq!(run.err.matches("DB_TEST_URL").count(), warnings, "{kind}: {run:?}");
+    }
+}

@@ -1,0 +1,99 @@
+//! No sync changes the tables that the manifest leaves to another program.
+
+use std::fs;
+
+use doudou_db::Error;
+use doudou_test_support::fails;
+use doudou_test_support::orm::connect;
+use doudou_test_tables::dao;
+
+use super::project::Project;
+
+const REVERSE: &str = "sync --reverse";
+
+fn list(project: &Project, tables: &str) {
+    let list = format!("[package.metadata.doudou]\r\nexternal-tables = [{tables}] # theirs\r\n");
+    fs::write(project.root().join("Cargo.toml"), super::package::manifest() + &list).unwrap();
+}
+
+fn declare(project: &Project, theirs: &str, ours: &str) {
+    let table = |name, fields| {
+        format!("#[derive(Table)] pub struct {name} {{ #[dd(pk)] id: i32, {fields} }}")
+    };
+    project.write("mod.rs", &(table("Customer", theirs) + &table("Note", ours)));
+}
+
+#[tokio::test]
+async fn the_command_changes_only_the_own_tables() {
+    const THEIRS: &str = "#[dd(default = 1)] level: i32";
+    const OURS: &str = "#[dd(references(Customer.id))] customer: Option<i32>";
+    for mut project in Project::on("maps").await {
+        declare(&project, "#[dd(default = 2, index)] level: i32, phone: Option<i32>", "");
+        project.run("sync").ended(0);
+        let definition = |project: &mut Project| project.run("--pre=north_c inspect").ended(0).out;
+        let before = definition(&mut project);
+        list(&project, "\"Customer\"");
+
+        // The structs are behind the owner's migration.
+        declare(&project, THEIRS, OURS);
+        project.run("check").ended(1).prints(REVERSE);
+        project.run("sync --allow-drop --allow-data-loss").prints(REVERSE);
+        project.sql("SELECT customer FROM north_note").await.unwrap();
+        for fields in [
+            "level: i64, phone: Option<i32>",
+            "level: i32, new: Option<i32>",
+            r#"#[dd(rename_from = "level")] rank: i32"#,
+            r#"level: i32, #[dd(fill = "1")] phone: i32"#,
+        ] {
+            declare(&project, fields, OURS);
+            project.run("sync --allow-drop --ignore-versions").prints(REVERSE);
+            assert!(!project.run("plan --format sql").out.contains("\nALTER"), "{}", project.log);
+        }
+        let renamed = r#"#[derive(Table)] #[dd(rename_from = "customer")] pub struct Client {
+            #[dd(pk)] id: i32 }"#;
+        project.write("mod.rs", renamed);
+        project.run("sync --allow-drop").ended(1).prints(REVERSE);
+        project.write("mod.rs", "");
+        project.run("sync --allow-drop --prune").ended(2).prints("--drop-table");
+        project.run("sync --allow-drop --drop-table customer").ended(2).prints("another program");
+        assert_eq!(definition(&mut project), before);
+
+        // A table that gets its struct from the database is the owner's too.
+        declare(&project, THEIRS, OURS);
+        project.sql("CREATE TABLE north_coupon (id integer NOT NULL PRIMARY KEY)").await.unwrap();
+        project.run(REVERSE).ended(0);
+        let manifest = fs::read_to_string(project.root().join("Cargo.toml")).unwrap();
+        assert!(
+            manifest.ends_with("= [\"north_coupon\", \"Customer\"] # theirs\r\n"),
+            "{manifest}"
+        );
+        project.run("sync").ended(0).prints("nothing to do");
+        project.sql("DROP TABLE north_coupon").await.unwrap();
+        project.run("sync").ended(1).prints("another program");
+
+        list(&project, "");
+        project.run("sync").ended(0);
+        project.run("check").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_service_leaves_them_alone_and_starts_if_it_can() {
+    let tables = dao::TABLES.with_external(&["user"]);
+    for mut project in Project::on("map").await {
+        let db = doudou_db::Db::test_on(&project.url, tables).await;
+        assert_eq!(db.count(dao::user::ID.eq(1)).await.unwrap(), 0);
+        let db = connect(&project.url, &[]).await;
+        fails!(db.sync(tables), Error::Schema(_), REVERSE);
+        db.sync(dao::TABLES).await.unwrap();
+        project.sql(r#"ALTER TABLE "user" ALTER score SET DEFAULT 55"#).await.unwrap();
+        let before = project.run("--pre= inspect").out;
+        for profile in ["dev", "prod"] {
+            let db = connect(&project.url, &[("GDD_ENV", profile)]).await;
+            db.sync(tables).await.unwrap();
+            assert_eq!(project.run("--pre= inspect").out, before);
+        }
+        project.sql(r#"ALTER TABLE "user" DROP score"#).await.unwrap();
+        fails!(db.release(tables, "shop", "1.0.0").into_future(), Error::Schema(_), REVERSE);
+    }
+}

@@ -95,6 +95,7 @@ pub(crate) struct Selection {
 #[derive(Args, Default)]
 #[command(after_help = "Examples:
   doudou new bookshop
+  doudou new bookshop --database mysql
   doudou new shop --workspace     for several services; `doudou new NAME` inside it adds one
   doudou new shop --database mysql://user:password@localhost/shop --tables orders,items
   doudou new crm --database postgres://user:password@localhost/crm
@@ -110,8 +111,9 @@ pub(crate) struct New {
     /// Create a workspace without a service
     #[arg(long, conflicts_with_all = ["database", "from"])]
     pub(crate) workspace: bool,
-    /// Existing database; without --from, a CRUD service is generated for its tables
-    #[arg(long, value_name = "URL")]
+    /// mysql, postgres or sqlite [default], or the URL of a database. If that has tables, the
+    /// service gets their structs and, without --from, a CRUD API
+    #[arg(long, value_name = "KIND|URL")]
     pub(crate) database: Option<String>,
     /// Tables to use, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "database")]

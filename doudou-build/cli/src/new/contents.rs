@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::names::Names;
+use super::server::Server;
 use crate::outcome::Result;
 use crate::project::Source;
 use crate::template::{fill, template};
@@ -29,6 +30,8 @@ pub(super) struct Application {
     pub(super) dependencies: String,
     /// The features of doudou-rt for the database and the column types; empty without a database.
     pub(super) features: Vec<&'static str>,
+    /// Additional lines for `[package.metadata.doudou]`.
+    pub(super) metadata: String,
     /// Additional lines for `.env`.
     pub(super) settings: String,
     /// The lines of `main` that sync the tables.
@@ -78,7 +81,8 @@ pub(super) fn books(names: &Names) -> Application {
         files: fill_all(BOOKS, &values),
         dependencies: String::new(),
         features: vec!["db-pipeline", "db-sqlite"],
-        settings: fill(template!("books/env"), &values),
+        metadata: String::new(),
+        settings: fill(template!("books/sqlite.env"), &values) + template!("books/env"),
         sync: sync_statement(names),
     }
 }
@@ -100,6 +104,7 @@ pub(super) fn imported(
         import::project(document, only, &names.module, &place.source, database.as_ref())?;
     let values = [
         ("package", &*names.package),
+        ("metadata", tables.as_ref().map_or("", |tables| &tables.metadata)),
         ("dependencies", &dependencies),
         ("profile", if place.is_member { "" } else { PROFILE }),
     ];
@@ -142,6 +147,7 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
         ("doudou-rt", &source.dependency("doudou-rt")),
         ("doudou-build", &source.dependency("doudou-build")),
         ("doudou-ddl", &source.dependency("doudou-ddl")),
+        ("metadata", &application.metadata),
         ("dependencies", &application.dependencies),
         ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),
@@ -188,10 +194,12 @@ pub(super) fn workspace(name: &str, source: &Source) -> Files {
 }
 
 /// Returns the workflow for the root of a repository. `reads_database` says whether the tests need
-/// `DATABASE_URL`.
-pub(super) fn workflow(reads_database: bool) -> Files {
+/// `DATABASE_URL`, and `server` is the one that they create their databases on.
+pub(super) fn workflow(reads_database: bool, server: Option<&Server>) -> Files {
     let database = "        env:\n          DATABASE_URL: ${{ secrets.DATABASE_URL }} # the tests read its tables\n";
-    let values = [("database", if reads_database { database } else { "" })];
+    let services = server.map(Server::for_workflow).unwrap_or_default();
+    let values =
+        [("database", if reads_database { database } else { "" }), ("services", &services)];
     fill_all(&[(".github/workflows/ci.yml", template!("project/ci.yml"))], &values)
 }
 

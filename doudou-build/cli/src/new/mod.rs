@@ -3,6 +3,7 @@
 mod contents;
 mod database;
 mod names;
+mod server;
 mod workspace;
 
 use std::fs;
@@ -16,6 +17,7 @@ use crate::{files, output, tools};
 use contents::{Files, Place};
 pub(crate) use database::crud;
 use names::Names;
+use server::Start;
 
 pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let folder = files::absolute(&arguments.folder)?;
@@ -42,27 +44,29 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     // Sample code would not compile beside the user's own.
     let has_code =
         ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|it| folder.join(it).exists());
-    let application = match (&arguments.database, &arguments.from) {
-        (None, None) => contents::books(&names),
-        (_, Some(_))
-            if has_code
-                || ["src", "build.rs", ".env"].iter().any(|it| folder.join(it).exists()) =>
-        {
-            return Err(failure!("the folder already has code or settings")
-                .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
+    let has = |names: &[&str]| has_code || names.iter().any(|it| folder.join(it).exists());
+    if arguments.from.is_some() && has(&["src", "build.rs", ".env"]) {
+        return Err(failure!("the folder already has code or settings")
+            .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
+    }
+    if arguments.database.is_some() && has(&[".env", ".env.local"]) {
+        return Err(failure!("the folder already has code or settings")
+            .help("use --database with a new folder; `doudou ddl -r` writes only the structs"));
+    }
+    let start = Start::of(arguments)?;
+    let application = match (&start, &arguments.from) {
+        (Start::Tables(url), Some(document)) => {
+            let tables = database::domain(url, arguments, &names)?;
+            contents::imported(document, &arguments.only, Some(tables), &names, &place)?
         }
-        (Some(_), _)
-            if has_code || folder.join(".env").exists() || folder.join(".env.local").exists() =>
-        {
-            return Err(failure!("the folder already has code or settings").help(
-                "use --database with a new folder; `doudou ddl -r` writes only the structs",
-            ));
+        (_, Some(document)) => contents::imported(document, &arguments.only, None, &names, &place)?,
+        (Start::Tables(url), None) => database::application(url, arguments, &names)?,
+        (Start::Sample(server, url), None) => {
+            let mut sample = contents::books(&names);
+            server.host(&mut sample, *url, &names);
+            sample
         }
-        (url, Some(document)) => {
-            let tables = url.as_ref().map(|url| database::domain(url, arguments, &names));
-            contents::imported(document, &arguments.only, tables.transpose()?, &names, &place)?
-        }
-        (Some(url), None) => database::application(url, arguments, &names)?,
+        (Start::Default, None) => contents::books(&names),
     };
     let mut project = contents::project(application, &names, &place);
     if has_code {
@@ -70,7 +74,12 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     } else if !is_member {
         project.extend(contents::lock_file());
     }
-    let workflow = contents::workflow(arguments.database.is_some() && arguments.from.is_none());
+    let workflow = match start {
+        Start::Sample(server, _) => contents::workflow(false, Some(server)),
+        _ => {
+            contents::workflow(matches!(start, Start::Tables(_)) && arguments.from.is_none(), None)
+        }
+    };
     if !place.is_member && is_repository_root(&folder) {
         project.extend(workflow.clone());
     }

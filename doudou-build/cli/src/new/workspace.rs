@@ -36,7 +36,7 @@ pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let mut files = contents::workspace(&name, &source);
     if is_repository_root(folder) {
-        files.extend(contents::workflow(false));
+        files.extend(contents::workflow(false, None));
     }
     let count = output::count(write(folder, &files)?, "file");
     init_repository(folder);

@@ -6,8 +6,8 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
+@services@    steps:
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # `doudou diff` reads an earlier commit
       - name: Install Rust

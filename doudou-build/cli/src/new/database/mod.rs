@@ -24,7 +24,7 @@ use super::names::Names;
 use crate::arguments::New;
 use crate::outcome::{Context, Result, failure};
 use crate::output;
-use crate::template::template;
+use crate::template::{quoted, template};
 use conventions::{Recogniser, report_marker, shared_prefix, warn_of_marker};
 pub(crate) use existing::crud;
 use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
@@ -58,6 +58,29 @@ pub(super) fn application(url: &str, arguments: &New, names: &Names) -> Result<A
 /// Returns only the structs and the settings for the tables of a database.
 pub(super) fn domain(url: &str, arguments: &New, names: &Names) -> Result<Application> {
     generate(url, arguments, names, false)
+}
+
+/// Whether a database has no tables.
+pub(super) fn is_empty(url: &str) -> Result<bool> {
+    let Ok((target, _)) = doudou_connect::Target::parse(url) else { return Ok(false) };
+    let mut source = source::Source::open(&target)?;
+    let is_empty = source.is_empty()?;
+    source.close().map(|()| is_empty)
+}
+
+/// Returns a URL as a value of a `.env` file. Single quotes prevent the expansion of `$`.
+pub(super) fn quoted_url(url: &str) -> String {
+    format!("'{}'", url.replace('\'', "%27"))
+}
+
+/// Returns the lines of the manifest that leave these tables to the program that made them.
+fn external_tables(tables: &[Table]) -> String {
+    let names = tables.iter().map(|table| format!("    {},\n", quoted(&name(table))));
+    format!(
+        "# Another program migrates these tables, so no sync changes them. To take one over, remove it.\n\
+         external-tables = [\n{}]\n",
+        String::from_iter(names)
+    )
 }
 
 /// Reads the database without changing it.
@@ -161,9 +184,9 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let crates = code::crates(&String::from_iter(files.values().map(String::as_str)));
     features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
     let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
-    // Single quotes prevent the expansion of `$`.
-    files.insert(".env.local".into(), format!("DATABASE_URL='{}'\n", url.replace('\'', "%27")));
-    Ok(Application { files, dependencies, features, settings, sync })
+    files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&url)));
+    let metadata = external_tables(&tables);
+    Ok(Application { files, dependencies, features, metadata, settings, sync })
 }
 
 /// Returns the tables with nullable columns where rows have zero dates. [`annotate`] adds `not_null`.

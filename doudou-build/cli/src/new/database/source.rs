@@ -39,6 +39,12 @@ impl Source {
         described.context(UNREADABLE)
     }
 
+    pub(super) fn is_empty(&mut self) -> Result<bool> {
+        let described = self.runtime.block_on(self.connection.describe(&[], "", Mapping::Wide));
+        let Described { tables, omitted, .. } = described.context(UNREADABLE)?;
+        Ok(tables.is_empty() && omitted.is_empty())
+    }
+
     /// Returns some distinct values of a column.
     pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Result<Vec<Option<String>>> {
         self.runtime

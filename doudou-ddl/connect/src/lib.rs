@@ -4,7 +4,7 @@
 //! one can change in any release.
 #![cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 
-mod doubts;
+mod choice;
 mod error;
 #[cfg(feature = "mysql")]
 mod flags;

@@ -1,17 +1,16 @@
 //! The only reader of `DATABASE_URL` and of go-doudou's `DB_HOST`, `DB_PORT`, `DB_USER`,
 //! `DB_PASSWD`, `DB_SCHEMA` and `DB_CHARSET`, which describe a MySQL server.
 //!
-//! The URL wins over the other variables, except that the environment wins over a file, and so does
-//! the profile of `--env`.
+//! The URL wins over the other variables, except that the environment wins over a file.
 
 use std::cell::RefCell;
 use std::path::PathBuf;
 
-use doudou_text::dotenv::{Environment, Files, Profile, Selection};
+use doudou_text::dotenv::{Environment, Files};
 
 use super::Target;
+use crate::Error;
 use crate::target::EXAMPLES;
-use crate::{Error, doubts};
 
 /// The variables that describe a server without a URL.
 pub(crate) const PARTS: [&str; 6] =
@@ -87,23 +86,8 @@ pub struct Chosen {
 }
 
 impl Target {
-    /// Chooses the database of a service or a command. `profile` is that of the files in `lookup`.
-    ///
-    /// # Errors
-    /// Fails if the variables are incomplete or invalid, or if neither of two databases wins.
-    pub fn choose(lookup: Lookup<'_>, profile: &Profile) -> Result<Chosen, Error> {
-        let is_own = |it: &Variable| it.file.as_ref().is_none_or(|it| profile.paths.contains(it));
-        let hides_url = profile.selection == Selection::Name
-            && doubts::statements(profile).any(|(name, _)| REQUIRED.contains(&name));
-        let lookup = |name: &str| {
-            Ok(lookup(name)?.filter(|it| !(hides_url && name == "DATABASE_URL") || is_own(it)))
-        };
-        let mut chosen = Self::from_variables(&lookup)?;
-        chosen.doubt = doubts::find(&chosen, &lookup, profile);
-        Ok(chosen)
-    }
-
-    fn from_variables(lookup: Lookup<'_>) -> Result<Chosen, Error> {
+    /// Applies the precedence of the variables.
+    pub(crate) fn from_variables(lookup: Lookup<'_>) -> Result<Chosen, Error> {
         let exported = |name: &str| Some(lookup(name).ok()?.filter(|it| it.rank == 0)?.value);
         let is_complete = exported("DATABASE_URL").is_none()
             && REQUIRED.into_iter().all(|name| exported(name).is_some());

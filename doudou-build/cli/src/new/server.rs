@@ -13,7 +13,7 @@ use crate::outcome::{Result, failure};
 use crate::output;
 use crate::template::{fill, template};
 
-/// What a project needs to know of a kind of server. The defaults fit its official image.
+/// A kind of server, with the defaults of its official image.
 pub(super) struct Server {
     features: &'static [&'static str],
     /// The URL of a local server, without the database.

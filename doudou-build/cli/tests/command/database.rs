@@ -67,6 +67,12 @@ fn becomes_a_service(server: &'static TestServer) {
         &folder.run(0, "cat part/.env part/src/main.rs"),
         &["DB_SYNC=check", "DB_TIMEOUT_MS=30000", "db.release("],
     );
+    folder.replace(
+        "part/src/domain/customer.rs",
+        "pub struct Customer {",
+        "pub struct Customer { pub extra: Option<i32>,",
+    );
+    folder.expect(1, "cd part && doudou ddl sync", &["another program owns", "sync --reverse"]);
     assert!(folder.read("part/.env.prod").ends_with("\nDB_SYNC=check\n"));
     folder.expect(2, &format!("cd part && {new} ."), &["already has code"]);
 
@@ -85,6 +91,7 @@ fn becomes_a_service(server: &'static TestServer) {
         "doudou crud t_pet --prefix t_ --local-time",
         &["Soft delete `t_pet.deleted_at`"],
     );
+    assert_has(&folder.read("Cargo.toml"), &["external-tables = [\n    \"t_pet\",\n    \""]);
     folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),

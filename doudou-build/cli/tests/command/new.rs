@@ -1,5 +1,8 @@
 //! `new`.
 
+use doudou_test_support::mysql_server::{self, on_a_thread};
+use doudou_test_support::postgres_server;
+
 use crate::support::{Folder, assert_has, before_and_after, repository, styles};
 
 #[test]
@@ -20,6 +23,41 @@ fn existing_files_stay() {
         &["Added 1 file", "git ignores them"],
     );
     assert!(folder.has("shop/Dockerfile") && !folder.has("shop/src/shop.rs"));
+}
+
+#[test]
+fn a_kind_of_database_sets_the_driver_and_both_urls() {
+    let folder = Folder::empty();
+    for (kind, feature, url, image) in [
+        ("MySQL", "db-mysql", "mysql://root@127.0.0.1:3306/", "mysql:8.4"),
+        ("postgres", "db-postgres", "postgres://postgres@127.0.0.1:5432/", "postgres:17"),
+    ] {
+        folder.run(0, &format!("rm -rf shop && doudou new shop --database {kind}"));
+        let manifest = folder.read("shop/Cargo.toml");
+        assert!(manifest.contains(feature) && !manifest.contains("sqlite"), "{manifest}");
+        let urls = [format!("\nDATABASE_URL={url}shop\n"), format!("\nDB_TEST_URL={url}\n")];
+        assert_has(&folder.read("shop/.env"), &[&urls[0], &urls[1]]);
+        assert_has(&folder.read("shop/.github/workflows/ci.yml"), &[&format!("image: {image}")]);
+    }
+    folder.expect(2, "doudou new crm --database mysql --tables a", &["its URL"]);
+    folder.run(0, "doudou new crm --database sqlite && grep '^DATABASE_URL=sqlite:' crm/.env");
+}
+
+#[test]
+fn the_sample_is_tested_on_the_server_of_an_empty_database() {
+    let mysql = Vec::from_iter(mysql_server::servers().map(|it| on_a_thread(it.database("new"))));
+    let postgres = postgres_server::servers().iter().map(|it| on_a_thread(it.database("new")));
+    let postgres = Vec::from_iter(postgres);
+    for url in mysql.iter().map(|it| &it.url).chain(postgres.iter().map(|it| &it.url)) {
+        let mut folder = Folder::empty();
+        folder.expect(0, &format!("doudou new servershop --database '{url}'"), &["no tables"]);
+        folder.enter("servershop");
+        assert!(!folder.read("Cargo.toml").contains("external-tables"));
+        folder.share_build(".");
+        folder.expect(0, "cargo test --test api", &["2 passed"]);
+        folder.expect(101, "DB_TEST_URL=oracle://a cargo test --test api", &["unsupported"]);
+        folder.expect(0, "doudou ddl sync && doudou ddl check", &["DATABASE_URL in .env.local"]);
+    }
 }
 
 #[test]

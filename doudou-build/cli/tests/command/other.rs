@@ -43,6 +43,12 @@ fn ddl_needs_no_second_program() {
 fn problems_are_found_before_a_build() {
     let folder = Folder::project("shop");
     folder.expect(0, "GDD_PORT=0 doudou doctor", &["ok       rustc", "same source"]);
+    let sample = "shop: the database is sqlite://shop.db?mode=rwc, from DATABASE_URL in .env";
+    folder.expect(0, "GDD_PORT=0 doudou doctor", &[sample]);
+    let fallback = "the profile `prod` names no database";
+    folder.expect(1, "GDD_ENV=prod GDD_PORT=0 doudou doctor", &[fallback]);
+    folder.expect(2, "doudou ddl --env prod sync", &[fallback]);
+    assert!(!folder.has("shop.db"));
     folder.expect(1, "GDD_PROT=0 doudou doctor", &["GDD_PORT?"]);
     folder.expect(1, "GDD_PORT=many doudou doctor", &["`many`"]);
     folder.expect(

@@ -32,6 +32,20 @@ fn secret(values: &[(&str, &str)]) -> Value {
 }
 
 #[test]
+fn a_deployment_names_its_database_and_refuses_two() {
+    let folder = Folder::project("shop");
+    folder.write(".env.prod.local", "DATABASE_URL=mysql://a:hunter2@live/shop");
+    let named = "the database is a@live:3306/shop, from DATABASE_URL in .env.prod.local";
+    folder.expect(0, &format!("{PUSH} && doudou deploy"), &[named]);
+    folder.write(".env.prod", "DB_HOST=other");
+    folder.calls();
+    folder.expect(2, "doudou deploy", &["two databases", "DB_HOST in .env.prod is `other`"]);
+    assert!(folder.calls().iter().all(|call| !call.contains(" apply")));
+    folder.replace("Cargo.toml", "edition = \"2027\"", "");
+    folder.expect(0, "doudou deploy", &["warning: two databases", named]);
+}
+
+#[test]
 fn only_the_files_of_the_profile_reach_a_pod() {
     let folder = Folder::project("shop");
     folder.write(".env.local", "DB_PREFIX=ada_\nGDD_MODE=micro\nGDD_MEM_SEED=a\nGDD_MANAGE_PASS=ada\nSTAFF_TOKEN=ada\nnot a setting");

@@ -9,9 +9,9 @@ use super::source::{Sources, code, crates, paths};
 
 /// The checked crates, with the modules that select a database. The root is `""`, where a crate
 /// declares the folders and re-exports released paths. `emit` and `parse` do the same for their
-/// released functions, which take MySQL's model. `production` chooses a Compose container.
+/// released functions, which take MySQL's model. `new/server` and `production` choose a container.
 const SELECTORS: [(&str, &[&str]); 8] = [
-    ("doudou", &["new/database/source", "production/compose", "production/database"]),
+    ("doudou", &["new/database/source", "new/server", "production/compose", "production/database"]),
     ("doudou-connect", &["", "flags", "target", "variables"]),
     ("doudou-db", &["", "backend", "backend/lowered"]),
     ("doudou-ddl", &["", "emit"]),

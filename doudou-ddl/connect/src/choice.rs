@@ -1,18 +1,18 @@
-//! Finds the signs that the chosen database is not the one that was meant.
+//! Chooses the database, and finds the signs that another one was meant.
 //!
 //! The precedence of the sources always gives an answer. It is in doubt if it overrules a source that
 //! was written for this run: the selected profile, or variables that rank no lower than the URL.
 
 use doudou_text::dotenv::{Entry, Profile, Selection};
 
-use crate::{Chosen, Lookup, Target, settings};
+use crate::{Chosen, Error, Lookup, Target, Variable, settings};
 
 const URL: &str = "DATABASE_URL";
 /// The variables that name a database, as opposed to an account.
 const NAMING: [&str; 4] = [URL, "DB_HOST", "DB_SCHEMA", "DB_PORT"];
 
 /// Returns the first doubt.
-pub(crate) fn find(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+fn doubt(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
     let is_selected = profile.selection != Selection::None;
     let of_profile = is_selected.then(|| match statements(profile).next() {
         Some(_) => overruled_profile(chosen, lookup, profile),
@@ -22,7 +22,7 @@ pub(crate) fn find(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Op
 }
 
 /// Returns what a profile says about its database. Its URL replaces the parts in its later files.
-pub(crate) fn statements(profile: &Profile) -> impl Iterator<Item = (&'static str, &Entry)> {
+fn statements(profile: &Profile) -> impl Iterator<Item = (&'static str, &Entry)> {
     let get = |name| profile.entries.get(name).filter(|entry| !entry.value.is_empty());
     let rank = |entry: &Entry| profile.paths.iter().position(|path| *path == entry.file);
     let all = NAMING.into_iter().filter_map(move |name| Some((name, get(name)?)));
@@ -30,6 +30,22 @@ pub(crate) fn statements(profile: &Profile) -> impl Iterator<Item = (&'static st
 }
 
 impl Target {
+    /// Chooses the database of a service or a command. `profile` is that of the files in `lookup`.
+    ///
+    /// # Errors
+    /// Fails if the variables are incomplete or invalid, or if neither of two databases wins.
+    pub fn choose(lookup: Lookup<'_>, profile: &Profile) -> Result<Chosen, Error> {
+        let is_own = |it: &Variable| it.file.as_ref().is_none_or(|it| profile.paths.contains(it));
+        // `doudou deploy` takes no URL from `.env` either.
+        let hides_url = profile.selection == Selection::Name
+            && statements(profile).any(|(name, _)| matches!(name, "DB_HOST" | "DB_SCHEMA"));
+        let lookup =
+            |name: &str| Ok(lookup(name)?.filter(|it| !(hides_url && name == URL) || is_own(it)));
+        let mut chosen = Self::from_variables(&lookup)?;
+        chosen.doubt = doubt(&chosen, &lookup, profile);
+        Ok(chosen)
+    }
+
     /// Describes the first statement of a profile that names another database.
     pub fn contradiction(&self, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
         statements(profile).find_map(|(name, entry)| {

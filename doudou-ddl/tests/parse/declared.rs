@@ -19,7 +19,7 @@ pub(crate) const RICH: &str = r#"
         #[dd(unique(nulls_not_distinct, constraint), type = "citext")] pub email: Option<String>,
         #[dd(index(method = "gin", ops = "array_ops"))] pub roles: Vec<Option<Role>>,
         pub token: Uuid,
-        pub active: bool,
+        #[dd(deleted = 0, live = 1)] pub active: bool,
         pub seen_from: IpAddr,
     }
 

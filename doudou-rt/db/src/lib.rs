@@ -29,10 +29,10 @@ pub use error::{BoxError, Error, Index, Result};
 pub use metrics::gather;
 pub use options::{Isolation, Options, SyncMode};
 pub use query::{
-    Aggregate, Amount, Assign, Column, Computed, ComputedAggregate, ComputedOrder, Condition, Expr,
-    Filter, FullText, Having, Inputs, Insert, IntoInsert, IntoQuery, Joined, Maybe, Now, Operand,
-    Optional, Order, Orders, Presence, Query, Required, RowValue, Selection, Set, Sortable, count,
-    now, sql,
+    Aggregate, Amount, Assign, Column, Comparable, Computed, ComputedAggregate, ComputedOrder,
+    Condition, Expr, Filter, FullText, Having, Inputs, Insert, IntoInsert, IntoQuery, Joined,
+    Maybe, Now, Operand, Optional, Order, Orders, Presence, Query, Required, RowValue, Selection,
+    Set, Sortable, count, now, sql,
 };
 pub use sql::Sql;
 /// The version of sqlx that [`Db::sqlx`] lends its connections to.
@@ -67,7 +67,7 @@ pub mod __private {
     pub use crate::driver::errors::warn_once;
     pub use crate::driver::in_background;
     pub use crate::error::invalid;
-    pub use crate::table::Mark;
+    pub use crate::table::{Live, Mark, Marker};
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;
 

@@ -32,7 +32,8 @@ fn settings(attrs: &[syn::Attribute]) -> BTreeSet<String> {
 /// Whether `Db::update` writes a field with these settings.
 fn is_updated(settings: &BTreeSet<String>) -> bool {
     let spared = ["skip", "pk", "auto", "generated", "on_update", "deleted", "tenant"];
-    !spared.iter().any(|name| settings.contains(*name))
+    // Beside `live`, the default value of the field's type may mark the row as deleted.
+    settings.contains("live") || !spared.iter().any(|name| settings.contains(*name))
 }
 
 impl Types<'_> {

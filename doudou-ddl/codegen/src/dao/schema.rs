@@ -5,7 +5,7 @@
 
 use doudou_build::syntax::{Code, identifier};
 
-use crate::parse::bindings::{PREFIX, TableBinding};
+use crate::parse::bindings::{FieldBinding, Mark, Marking, PREFIX, TableBinding, copied_key};
 use doudou_model::declared::{
     Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
     IndexKey, IndexKind, IndexPart, Nulls, Table, TableName, Type,
@@ -14,11 +14,7 @@ use doudou_model::declared::{
 pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
     code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, declared::*};");
     for TableBinding { table, module, fields, .. } in tables {
-        let deleted = fields.iter().position(|field| field.deleted);
-        let marks = fields.iter().filter_map(|field| field.mark.as_ref());
-        let mut mark = String::from_iter(
-            marks.map(|mark| format!(".with_mark(super::doudou_db::Mark::{mark})")),
-        );
+        let (deleted, mut mark) = soft_delete(table, fields);
         if fields.iter().any(|field| field.local_time) {
             mark += ".with_local_time(|| ::chrono::Local::now().naive_local())";
         }
@@ -43,6 +39,41 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         ));
     }
     code.push("}");
+}
+
+/// Returns the position of the column that decides whether a row is deleted, and the call that
+/// describes the columns which a soft delete writes.
+fn soft_delete(table: &Table, fields: &[FieldBinding]) -> (Option<usize>, String) {
+    let marked = || (0..).zip(fields).filter_map(|(at, field)| Some((at, field.marking?)));
+    // Beside a flag, a time is only a record.
+    let deleted = marked().filter(|it| it.1.live.is_some()).min_by_key(|it| it.1.written.is_time());
+    let Some((deleted, _)) = deleted else { return (None, String::new()) };
+    let marker = |(at, Marking { written, live, .. }): (usize, Marking)| {
+        let mark = match written {
+            Mark::Null => "Null".to_owned(),
+            Mark::Number(number) => format!("Number({number})"),
+            Mark::Id => format!("Key({})", copied_key(table, &table.columns[at]).unwrap_or(at)),
+            Mark::Time => "Now".to_owned(),
+            Mark::Seconds => "UnixTime(1_000_000_000)".to_owned(),
+            Mark::Millis => "UnixTime(1_000_000)".to_owned(),
+            Mark::Nanos => "UnixTime(1)".to_owned(),
+        };
+        let live = match live {
+            None => "None".to_owned(),
+            Some(Mark::Number(number)) => format!("Some(Live::Number({number}))"),
+            Some(_) if written == Mark::Time => "Some(Live::Null)".to_owned(),
+            Some(_) => "Some(Live::NullOrZero)".to_owned(),
+        };
+        format!("Marker::new({at}, Mark::{mark}, {live}),")
+    };
+    let stated = marked().filter(|(at, marking)| *at != deleted || !marking.is_plain);
+    let mut call = String::from_iter(stated.map(marker));
+    if !call.is_empty() {
+        let live = if call.contains("Live::") { "Live, " } else { "" };
+        call =
+            format!(".with_markers({{ use super::doudou_db::{{{live}Mark, Marker}}; &[{call}] }})");
+    }
+    (Some(deleted), call)
 }
 
 /// A value that can be written as a Rust expression.

@@ -132,7 +132,9 @@ fn new_row(code: &mut Code, binding: &TableBinding, row: &str) {
     code.push(&format!("{visibility} struct New {{"));
     let mut sets = String::new();
     for (field, column) in columns(binding) {
-        if !doudou_model::is_required(column) || column.is_tenant || field.mark.is_some() {
+        // The ORM writes the live value of a stated mark.
+        let is_stated = field.deleted && field.marking.is_some_and(|marking| !marking.is_plain);
+        if !doudou_model::is_required(column) || column.is_tenant || is_stated {
             continue;
         }
         let FieldBinding { ident, constant, ty, .. } = field;

@@ -186,8 +186,20 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     spec(
         "deleted",
         FIELD,
-        "deleted, deleted = 1, deleted = \"seconds\"",
-        "Marks soft-deleted rows for the ORM: a `bool`, a nullable time, or a column that is 0 until a delete writes the stated value.",
+        "deleted, deleted = 1, deleted = \"seconds\", deleted = \"id\"",
+        "Marks soft-deleted rows for the ORM: a `bool`, a nullable time, or a column that is 0 until a delete writes the stated value. A table may have both a flag and a time.",
+    ),
+    spec(
+        "live",
+        FIELD,
+        "live = 1, live = null",
+        "Beside `deleted = …`: the value of the rows that are not deleted, instead of 0.",
+    ),
+    spec(
+        "set_on_delete",
+        FIELD,
+        "set_on_delete, set_on_delete = \"seconds\"",
+        "A soft delete also writes the current time into this column, such as `updated_at`.",
     ),
     spec(
         "local_time",

@@ -198,7 +198,12 @@ fn restore(source: &mut Source, field: &syn::Field, new: &describe::Field) {
         (&field.attrs, fields::of_vis(field)),
         &format!("field `{}`", name_of(field)),
         Changes::default(),
-        |item| !matches!(item.name(), "name" | "deleted" | "local_time" | "tenant"),
+        |item| {
+            !matches!(
+                item.name(),
+                "name" | "deleted" | "live" | "local_time" | "set_on_delete" | "tenant"
+            )
+        },
     );
 }
 

@@ -13,13 +13,13 @@ use sea_query::BinOper;
 
 use super::handle::Db;
 use super::session::Session;
-use super::upsert::{Upsert, unmarked};
+use super::upsert::Upsert;
 use crate::driver::Script;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::sql::Settings;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{Shape, Table};
+use crate::table::{Live, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 /// The value of `doudou_logins.holder` for an account, and its marks by their names.
@@ -110,20 +110,28 @@ impl Accounts {
         let shape = rows.shape;
         self.holders(shape).first()?;
         let Some(changes) = changes else { return Some(rows.clone()) };
-        let (column, Change::To(live)) = unmarked(shape)? else { return None };
+        let (column, live) = shape.live()?;
         let restores = match changes.get(column)? {
-            Change::To(value) => *value == live,
+            Change::To(value) => shape.is_live(value),
             Change::Now => false,
+            Change::From(term) => !shape.markers().any(|it| it.mark == Mark::Key(term.column)),
             _ => true,
         };
         if !restores {
             return Some(rows.clone());
         }
         // Raw SQL or an earlier version may have deleted the row, and left its keys.
-        let deleted = match live {
-            Bound::Null => Rows::new(shape, Node::IsNull(Term::column(column), false)),
-            _ => Rows::new(shape, Node::Not(Box::new(Rows::by(shape, &[column], vec![live]).node))),
+        let is_null = |is_null| Node::IsNull(Term::column(column), is_null);
+        let is_not = |number| {
+            let equal = Rows::by(shape, &[column], vec![shape.marker_number(column, number)]);
+            Node::Not(Box::new(equal.node))
         };
+        let deleted = match live {
+            Live::Null => is_null(false),
+            Live::NullOrZero => is_not(0),
+            Live::Number(number) => is_not(number).combine(BinOper::Or, is_null(true)),
+        };
+        let deleted = Rows::new(shape, deleted);
         rows.with_deleted.then(|| rows.clone().combine(BinOper::And, deleted))
     }
 

@@ -58,7 +58,9 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
                 Change::To(Bound::Integer((text != "0").into()))
             }
             Some(text) => Change::To(Bound::Text(text)),
-            None if let Some((_, live)) = shape.live().filter(|it| it.0 == at) => Change::To(live),
+            None if let Some((_, live)) = shape.live_values().find(|it| it.0 == at) => {
+                Change::To(live)
+            }
             None if declared.defaults_to_now() => Change::Now,
             None if declared.nullable && !declared.has_default() => Change::To(Bound::Null),
             None => continue,

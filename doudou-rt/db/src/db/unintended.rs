@@ -6,7 +6,7 @@ use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::errors::warn_once;
 use crate::sql::tree::{Node, Pattern, Rows, Select};
-use crate::table::Type;
+use crate::table::{Live, Type};
 use crate::value::{Bound, Fetched};
 
 /// The number of rows above which a list should state its limit.
@@ -93,10 +93,15 @@ impl Session<'_> {
             return;
         };
         let column = &upsert.shape.columns()[column];
+        let is_not = |number: u32| match column.is_text() {
+            true => found.read::<String>(row, at).is_ok_and(|own| own != number.to_string()),
+            false => found.read::<bool>(row, at).is_ok_and(|own| own != (number == 1)),
+        };
+        let is_null = found.0.is_null(row, at);
         let was_deleted = match live {
-            Bound::Null => !found.0.is_null(row, at),
-            Bound::Text(live) => found.read::<String>(row, at).is_ok_and(|own| own != live),
-            _ => found.read::<bool>(row, at).unwrap_or(false),
+            Live::Null => !is_null,
+            Live::NullOrZero => !is_null && is_not(0),
+            Live::Number(number) => is_null || is_not(number),
         };
         if was_deleted {
             warn_once(format!(

@@ -17,30 +17,34 @@ use super::unintended::warn_if_widened;
 use crate::driver::{Access, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
-use crate::sql::tree::{Change, Changes, Node, Rows, Select};
-use crate::table::{Keyed, Mark, Shape, Table};
+use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
+use crate::table::{Keyed, Mark, Marker, Shape, Table};
 use crate::value::{Bound, Fetched};
 
 fn found(shape: &'static Shape, rows: u64) -> Result<()> {
     if rows == 0 { Err(Error::NotFound { table: shape.name() }) } else { Ok(()) }
 }
 
-/// Returns the change that marks a row as deleted, if the table has a column for it.
+/// Returns the changes that mark a row as deleted, if the table has a column for that.
 pub(super) fn mark(shape: &Shape) -> Option<Changes> {
-    let (column, mark) = shape.mark()?;
+    shape.deleted?;
     let mut changes = Changes(Vec::new());
-    let change = match mark {
-        Mark::Now => Change::Now,
-        Mark::Number(number) => Change::To(Bound::Integer(number.into())),
-        Mark::UnixTime(unit) => {
-            let nanos = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos().cast_signed();
-            Change::To(Bound::Integer((nanos / i128::from(unit)).max(1)))
-        }
-    };
-    changes.set(column, change);
+    for Marker { column, mark, .. } in shape.markers() {
+        let change = match mark {
+            Mark::Now => Change::Now,
+            Mark::Null => Change::To(Bound::Null),
+            Mark::Number(number) => Change::To(Bound::Integer(number.into())),
+            Mark::UnixTime(unit) => {
+                let nanos = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos().cast_signed();
+                Change::To(Bound::Integer((nanos / i128::from(unit)).max(1)))
+            }
+            Mark::Key(key) => Change::From(Term::column(key)),
+        };
+        changes.set(column, change);
+    }
     if let Some(now) = shape.local_time.map(|clock| clock()) {
         for (at, other) in shape.columns().iter().enumerate() {
-            let gets_time = other.is_touched() || at == column && matches!(mark, Mark::Now);
+            let gets_time = other.is_touched() || matches!(changes.get(at), Some(Change::Now));
             if gets_time && other.ty != declared::Type::Instant {
                 changes.set(at, Change::To(Bound::DateTime(now)));
             }

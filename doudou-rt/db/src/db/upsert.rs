@@ -13,7 +13,7 @@ use crate::error::{Error, Index, Result};
 use crate::query::{IntoInsert, Set, changes};
 use crate::sql::Builder;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{PRIMARY, Shape};
+use crate::table::{Live, PRIMARY, Shape};
 use crate::value::{Bound, Fetched};
 
 /// Maximum retries of an upsert after a deadlock. Inside a transaction there are none.
@@ -262,8 +262,8 @@ impl Session<'_> {
         let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
         // A new row that is not deleted meets the condition of an index that ignores deleted rows.
         let is_live = shape.live().is_some_and(|(at, live)| {
-            let is_unmarked = |own: &Change| matches!(own, Change::To(own) if *own == live);
-            ignores_deleted(declared, &shape.columns()[at], &live)
+            let is_unmarked = |own: &Change| matches!(own, Change::To(own) if shape.is_live(own));
+            ignores_deleted(declared, &shape.columns()[at], live)
                 && row.get(at).is_none_or(is_unmarked)
         });
         let condition = declared.condition.as_deref().filter(|_| !is_live);
@@ -276,10 +276,8 @@ impl Session<'_> {
         let (columns, values) = pairs.into_iter().map(stored).unzip();
         let restores_unasked =
             shape.deleted.is_some_and(|at| changes.get(at).is_none() && row.get(at).is_none());
-        if let Some((column, restored)) = unmarked(shape).filter(|it| changes.get(it.0).is_none())
-            && among.with_deleted
-        {
-            changes.set(column, row.get(column).cloned().unwrap_or(restored));
+        if among.with_deleted {
+            restore(shape, &row, &mut changes);
         }
         Ok(Upsert {
             shape,
@@ -409,20 +407,29 @@ impl Session<'_> {
     }
 }
 
-/// Returns the column that marks deleted rows, with its value in the other rows.
-pub(super) fn unmarked(shape: &Shape) -> Option<(usize, Change)> {
-    shape.live().map(|(column, value)| (column, Change::To(value)))
+/// Adds the changes that give an existing row the `#[dd(deleted)]` columns of a new `row`.
+fn restore(shape: &Shape, row: &Changes, changes: &mut Changes) {
+    let Some(flag) = shape.deleted else { return };
+    let given = changes.get(flag).or(row.get(flag));
+    // A row that stays deleted keeps the time of its deletion.
+    let is_live = given.is_none_or(|it| matches!(it, Change::To(value) if shape.is_live(value)));
+    for (column, live) in shape.live_values() {
+        if changes.get(column).is_none() && (is_live || column == flag) {
+            changes.set(column, row.get(column).cloned().unwrap_or(Change::To(live)));
+        }
+    }
 }
 
 /// Returns whether the condition of an index is just that `marker` does not mark a row as deleted.
-fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: &Bound) -> bool {
+fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: Live) -> bool {
     let plain = |sql: &str| {
         sql.to_lowercase().replace(|it: char| it.is_whitespace() || "`\"()".contains(it), "")
     };
-    let spellings: &[&str] = if *live == Bound::Null {
-        &["?isnull"]
-    } else {
-        &["not?", "!?", "?=false", "?=0", "?='0'", "?isfalse"]
+    let spellings: &[&str] = match live {
+        Live::Null => &["?isnull"],
+        Live::NullOrZero => &["?isnull", "?isnottrue"],
+        Live::Number(0) => &["not?", "!?", "?=false", "?=0", "?='0'", "?isfalse"],
+        Live::Number(_) => &["?", "?=true", "?=1", "?='1'", "?istrue"],
     };
     let (condition, name) = (index.condition.as_deref().map(plain), plain(&marker.name));
     spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::Marker;
 use super::filter::{Condition, Filter};
-use super::operand::{Maybe, Operand};
+use super::operand::{Comparable, Maybe, Operand};
 use super::order::Order;
 use super::select::Query;
 use crate::sql::Formula;
@@ -133,8 +133,12 @@ impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
 
     /// Matches rows where this expression is among the results of a query, which selects one value.
     ///
-    /// Results that are `NULL` are left out, so they do not keep `not()` from matching.
-    pub fn in_query<S, W: Field<Plain = V::Plain>>(&self, query: Query<S, W>) -> Condition<T> {
+    /// Both need the same type, but integers may differ in size and sign. Results that are `NULL`
+    /// are left out, so they do not keep `not()` from matching.
+    pub fn in_query<S, W: Field<Plain: Comparable<V::Plain>>>(
+        &self,
+        query: Query<S, W>,
+    ) -> Condition<T> {
         self.test(Node::InQuery(self.0, Box::new(query.finish())))
     }
 

@@ -49,7 +49,7 @@ pub use expr::Expr;
 pub use filter::{Condition, Filter, Optional, Presence, Required};
 pub use having::Having;
 pub use join::Joined;
-pub use operand::{Assign, Maybe, Now, Operand, now};
+pub use operand::{Assign, Comparable, Maybe, Now, Operand, now};
 pub use order::{ComputedOrder, Order, Orders, Sortable};
 pub use search::FullText;
 pub use select::{IntoQuery, Query, Selection};

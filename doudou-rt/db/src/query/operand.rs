@@ -26,6 +26,23 @@ pub trait Operand<T, V> {
     fn into_right(self) -> Right;
 }
 
+/// A type that the database can compare with `V`: that type itself, or another integer.
+#[diagnostic::on_unimplemented(message = "a column of `{V}` cannot be compared with `{Self}`")]
+pub trait Comparable<V> {}
+
+impl<V> Comparable<V> for V {}
+
+/// Implements [`Comparable`] for each pair of different types.
+macro_rules! comparable {
+    () => {};
+    ($first:ident $($other:ident)*) => {
+        $(impl Comparable<$other> for $first {} impl Comparable<$first> for $other {})*
+        comparable!($($other)*);
+    };
+}
+
+comparable!(i8 i16 i32 i64 u8 u16 u32 u64);
+
 /// A new value for a column of type `V`: a `V`, a reference to one, or [`now`]. A nullable column
 /// also takes the value without `Some`.
 #[diagnostic::on_unimplemented(

@@ -10,7 +10,7 @@ use super::dialect::Equality;
 use super::scope::{Scope, invalid};
 use super::tree::{Elements, Node, Pattern, Right, Rows, Term};
 use crate::error::{Error, Result};
-use crate::table::Type;
+use crate::table::{Live, Type};
 use crate::value::Bound;
 
 /// Joins expressions in a balanced tree: databases limit the depth, and so does the stack.
@@ -220,15 +220,19 @@ impl Scope<'_> {
     pub(super) fn not_deleted(&self) -> Option<Expr> {
         let (column, live) = self.shape.live()?;
         let form = &self.layout.forms[column];
-        let no = Expr::Constant(match &live {
-            Bound::Text(zero) => zero.clone().into(),
-            _ if form.stored == Type::Bool => false.into(),
-            _ => 0.into(),
-        });
-        Some(match (live == Bound::Null, form.is_foreign) {
-            (true, _) => self.column(column).is_null(),
-            (false, true) => self.view(column).eq(no),
-            (false, false) => self.column(column).eq(no),
+        let equals = |number: u32| {
+            let value = match self.shape.marker_number(column, number) {
+                Bound::Text(text) => text.into(),
+                _ if form.stored == Type::Bool => (number == 1).into(),
+                _ => number.into(),
+            };
+            let own = if form.is_foreign { self.view(column) } else { self.column(column) };
+            own.eq(Expr::Constant(value))
+        };
+        Some(match live {
+            Live::Null => self.column(column).is_null(),
+            Live::NullOrZero => self.column(column).is_null().or(equals(0)),
+            Live::Number(number) => equals(number),
         })
     }
 

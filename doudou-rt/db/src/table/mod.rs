@@ -1,6 +1,7 @@
 //! The description of tables that generated code provides.
 
 mod column;
+mod marks;
 
 use std::fmt;
 use std::sync::{OnceLock, PoisonError, RwLock};
@@ -11,6 +12,7 @@ use doudou_model::own_tables::Feature;
 use crate::value::{Bound, FieldType, Read};
 
 pub(crate) use column::{Column, Definition, Initial, Type};
+pub use marks::{Live, Mark, Marker};
 
 /// A struct that is a table row. `doudou_ddl::compile` implements it; do not implement it by hand.
 #[diagnostic::on_unimplemented(
@@ -113,28 +115,15 @@ impl Tables {
     }
 }
 
-/// The value that a soft delete writes. Live rows have NULL in place of a time, and 0 in place of a
-/// number.
-#[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
-pub enum Mark {
-    /// The current time.
-    Now,
-    /// A constant other than 0.
-    Number(u32),
-    /// The time since 1970, in units of this many nanoseconds.
-    UnixTime(u32),
-}
-
 /// A table without its Rust type, so that statements are built by code that is not generic.
 #[doc(hidden)]
 pub struct Shape {
     /// Returns the table's definition, given the prefix of table names.
     pub(crate) define: fn(&str) -> declared::Table,
-    /// Position of the `#[dd(deleted)]` column.
+    /// Position of the `#[dd(deleted)]` column that decides whether a row is deleted.
     pub(crate) deleted: Option<usize>,
-    /// The value of `deleted = …`.
-    stated_mark: Option<Mark>,
+    /// The columns that a soft delete writes. It may omit `deleted`, if that has the plain attribute.
+    stated_markers: &'static [Marker],
     /// The clock of `local_time`. Generated code supplies it, because it needs a feature of chrono.
     pub(crate) local_time: Option<fn() -> chrono::NaiveDateTime>,
     pub(crate) domain: &'static Tables,
@@ -165,7 +154,7 @@ impl Shape {
         Self {
             define,
             deleted,
-            stated_mark: None,
+            stated_markers: &[],
             local_time: None,
             domain,
             fields,
@@ -180,27 +169,9 @@ impl Shape {
     }
 
     #[must_use]
-    pub const fn with_mark(mut self, mark: Mark) -> Self {
-        self.stated_mark = Some(mark);
+    pub const fn with_markers(mut self, markers: &'static [Marker]) -> Self {
+        self.stated_markers = markers;
         self
-    }
-
-    /// Returns the position of the `#[dd(deleted)]` column, and its value in deleted rows.
-    pub(crate) fn mark(&self) -> Option<(usize, Mark)> {
-        let column = self.deleted?;
-        let implied = if self.columns()[column].nullable { Mark::Now } else { Mark::Number(1) };
-        Some((column, self.stated_mark.unwrap_or(implied)))
-    }
-
-    /// Returns the position of the `#[dd(deleted)]` column, and its value in live rows.
-    pub(crate) fn live(&self) -> Option<(usize, Bound)> {
-        let (column, mark) = self.mark()?;
-        let value = match mark {
-            Mark::Now => Bound::Null,
-            _ if self.columns()[column].is_text() => Bound::Text("0".to_owned()),
-            _ => Bound::Integer(0),
-        };
-        Some((column, value))
     }
 
     fn details(&self) -> &Details {
@@ -212,8 +183,12 @@ impl Shape {
             let may_lose = |it: &declared::Column| {
                 it.has_default() && (it.fill.is_some() || it.renamed_from.is_some())
             };
-            let marker = self.stated_mark.and(self.deleted);
-            let is_lost = |at: &usize| may_lose(&table.columns[*at]) || marker == Some(*at);
+            let is_lost = |&at: &usize| {
+                let column = &table.columns[at];
+                may_lose(column)
+                    || self.stated_markers.iter().any(|it| it.column == at && it.live.is_some())
+                    || self.deleted == Some(at) && !column.nullable && !column.has_default()
+            };
             let lost_defaults = Vec::from_iter((0..table.columns.len()).filter(is_lost));
             Details {
                 references: vec![OnceLock::new(); table.foreign_keys.len()],

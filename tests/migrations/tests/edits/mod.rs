@@ -84,10 +84,13 @@ async fn random_edits_from_both_sides_keep_the_promises() {
 fn the_edits_have_every_attribute() {
     // `down` has an effect only beside a running version. `tenant` puts rules on all keys of a
     // table, which random edits would break. No sync touches a `view`, or reads `shared` and
-    // `local_time`.
-    let text =
-        [trial::CATALOG, trial::ROOT, "(rename_from, down, local_time, shared, tenant, view)"]
-            .concat();
+    // the details of a soft delete.
+    let text = [
+        trial::CATALOG,
+        trial::ROOT,
+        "(rename_from, down, live, local_time, set_on_delete, shared, tenant, view)",
+    ]
+    .concat();
     let words: Vec<_> = text.split(['(', ')', ',', ' ']).collect();
     for attribute in doudou_ddl::parse::ATTRIBUTES {
         assert!(words.contains(&attribute.name), "{}", attribute.name);

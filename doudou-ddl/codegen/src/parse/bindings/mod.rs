@@ -10,14 +10,14 @@ use std::path::{Path, PathBuf};
 use doudou_build::syntax::{ItemId, ModuleId, docs, hold, ident_text};
 use syn::Visibility;
 
-pub use deleted::starts_at_zero;
+pub(crate) use deleted::Marking;
+pub use deleted::{Mark, copied_key};
 pub(crate) use types::{Conversion, Storage, ValueType};
 
-use super::field::{Field, Member};
+use super::field::Member;
 use super::problem::{Problem, SourceSpan, locate_all};
 use super::reader::{Gaps, Reader};
 use super::registry::{Target, attribute_items};
-use super::syntax::Item;
 use super::{Diagnostics, ParseError, check, files, manifest, snake_case, sqlx, table};
 use doudou_model::declared::Table;
 use doudou_model::declared::names::same_name;
@@ -75,10 +75,18 @@ pub struct FieldBinding {
     pub(crate) docs: String,
     /// Whether the field has `#[dd(deleted)]`.
     pub deleted: bool,
-    /// The variant of the ORM's `Mark` for `deleted = …`, as code.
-    pub(crate) mark: Option<String>,
+    /// The details of `deleted` or `set_on_delete`.
+    pub(crate) marking: Option<Marking>,
     /// Whether the field has `local_time`.
     pub local_time: bool,
+}
+
+impl FieldBinding {
+    /// Whether a soft delete writes the field.
+    #[must_use]
+    pub fn is_set_on_delete(&self) -> bool {
+        self.marking.is_some()
+    }
 }
 
 /// A struct, and the source of each of its fields.
@@ -123,6 +131,7 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         let mut fields = Vec::new();
         binder.columns.clear();
         let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
+        binder.check_markings(&draft.table, &fields);
         let public = matches!(item.vis, Visibility::Public(_));
         let (docs, derives) = (docs(&item.attrs), derives(&item.attrs));
         tables.push(TableBinding {
@@ -239,17 +248,9 @@ impl Binder {
                 Some(Member::Column(member))
                     if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
                 {
-                    let deleted = item("deleted");
-                    let mark = deleted.and_then(|item| self.mark(item, member, columns));
+                    let marking = self.marking(&items, member);
                     let local_time =
                         item("local_time").filter(|it| it.flag(&mut self.reader.problems));
-                    if let (Some(item), None) = (local_time, deleted) {
-                        item.refuse(
-                            "needs `deleted`",
-                            "move it to the field that has `deleted`",
-                            &mut self.reader.problems,
-                        );
-                    }
                     let constant = ident_text(ident).to_uppercase();
                     // Two fields for one column have been reported already.
                     let is_new_column = self.columns.insert(member.column.name.to_lowercase());
@@ -271,9 +272,9 @@ impl Binder {
                         ty,
                         conversion: conversion.clone(),
                         docs: docs(&field.attrs),
-                        deleted: deleted.is_some(),
+                        deleted: item("deleted").is_some(),
                         local_time: local_time.is_some(),
-                        mark,
+                        marking,
                     });
                     Source::Column(conversion)
                 }
@@ -282,25 +283,5 @@ impl Binder {
             layout.fields.push((ident.to_string(), source));
         }
         Some(layout)
-    }
-
-    /// Checks a `deleted` attribute, and returns [`FieldBinding::mark`].
-    fn mark(&mut self, item: &Item, field: &Field, earlier: &[FieldBinding]) -> Option<String> {
-        let column = &field.column;
-        let span = item.place;
-        let mark = deleted::mark(item, column);
-        if let Err(help) = mark
-            && !field.is_refused()
-        {
-            let message = format!("`{}` cannot mark deleted rows", column.name);
-            self.error(span, message, help);
-        } else if earlier.iter().any(|field| field.deleted) {
-            self.error(
-                span,
-                "the table already has a `deleted` column".to_owned(),
-                "keep only one",
-            );
-        }
-        mark.ok().flatten()
     }
 }

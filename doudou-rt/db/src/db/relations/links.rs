@@ -8,7 +8,7 @@ use crate::db::any_row::RowType;
 use crate::db::handle::Db;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::db::update::mark;
-use crate::db::upsert::{Update, unmarked};
+use crate::db::upsert::Update;
 use crate::error::{Error, Index, Result};
 use crate::query::{Assign, Column};
 use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Term};
@@ -110,7 +110,8 @@ impl Links {
             return Err(Error::NotFound { table: owner.target.name() });
         }
         let link = |value: &Bound| {
-            let mut row = Changes(unmarked(shape).into_iter().collect());
+            let mut row = Changes::default();
+            shape.live_values().for_each(|(at, live)| row.set(at, Change::To(live)));
             row.set(owner.columns[0], Change::To(key.clone()));
             row.set(*column, Change::To(value.clone()));
             row

@@ -110,7 +110,19 @@ pub async fn views(
     Ok(described)
 }
 
-/// Returns the distinct values of a column in up to 100,000 rows, as text. `None` is NULL.
+/// A value of a column, and its frequency in a [`sample`].
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Sampled {
+    /// The value as text; `None` is NULL.
+    pub value: Option<String>,
+    /// The number of rows with this value.
+    pub rows: u64,
+    /// Whether each of these rows has the same value in the compared column.
+    pub is_copy: bool,
+}
+
+/// Counts the values of a column in up to 100,000 rows, and compares them with another column.
 ///
 /// # Errors
 /// The query fails.
@@ -118,7 +130,8 @@ pub async fn sample(
     connection: &mut Connection,
     table: &Table,
     column: &Column,
-) -> Result<Vec<Option<String>>, Error> {
+    compared: Option<&Column>,
+) -> Result<Vec<Sampled>, Error> {
     let dialect = connection.dialect();
     let name = dialect.identifier(&column.name);
     let value = match column.ty {
@@ -127,11 +140,22 @@ pub async fn sample(
         Type::Int { .. } => format!("{name} + 0"),
         _ => name,
     };
+    let is_copy = match compared {
+        Some(other) => format!("{value} = {}", dialect.identifier(&other.name)),
+        None => "0 = 1".to_owned(),
+    };
+    let [text, rows, copies] =
+        ["v", "count(*)", "count(c)"].map(|sql| format!("trim(CAST({sql} AS char(40)))"));
     let query = format!(
-        "SELECT DISTINCT trim(CAST(v AS char(40))) FROM (SELECT {value} AS v FROM {} LIMIT 100000) s",
+        "SELECT {text}, {rows}, {copies} FROM (SELECT {value} AS v, CASE WHEN {is_copy} THEN 1 END \
+         AS c FROM {} LIMIT 100000) s GROUP BY 1",
         dialect.table(&table.full_name())
     );
-    Ok(connection.query("reading rows", &query).await?.concat())
+    let sampled = |row: Vec<Option<String>>| {
+        let [value, rows, copies] = <[_; 3]>::try_from(row).ok()?;
+        Some(Sampled { value, is_copy: rows == copies, rows: rows?.parse().ok()? })
+    };
+    Ok(connection.query("reading rows", &query).await?.into_iter().filter_map(sampled).collect())
 }
 
 /// Leaves out the names of sequences, because each installation needs its own. A name stays if a

@@ -1,6 +1,9 @@
 //! The arguments of the commands that generate CRUD methods.
 
+use std::str::FromStr;
+
 use clap::Args;
+use doudou_ddl::parse::bindings::Mark;
 
 use super::Selection;
 
@@ -27,10 +30,47 @@ pub(crate) struct Conventions {
     /// Table prefix that structs and routes omit [default: the one that all tables share]
     #[arg(long)]
     pub(crate) prefix: Option<String>,
-    /// Columns that mark soft-deleted rows, preferred to the usual names; `none` ignores those
-    #[arg(long, value_name = "COLUMNS", value_delimiter = ',')]
-    pub(crate) deleted: Vec<String>,
+    /// Columns that mark soft-deleted rows, preferred to the usual names; `none` ignores those. A
+    /// delete writes VALUE: a number, null, id, time, seconds, millis or nanos
+    #[arg(long, value_name = "[TABLE.]COLUMN[=VALUE]", value_delimiter = ',')]
+    pub(crate) deleted: Vec<Choice>,
+    /// Value of such a column in the rows that are not deleted: 0, 1 or null
+    #[arg(long, value_name = "[TABLE.]COLUMN=VALUE", value_delimiter = ',', value_parser = Choice::of_live)]
+    pub(crate) live: Vec<Choice>,
     /// Write local time instead of UTC into timestamps without a time zone
     #[arg(long)]
     pub(crate) local_time: bool,
+}
+
+/// An item of `--deleted` or `--live`.
+#[derive(Clone)]
+pub(crate) struct Choice {
+    /// `None` for all tables.
+    pub(crate) table: Option<String>,
+    pub(crate) column: String,
+    pub(crate) value: Option<Mark>,
+    /// The item as it was written.
+    pub(crate) text: String,
+}
+
+impl Choice {
+    pub(crate) fn of_live(text: &str) -> Result<Self, &'static str> {
+        let is_live = |it: &Self| matches!(it.value, Some(Mark::Null | Mark::Number(0 | 1)));
+        text.parse().ok().filter(is_live).ok_or("write COLUMN=0, COLUMN=1 or COLUMN=null")
+    }
+}
+
+impl FromStr for Choice {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, &'static str> {
+        let text = text.trim();
+        let (place, value) = match text.split_once('=') {
+            Some((place, value)) => (place.trim(), Some(value.trim_matches([' ', '"']).parse()?)),
+            None => (text, None),
+        };
+        let (table, column) = place.rsplit_once('.').map_or((None, place), |it| (Some(it.0), it.1));
+        let (table, column) = (table.map(str::to_owned), column.to_owned());
+        Ok(Self { table, column, value, text: text.to_owned() })
+    }
 }

@@ -92,6 +92,12 @@ fn becomes_a_service(server: &'static TestServer) {
         &["Soft delete `t_pet.deleted_at`"],
     );
     assert_has(&folder.read("Cargo.toml"), &["external-tables = [\n    \"t_pet\",\n    \""]);
+    sql("CREATE TABLE t_dept (id int PRIMARY KEY, tenant_id bigint NOT NULL DEFAULT 0, \
+         seats int DEFAULT 1, floors int NOT NULL DEFAULT 2, logo varbinary(4) DEFAULT 'x', \
+         tags json DEFAULT ('[]'), is_del bit(1) NOT NULL DEFAULT b'1', \
+         deleted_on int unsigned DEFAULT 0, modified_on int unsigned DEFAULT 0); \
+         INSERT INTO t_dept (id, tenant_id, is_del) VALUES (1, 1, 1), (2, 2, 1), (3, 1, 0)");
+    folder.expect(0, "doudou crud dept", &["`tenant_id` may hold the tenant in `t_dept`"]);
     folder.share_build(".");
     assert_eq!(
         folder.run(0, "grep -rl hunter . | git check-ignore -nv --stdin | cut -f1"),
@@ -100,7 +106,7 @@ fn becomes_a_service(server: &'static TestServer) {
     // The manual creates this private key.
     folder.run(0, "git check-ignore localhost.key");
     let output = folder.run(0, "cargo fmt --check && cargo test --test api");
-    assert!(output.contains("6 passed") && !output.contains("warning: `crm`"), "{output}");
+    assert!(output.contains("7 passed") && !output.contains("warning: `crm`"), "{output}");
 
     // The start then shows that the zero date is the only difference between tables and structs.
     let sync = r#"println!("{:?}", db.sync(crm::dao::TABLES).await.unwrap_err().to_string()); //"#;
@@ -159,18 +165,41 @@ fn becomes_a_service(server: &'static TestServer) {
         ("PUT", "/pet/1", r#"{"name": "c"}"#, 200, r#"2020-01-01T00:00:00","update_at":"2"#),
         ("POST", "/pet", r#"{"id": 3}"#, 201, ""),
         ("DELETE", "/pet/3", "", 204, ""),
+        ("GET", "/dept/3", "", 404, ""),
+        ("GET", "/dept?tenant_id=2", "", 200, r#"[{"id":2,"#),
+        ("POST", "/dept", r#"{"id": 4}"#, 400, "tenant_id"),
+        ("POST", "/dept", r#"{"id": 4, "tenant_id": 1, "floors": null}"#, 400, "floors"),
+        (
+            "POST",
+            "/dept",
+            r#"{"id": 4, "tenant_id": 1}"#,
+            201,
+            r#""seats":1,"floors":2,"logo":"eA==""#,
+        ),
+        (
+            "POST",
+            "/dept",
+            r#"{"id": 5, "tenant_id": 1, "seats": null, "logo": null, "tags": null}"#,
+            201,
+            r#""seats":null,"floors":2,"logo":null,"tags":null"#,
+        ),
+        ("POST", "/dept", r#"{"id": 6, "tenant_id": 1, "logo": "eQ=="}"#, 201, "eQ=="),
+        ("PUT", "/dept/1", r#"{"tenant_id": 2}"#, 400, "tenant_id"),
+        ("DELETE", "/dept/1", "", 204, ""),
     ]);
+    let is_deleted = "is_del = 0 AND deleted_on > 0 AND modified_on > 0";
+    assert_eq!(sql(&format!("SELECT id FROM t_dept WHERE {is_deleted}")), ["1"]);
     let is_local = "least(created_at, update_at, deleted_at) > utc_timestamp() + INTERVAL 4 HOUR";
     assert_eq!(sql(&format!("SELECT id FROM t_pet WHERE {is_local}")), ["3"]);
     api.check_two_pages("/customer?order_by=-full_name", ["Bobby", "Ada"]);
 }
 
-pub(crate) fn with_sqlite_file(sql: &'static str) -> Folder {
+pub(crate) fn with_sqlite_file(sql: &str) -> Folder {
     let folder = Folder::empty();
     let url = format!("sqlite://{}/it's 1%25.db?mode=rwc", folder.current.display());
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let mut connection = doudou_ddl::sqlite::open(&url, Duration::ZERO).await.unwrap();
-        sqlx::raw_sql(sql).execute(&mut connection).await.unwrap();
+        sqlx::raw_sql(sqlx::AssertSqlSafe(sql)).execute(&mut connection).await.unwrap();
         sqlx::Connection::close(connection).await.unwrap();
     });
     folder

@@ -6,10 +6,8 @@ INSERT INTO t_letter VALUES (1, '2', 'a', '2020-01-02 03:04:05.678');
 CREATE TABLE t_unix (id INTEGER PRIMARY KEY, deletedAt INTEGER);
 INSERT INTO t_unix VALUES (1, 0), (2, 1700000000000);
 CREATE TABLE t_plain (id INTEGER PRIMARY KEY, can_delete INTEGER, pass TEXT, boarding_pass TEXT, gone INTEGER NOT NULL DEFAULT 0);
--- The ORM can't follow these.
-CREATE TABLE t_inverse (id INTEGER PRIMARY KEY, is_del INTEGER NOT NULL DEFAULT 1);
+-- These need an option, or can't be followed.
 CREATE TABLE t_word (id INTEGER PRIMARY KEY, is_deleted TEXT);
 INSERT INTO t_word VALUES (1, 'N');
-CREATE TABLE t_null (id INTEGER PRIMARY KEY, delete_time INTEGER);
-INSERT INTO t_null VALUES (1, NULL), (2, 1700000000);
 CREATE TABLE t_both (id INTEGER PRIMARY KEY, is_del INTEGER, deleted_at DATETIME);
+CREATE TABLE t_empty (id INTEGER PRIMARY KEY, is_del INTEGER NOT NULL);

@@ -16,6 +16,12 @@ const DISTRIBUTE_TENANTS: &str = "distribute-tenants";
 const IGNORE_TABLES: &str = "ignore-tables";
 /// The key for the tables that another program owns.
 pub const EXTERNAL_TABLES: &str = "external-tables";
+/// The key that remembers `--deleted` for `doudou crud`, which checks its value.
+pub const CRUD_DELETED: &str = "crud-deleted";
+/// Like [`CRUD_DELETED`], for `--live`.
+pub const CRUD_LIVE: &str = "crud-live";
+/// Like [`CRUD_DELETED`], for `--prefix`.
+pub const CRUD_PREFIX: &str = "crud-prefix";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
@@ -145,7 +151,8 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                 Diagnostic::error(format!("`{value}` is no pattern for `{key}`"), span, "")
                     .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
             }
-            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false") | (IGNORE_TABLES | EXTERNAL_TABLES, _) => continue,
+            (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false")
+            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX, _) => continue,
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
             // After a mere warning, `--prune` would drop the tables.
@@ -159,7 +166,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help(format!("write `{EXTERNAL_TABLES}`"))
             }
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

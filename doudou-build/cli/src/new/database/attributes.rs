@@ -78,9 +78,9 @@ pub(super) fn serde(
                 if field.is_secret {
                     insertions.push(above(&start, "#[serde(skip)]"));
                     output::note(format!(
-                        "responses omit `{}.{ident}`: if it is no secret, replace its \
+                        "responses omit {}: if it is no secret, replace its \
                          `#[serde(skip)]` with `// doudou: keep all`",
-                        doudou_ddl::parse::snake_case(&item.ident.to_string())
+                        field.place
                     ));
                 } else if field.is_binary() {
                     insertions.push(above(&start, &base64_attribute(field.column.nullable)));

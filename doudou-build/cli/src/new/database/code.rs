@@ -121,28 +121,15 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
     }
     let searchable =
         || resource.fields.iter().filter(|it| it.searchable && it.role != Role::Deleted);
-    let has_default =
-        |it: &Field| it.column.default.is_some() || it.column.nullable && !it.has_zero_dates;
-    let call = |field: &Field, method: &str| {
-        let value = format!("self.{}", field.ident);
-        let value = match (field.is_wrapped, method == "set_some" || field.column.nullable) {
-            (false, _) => value,
-            (true, true) => format!("{value}.map(db::Json)"),
-            (true, false) => format!("db::Json({value})"),
-        };
-        format!("{}.{method}({value})", field.constant())
-    };
     let stamp = |field: &Field| Some(format!("{}.set({})", field.constant(), field.now.as_ref()?));
     // The later of two values for a column wins, so a caller can override a default.
     let initial = resource.fields.iter().filter_map(|field| match field.role {
-        Role::Deleted if field.ty == "bool" => Some(format!("{}.set(false)", field.constant())),
         Role::Ordinary if !field.column.defaults_to_now() => None,
         _ => stamp(field),
     });
     let touched =
         resource.fields.iter().filter(|it| it.role == Role::Updated || it.column.is_touched());
-    let inserted =
-        resource.insertable().map(|it| call(it, if has_default(it) { "set_some" } else { "set" }));
+    let inserted = resource.insertable().map(|it| it.assignment(it.in_insert()));
 
     // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
     let key = resource.key.iter().zip(1..).map(|(field, number)| {
@@ -166,7 +153,12 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
         let borrow = if it.is_binary() { ".as_deref()" } else { "" };
         format!(".and({}.eq_some(self.{}{borrow}))", it.constant(), it.ident)
     };
-    let assignment = |it: &Field| call(it, if it.may_stay() { "set_some" } else { "set" });
+    let assignment = |it: &Field| it.assignment(it.in_update());
+    let update_field = |it: &Field| {
+        const STAYS: &str = "    /// If this is omitted, the stored value stays.\n";
+        let docs = if it.in_update().may_be_omitted() { STAYS } else { "" };
+        format!("{docs}{}", it.declaration(it.in_update()))
+    };
     fill(
         &fill(&text, shared),
         &[
@@ -206,16 +198,10 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
             ),
             (
                 "new_fields",
-                &resource
-                    .insertable()
-                    .map(|it| it.declaration(has_default(it)))
-                    .collect::<String>(),
+                &resource.insertable().map(|it| it.declaration(it.in_insert())).collect::<String>(),
             ),
             ("inserts", &list(initial.chain(inserted))),
-            (
-                "update_fields",
-                &resource.changeable().map(Field::update_declaration).collect::<String>(),
-            ),
+            ("update_fields", &resource.changeable().map(update_field).collect::<String>()),
             (
                 "updates",
                 &list(resource.changeable().map(assignment).chain(touched.filter_map(stamp))),

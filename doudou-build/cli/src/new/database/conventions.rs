@@ -1,34 +1,40 @@
-//! Recognises the soft deletes, timestamps and table prefixes of other frameworks.
+//! Recognises the timestamps, tenant columns and table prefixes of other frameworks.
 //!
 //! Names suggest a convention, and stored values decide its details. No convention changes the
 //! definition of a table, which the other program may still use.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use doudou_ddl::parse::bindings::starts_at_zero;
-use doudou_schema::declared::names::same_name;
+use doudou_ddl::parse::bindings::{Mark, copied_key};
 use doudou_schema::declared::{Column, Table, Type};
+use doudou_schema::reverse::Sampled;
 use heck::ToSnakeCase;
 
 use super::resource::{Field, Resource, Role};
+use super::soft_delete::Marker;
 use super::source::Source;
 use crate::arguments::crud::Conventions;
-use crate::outcome::{Failure, Result, failure};
+use crate::outcome::Result;
 use crate::output;
 
-const DELETED: &[&str] =
+pub(super) const DELETED: &[&str] =
     &["del", "delete", "deleted", "deletion", "discarded", "isdel", "isdelete", "isdeleted"];
 const CREATED: &[&str] = &["create", "created", "creation", "inserted"];
-const UPDATED: &[&str] = &["update", "updated", "modify", "modified"];
+pub(super) const UPDATED: &[&str] = &["update", "updated", "modify", "modified"];
+const TENANT: &[&str] = &["tenant", "tenantid"];
+/// Names of tenants that are often ordinary references too.
+const ORGANISATION: &[&str] =
+    &["community", "company", "corp", "org", "organisation", "organization", "workspace"];
 /// The words that may accompany those above, as in `gmt_create` and `is_deleted`.
-const TIME: &[&str] = &["at", "on", "time", "date", "gmt", "last", "ts", "unix"];
-const FLAG: &[&str] = &["is", "has", "flag", "flg", "mark", "state", "status", "soft", "logic"];
+pub(super) const TIME: &[&str] = &["at", "on", "time", "date", "gmt", "last", "ts", "unix"];
+pub(super) const FLAG: &[&str] =
+    &["is", "has", "flag", "flg", "mark", "state", "status", "soft", "logic"];
+const ID: &[&str] = &["id", "code", "key", "no", "uuid"];
 
-const TEXT_TIME: &str = " = \"time\"";
 const LOCAL_NOW: &str = "chrono::Local::now().naive_local()";
 
 /// Whether a name has one of `stems`, and otherwise only words of `others`.
-fn is_named(column: &Column, stems: &[&str], others: &[&str]) -> bool {
+pub(super) fn is_named(column: &Column, stems: &[&str], others: &[&str]) -> bool {
     let name = column.name.to_snake_case();
     let rest = Vec::from_iter(name.split('_').filter(|word| !others.contains(word)));
     matches!(rest[..], [stem] if stems.contains(&stem))
@@ -38,20 +44,9 @@ pub(super) fn is_timestamp(column: &Column) -> bool {
     is_named(column, &[CREATED, UPDATED].concat(), TIME)
 }
 
-/// Whether a soft delete writes a time without a zone.
-pub(super) fn deletes_without_zone(table: &Table, marker: usize) -> bool {
-    let touched = table.columns.iter().filter(|column| column.is_touched());
-    touched.chain([&table.columns[marker]]).any(|column| column.ty == Type::DateTime)
-}
-
-pub(super) fn report_marker(table: &Table, column: usize, attribute: &str) {
-    let column = &table.columns[column].name;
-    output::line(format_args!("Soft delete `{}.{column}`: {attribute}", table.name));
-}
-
-pub(super) fn warn_of_marker(table: &Table, reason: &Failure) {
-    let table = &table.name;
-    output::warning(format!("the struct of `{table}` has no soft delete: {}", reason.message));
+/// Returns the name of a column for messages.
+pub(super) fn place(table: &Table, column: &Column) -> String {
+    format!("`{}.{}`", table.name, column.name)
 }
 
 /// Returns the first word of the tables' names, if all have the same.
@@ -65,138 +60,92 @@ pub(super) fn shared_prefix(names: &[&str]) -> Option<String> {
 }
 
 /// Returns the unit of a Unix time since 1973.
-fn unit(time: &str) -> Option<&'static str> {
+pub(super) fn unit(time: &str) -> Option<Mark> {
     match time.parse::<u64>().ok()?.checked_ilog10()? {
-        8 | 9 => Some("seconds"),
-        11 | 12 => Some("millis"),
-        17 | 18 => Some("nanos"),
+        8 | 9 => Some(Mark::Seconds),
+        11 | 12 => Some(Mark::Millis),
+        17 | 18 => Some(Mark::Nanos),
         _ => None,
     }
 }
 
-fn is_date_and_time(text: &str) -> bool {
+pub(super) fn is_date_and_time(text: &str) -> bool {
     let start = chrono::NaiveDate::parse_and_remainder(text, "%F");
     start.is_ok_and(|(_, rest)| rest.contains(':'))
 }
 
+/// The form in which a column stores a time.
+#[derive(Clone)]
+pub(super) enum TimeForm {
+    Native,
+    /// A text in this format of chrono.
+    Text(String),
+    /// A Unix time in this unit.
+    Unix(Mark),
+}
+
+impl TimeForm {
+    /// Returns the value with which a soft delete writes this form. The ORM writes no ISO 8601 text.
+    pub(super) fn mark(self) -> Option<Mark> {
+        match self {
+            Self::Native => Some(Mark::Time),
+            Self::Text(format) => {
+                (format.contains(' ') && !format.ends_with('Z')).then_some(Mark::Time)
+            }
+            Self::Unix(unit) => Some(unit),
+        }
+    }
+}
+
 pub(super) struct Recogniser {
-    options: Conventions,
+    pub(super) options: Conventions,
     source: Option<Source>,
     /// Whether a column without a time zone gets times in UTC.
     assumes_utc: bool,
     /// The served tables without a soft delete.
     permanent: Vec<String>,
+    /// The flags whose value in deleted rows is assumed.
+    pub(super) assumed_flags: Vec<String>,
+    /// The columns that may hold a tenant, each with its tables.
+    tenants: BTreeMap<String, Vec<String>>,
+    /// The results of [`Self::time_form`], by the full names of table and column.
+    time_forms: BTreeMap<(String, String), Option<TimeForm>>,
 }
 
 impl Recogniser {
-    /// Fails if the options name a column that none of `tables` has.
-    pub(super) fn new(
-        options: Conventions,
-        source: Option<Source>,
-        tables: &[Table],
-    ) -> Result<Self> {
-        let exists = |name: &str| {
-            tables.iter().flat_map(|it| &it.columns).any(|it| same_name(&it.name, name))
-        };
-        if let Some(name) = options.deleted.iter().find(|name| *name != "none" && !exists(name)) {
-            return Err(
-                failure!("none of these tables has a column `{name}`").help("correct --deleted")
-            );
+    pub(super) fn new(options: Conventions, source: Option<Source>) -> Self {
+        Self {
+            options,
+            source,
+            assumes_utc: false,
+            permanent: Vec::new(),
+            assumed_flags: Vec::new(),
+            tenants: BTreeMap::new(),
+            time_forms: BTreeMap::new(),
         }
-        Ok(Self { options, source, assumes_utc: false, permanent: Vec::new() })
     }
 
-    /// Returns some values of a flag, a number or a text, and whether NULL is among them.
-    fn sample(&mut self, table: &Table, column: &Column) -> (BTreeSet<String>, bool) {
-        let is_ambiguous =
-            matches!(column.ty, Type::Bool | Type::Int { .. } | Type::Char | Type::Text);
-        let found =
-            self.source.as_mut().filter(|_| is_ambiguous).map(|it| it.sample(table, column));
+    /// Counts some values of a column, and compares those of an integer with the row's key.
+    pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Vec<Sampled> {
+        let key =
+            copied_key(table, column).filter(|_| !column.is_text()).map(|at| &table.columns[at]);
+        let found = self.source.as_mut().map(|it| it.sample(table, column, key));
         let found = found.transpose().inspect_err(|failure| output::warning(&failure.message));
-        let values = found.ok().flatten().unwrap_or_default();
-        (values.iter().flatten().cloned().collect(), values.contains(&None))
+        found.ok().flatten().unwrap_or_default()
     }
 
-    /// Returns the position of the column that marks deleted rows, and its attribute. Fails if the
-    /// table seems to have a soft delete that the ORM can't follow.
-    pub(super) fn marker(&mut self, table: &Table) -> Result<Option<(usize, String)>> {
-        let is_chosen = |name: &str| self.options.deleted.iter().any(|it| same_name(it, name));
-        let columns = || table.columns.iter().enumerate();
-        let mut found = Vec::from_iter(columns().filter(|it| is_chosen(&it.1.name)));
-        if found.is_empty() && !is_chosen("none") {
-            found.extend(columns().filter(|it| is_named(it.1, DELETED, &[TIME, FLAG].concat())));
-        }
-        let names = output::list(found.iter().map(|it| format!("`{}`", it.1.name)));
-        match found[..] {
-            [] => Ok(None),
-            [(at, column)] if let Some(value) = self.mark(table, column) => {
-                let is_local =
-                    (value == TEXT_TIME || deletes_without_zone(table, at)) && self.is_local();
-                let zone = if is_local { ", local_time" } else { "" };
-                Ok(Some((at, format!("#[dd(deleted{value}{zone})]"))))
+    /// Notes the columns of a table that may hold its tenant, for [`Self::finish`].
+    pub(super) fn note_tenants(&mut self, table: &Table) {
+        let is_own_key = |column: &Column| table.key_columns().eq([&*column.name]);
+        // A bare `company` is usually a name in an address.
+        let refers =
+            |it: &Column| is_named(it, ORGANISATION, ID) && !is_named(it, ORGANISATION, &[]);
+        for column in table.columns.iter().filter(|it| !is_own_key(it)) {
+            if is_named(column, TENANT, ID) || refers(column) {
+                let tables = self.tenants.entry(column.name.clone()).or_default();
+                tables.push(format!("`{}`", table.name));
             }
-            [_] => Err(failure!(
-                "{names} seems to mark soft-deleted rows, but its live rows have neither the number \
-                 0 nor a time of NULL; if it doesn't mark them, pass `--deleted none`"
-            )),
-            _ => Err(failure!(
-                "each of {names} may mark soft-deleted rows; choose one with --deleted"
-            )),
         }
-    }
-
-    /// Returns the text after `deleted` in a column's attribute.
-    fn mark(&mut self, table: &Table, column: &Column) -> Option<String> {
-        if column.generated.is_some()
-            || column.is_touched()
-            || table.key_columns().any(|key| key == column.name)
-        {
-            return None;
-        }
-        let place = format!("`{}.{}`", table.name, column.name);
-        let (mut values, has_null) = self.sample(table, column);
-        let names_time = !is_named(column, DELETED, FLAG) && is_named(column, DELETED, TIME);
-        let is_text_time = column.ty == Type::Text
-            && (names_time || !values.is_empty())
-            && values.iter().all(|value| is_date_and_time(value));
-        if is_text_time || matches!(column.ty, Type::DateTime | Type::Instant) {
-            let value = if is_text_time { TEXT_TIME } else { "" };
-            return (column.nullable && !column.has_default()).then(|| value.to_owned());
-        }
-        let has_zero = values.remove("0");
-        // Without a default, only the rows can show that 0 means a live row.
-        let shows_zero = has_zero
-            || !has_null && (column.has_default() || values.is_empty() && !column.is_text());
-        if !shows_zero || !starts_at_zero(column) {
-            return None;
-        }
-        if has_null {
-            output::warning(format!(
-                "rows with NULL in {place} count as deleted, as in GORM and MyBatis-Plus"
-            ));
-        }
-        let digit = values
-            .last()
-            .filter(|last| values.len() == 1 && matches!(last.parse::<u8>(), Ok(1..=9)));
-        Some(match column.ty {
-            Type::Bool if !column.nullable => String::new(),
-            Type::Int { .. } if let Some(unit) = values.iter().find_map(|it| unit(it)) => {
-                format!(" = {unit:?}")
-            }
-            Type::Int { bits: 32.., .. } if names_time && values.is_empty() => {
-                output::warning(format!("no row shows the unit of {place}; seconds are assumed"));
-                " = \"seconds\"".to_owned()
-            }
-            Type::Bool | Type::Int { .. } | Type::Char | Type::Text => {
-                if digit.is_none() && !values.is_empty() {
-                    output::warning(format!(
-                        "a delete writes 1 into {place}, unlike the other program"
-                    ));
-                }
-                format!(" = {}", digit.map_or("1", String::as_str))
-            }
-            _ => return None,
-        })
     }
 
     /// Whether a column without a time zone gets local time.
@@ -205,9 +154,10 @@ impl Recogniser {
         self.options.local_time
     }
 
-    /// Finds the timestamps of a table, and warns of the columns that its methods don't maintain.
+    /// Finds the timestamps and the tenant of a table, and warns of the columns that its methods don't maintain.
     pub(super) fn stamp(&mut self, table: &Table, resource: &mut Resource) {
-        if resource.fields.iter().all(|field| field.role != Role::Deleted) {
+        let has_soft_delete = resource.fields.iter().any(|field| field.role == Role::Deleted);
+        if !has_soft_delete {
             self.permanent.push(format!("`{}`", table.name));
         }
         for field in resource.fields.iter_mut().filter(|field| field.role != Role::Deleted) {
@@ -215,7 +165,7 @@ impl Recogniser {
             if column.generated.is_some() || table.key_columns().any(|key| key == column.name) {
                 continue;
             }
-            let place = format!("`{}.{}`", table.name, column.name);
+            let place = place(table, column);
             let stamp = [
                 (CREATED, Role::Created, "inserts"),
                 (UPDATED, Role::Updated, "inserts and updates"),
@@ -233,8 +183,26 @@ impl Recogniser {
                 && let Some(now) = self.now(table, field)
             {
                 output::line(format_args!("Timestamp {place}: set by {writes}"));
+                if role == Role::Updated
+                    && has_soft_delete
+                    && !field.is_set_on_delete
+                    && !column.is_touched()
+                {
+                    let cure = self.time_form(table, column).and_then(TimeForm::mark).map(|mark| {
+                        format!(
+                            "; put `{}` on that field",
+                            Marker::set_on_delete(0, mark).attribute()
+                        )
+                    });
+                    output::warning(format!(
+                        "a soft delete doesn't set {place}{}",
+                        cure.unwrap_or_default()
+                    ));
+                }
                 field.role = role;
                 field.now = Some(now);
+            } else if is_named(column, TENANT, ID) {
+                field.make_tenant();
             } else if is_version || is_audit {
                 output::warning(format!(
                     "{place} is an ordinary field: callers set it, and no method maintains or checks it"
@@ -246,46 +214,74 @@ impl Recogniser {
         }
     }
 
+    /// Returns the form of the times in a column, or `None` if it has other values.
+    pub(super) fn time_form(&mut self, table: &Table, column: &Column) -> Option<TimeForm> {
+        let key = (super::name(table), column.name.clone());
+        if !self.time_forms.contains_key(&key) {
+            let form = self.read_time_form(table, column);
+            self.time_forms.insert(key.clone(), form);
+        }
+        self.time_forms[&key].clone()
+    }
+
+    fn read_time_form(&mut self, table: &Table, column: &Column) -> Option<TimeForm> {
+        match column.ty {
+            _ if column.generated.is_some()
+                || table.key_columns().any(|key| key == column.name) =>
+            {
+                return None;
+            }
+            Type::DateTime | Type::Instant => return Some(TimeForm::Native),
+            Type::Text | Type::Int { bits: 32.., .. } => {}
+            _ => return None,
+        }
+        let values = self.sample(table, column).into_iter().filter_map(|it| it.value);
+        let values = Vec::from_iter(values.filter(|value| value != "0"));
+        // `updated` alone may be a counter or a flag.
+        if values.is_empty() && is_named(column, &[CREATED, UPDATED].concat(), &[]) {
+            None
+        } else if column.ty == Type::Text {
+            let has = |letter: char| values.iter().any(|value| value.contains(letter));
+            let part = |letter, text, otherwise| if has(letter) { text } else { otherwise };
+            let format =
+                ["%F", part('T', "T", " "), "%T", part('.', "%.3f", ""), part('Z', "Z", "")];
+            values
+                .iter()
+                .all(|value| is_date_and_time(value))
+                .then(|| TimeForm::Text(format.concat()))
+        } else if values.is_empty() {
+            // 32 bits hold no smaller unit.
+            if matches!(column.ty, Type::Int { bits: 64, .. }) {
+                let place = place(table, column);
+                output::warning(format!("no row shows the unit of {place}; seconds are assumed"));
+            }
+            Some(TimeForm::Unix(Mark::Seconds))
+        } else {
+            values.iter().find_map(|value| unit(value)).map(TimeForm::Unix)
+        }
+    }
+
     /// Returns the code for the current time, in the form that a column stores.
     fn now(&mut self, table: &Table, field: &Field) -> Option<String> {
         let Field { column, ty, .. } = field;
-        let (mut values, _) = self.sample(table, column);
-        values.remove("0");
-        // `updated` alone may be a counter or a flag.
-        let is_bare = is_named(column, &[CREATED, UPDATED].concat(), &[]);
-        Some(match column.ty {
-            _ if ty.starts_with("crate::") => return None,
-            Type::DateTime if self.is_local() => {
+        Some(match self.time_form(table, column).filter(|_| !ty.starts_with("crate::"))? {
+            TimeForm::Native if column.ty == Type::DateTime && self.is_local() => {
                 ty.ends_with("NaiveDateTime").then_some(LOCAL_NOW)?.to_owned()
             }
-            Type::DateTime | Type::Instant => "db::now()".to_owned(),
-            _ if is_bare && values.is_empty() => return None,
-            Type::Text if values.iter().all(|value| is_date_and_time(value)) => {
-                let has = |letter: char| values.iter().any(|value| value.contains(letter));
-                let part = |letter, text, otherwise| if has(letter) { text } else { otherwise };
-                let format =
-                    ["%F", part('T', "T", " "), "%T", part('.', "%.3f", ""), part('Z', "Z", "")];
-                let zone = if !has('Z') && self.is_local() { "Local" } else { "Utc" };
-                format!("chrono::{zone}::now().format({:?}).to_string()", format.concat())
+            TimeForm::Native => "db::now()".to_owned(),
+            TimeForm::Text(format) => {
+                let zone = if !format.ends_with('Z') && self.is_local() { "Local" } else { "Utc" };
+                format!("chrono::{zone}::now().format({format:?}).to_string()")
             }
-            Type::Int { bits: 32.., .. } => {
-                let method = match values.iter().find_map(|value| unit(value)) {
-                    Some("millis") => "timestamp_millis()",
-                    Some("nanos") => "timestamp_nanos_opt().unwrap_or(i64::MAX)",
-                    Some(_) => "timestamp()",
-                    None if values.is_empty() => {
-                        output::warning(format!(
-                            "no row shows the unit of `{}.{}`; seconds are assumed",
-                            table.name, column.name
-                        ));
-                        "timestamp()"
-                    }
-                    None => return None,
+            TimeForm::Unix(unit) => {
+                let method = match unit {
+                    Mark::Millis => "timestamp_millis()",
+                    Mark::Nanos => "timestamp_nanos_opt().unwrap_or(i64::MAX)",
+                    _ => "timestamp()",
                 };
                 let cast = if ty == "i64" { String::new() } else { format!(" as {ty}") };
                 format!("chrono::Utc::now().{method}{cast}")
             }
-            _ => return None,
         })
     }
 
@@ -295,6 +291,20 @@ impl Recogniser {
             output::note(format!(
                 "DELETE is permanent in {}: if a column marks deleted rows, name it with --deleted",
                 output::list(&self.permanent)
+            ));
+        }
+        if !self.assumed_flags.is_empty() {
+            output::note(format!(
+                "no row shows the value that a delete writes into {}: if the other program needs \
+                 another one, pass it, as in `--deleted del_flag=2`",
+                output::list(&self.assumed_flags)
+            ));
+        }
+        for (column, tables) in &self.tenants {
+            output::warning(format!(
+                "`{column}` may hold the tenant in {}, but queries reach the rows of all tenants: \
+                 to limit them, see docs/guides/crud.md#tables-with-tenants",
+                output::list(tables)
             ));
         }
         if self.assumes_utc {

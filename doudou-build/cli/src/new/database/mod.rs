@@ -4,10 +4,13 @@
 //! SQLite's column types or zero dates are approximated.
 
 mod attributes;
+mod bookkeeping;
+mod choices;
 mod code;
 mod conventions;
 mod existing;
 mod resource;
+mod soft_delete;
 mod source;
 
 use std::collections::{BTreeSet, HashMap};
@@ -25,12 +28,16 @@ use crate::arguments::New;
 use crate::outcome::{Context, Result, failure};
 use crate::output;
 use crate::template::{quoted, template};
-use conventions::{Recogniser, report_marker, shared_prefix, warn_of_marker};
+use bookkeeping::is_bookkeeping;
+use conventions::{Recogniser, shared_prefix};
 pub(crate) use existing::crud;
 use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
+use soft_delete::{Marker, warn_of_marker};
 
 const UNPROTECTED: &str =
     "the API reads and changes all rows, for any caller: add `#[security]` before you deploy it";
+
+const BOOKKEEPING: &str = "it is the bookkeeping of a framework or a migration tool";
 
 const LOCAL_ONLY: &str = "# The API has no authentication yet, so only this machine may call it.
 GDD_HOST=127.0.0.1
@@ -41,14 +48,6 @@ const CHECK_TABLES: &str = "
 # Startup compares your tables with src/domain/, and changes none of them.
 DB_SYNC=check
 ";
-
-/// The bookkeeping tables of migration tools. They are left out unless `--tables` names them.
-#[rustfmt::skip]
-const MIGRATION_TABLES: &[&str] = &[
-    "__diesel_schema_migrations", "_prisma_migrations", "_sqlx_migrations", "alembic_version",
-    "ar_internal_metadata", "django_migrations", "flyway_schema_history", "goose_db_version",
-    "schema_migrations", "seaql_migrations",
-];
 
 /// Returns a CRUD service for the tables of a database.
 pub(super) fn application(url: &str, arguments: &New, names: &Names) -> Result<Application> {
@@ -90,18 +89,21 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
     let all: Vec<String> = tables.iter().map(name).collect();
     let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
-    let chosen =
-        arguments.tables.iter().map(|name| find_table(&known, name)).collect::<Result<Vec<_>>>()?;
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
+    let mut options = arguments.conventions.clone();
+    let prefix = omitted_prefix(options.prefix.clone(), &tables);
+    options.prefix = options.prefix.or(Some(prefix.clone()).filter(|it| !it.is_empty()));
+    let chosen = arguments.tables.iter().map(|name| find_table(&known, name, &prefix));
+    let chosen = chosen.collect::<Result<Vec<_>>>()?;
     let mut wanted = chosen.clone();
     if chosen.is_empty() {
-        let bookkeeping: Vec<String>;
-        (bookkeeping, wanted) = all.into_iter().partition(|it| MIGRATION_TABLES.contains(&&**it));
-        left_out.extend(
-            bookkeeping.into_iter().map(|it| (it, "it belongs to a migration tool".into())),
-        );
+        for table in &tables {
+            match is_bookkeeping(table) {
+                true => left_out.push((name(table), BOOKKEEPING.to_owned())),
+                false => wanted.push(name(table)),
+            }
+        }
     }
-    let prefix = omitted_prefix(arguments.conventions.prefix.clone(), &tables);
     keep_with_references(&mut tables, &wanted);
     let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
     let mut difference = is_approximate.then_some("only approximate the SQLite tables");
@@ -119,21 +121,22 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
 
     let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &mut source));
     let mut features = source.features(&tables);
-    let mut options = arguments.conventions.clone();
     options.local_time |= url.split(['?', '&']).any(|parameter| parameter == "loc=Local");
-    let mut recogniser = Recogniser::new(options, Some(source), &tables)?;
+    options.check(&tables)?;
+    let remembered = options.settings();
+    let mut recogniser = Recogniser::new(options, Some(source));
     let mut files = Files::new();
     let mut resources: Vec<Resource> = Vec::new();
     // The first files are those of the tables, in the same order.
     for (at, mut file) in emitted.into_iter().enumerate() {
         let table = tables.get(at);
-        let marker = table.map_or(Ok(None), |table| recogniser.marker(table));
-        let (row, fields) =
-            annotate(&mut file, table, marker.as_ref().ok().and_then(Option::as_ref))?;
+        let markers = table.map_or(Ok(Vec::new()), |table| recogniser.markers(table));
+        let (row, fields) = annotate(&mut file, table, markers.as_deref().unwrap_or_default())?;
         files.insert(format!("src/domain/{}", file.name), file.text);
         let Some(table) = table else { continue };
+        recogniser.note_tenants(table);
         if !has_routes || !wanted.contains(&name(table)) {
-            if let Err(reason) = marker {
+            if let Err(reason) = markers {
                 warn_of_marker(table, &reason);
             }
             continue;
@@ -143,7 +146,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
             route += "_table";
         }
         let is_taken = |module: &str| resources.iter().any(|other| other.module == module);
-        match marker.and_then(|_| Resource::new(table, route, row, fields, is_taken)) {
+        match markers.and_then(|_| Resource::new(table, route, row, fields, is_taken)) {
             Ok(mut resource) => {
                 recogniser.stamp(table, &mut resource);
                 resource.parts.push("comparable");
@@ -185,7 +188,9 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
     let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
     files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&url)));
-    let metadata = external_tables(&tables);
+    let mut metadata = external_tables(&tables);
+    metadata.extend((!remembered.is_empty()).then_some("# The options of `doudou crud`.\n"));
+    metadata.extend(remembered.iter().flat_map(|(key, value)| [key, " = ", value, "\n"]));
     Ok(Application { files, dependencies, features, metadata, settings, sync })
 }
 
@@ -203,7 +208,7 @@ fn with_optional_dates(tables: &[Table], source: &mut source::Source) -> Vec<Tab
 
 /// Returns the table prefix that structs and routes omit, and reports it.
 fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
-    let names = tables.iter().map(|table| &*table.name).filter(|it| !MIGRATION_TABLES.contains(it));
+    let names = tables.iter().filter(|it| !is_bookkeeping(it)).map(|table| &*table.name);
     let prefix = given.or_else(|| shared_prefix(&Vec::from_iter(names))).unwrap_or_default();
     if !prefix.is_empty() {
         output::line(format_args!("Table prefix `{prefix}`: structs and routes omit it"));
@@ -215,7 +220,7 @@ fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
 fn annotate(
     file: &mut File,
     table: Option<&Table>,
-    marker: Option<&(usize, String)>,
+    markers: &[Marker],
 ) -> Result<(String, Vec<Field>)> {
     let mut row = String::new();
     let mut fields = Vec::new();
@@ -237,10 +242,11 @@ fn annotate(
                     if column.nullable || has_zero_dates { format!("Option<{ty}>") } else { ty };
                 let mut field =
                     Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
-                if let Some((_, attribute)) = marker.filter(|(at, _)| *at == fields.len()) {
-                    field.role = Role::Deleted;
-                    report_marker(table, fields.len(), attribute);
-                    insertions.push(attributes::above(&written.vis, attribute));
+                if let Some(marker) = markers.iter().find(|it| it.at == fields.len()) {
+                    field.role = if marker.is_deleted { Role::Deleted } else { Role::Ordinary };
+                    field.is_set_on_delete = true;
+                    marker.report(table);
+                    insertions.push(attributes::above(&written.vis, &marker.attribute()));
                 }
                 fields.push(field);
             }
@@ -257,16 +263,18 @@ fn name(table: &Table) -> String {
     table.full_name().to_string()
 }
 
-/// Returns a table's name as the database spells it.
-fn find_table(known: &[&String], name: &str) -> Result<String> {
+/// Returns a table's name as the database spells it. `name` may lack the `prefix`.
+fn find_table(known: &[&String], name: &str, prefix: &str) -> Result<String> {
     let name = name.trim();
-    let similar: Vec<_> = known.iter().filter(|it| same_name(it, name)).collect();
-    match similar[..] {
-        [only] => Ok((*only).clone()),
-        _ if known.iter().any(|it| *it == name) => Ok(name.to_owned()),
-        _ => Err(failure!("the database has no table `{name}`")
-            .help(format!("it has: {}", output::list(known)))),
-    }
+    let find = |name: &str| match Vec::from_iter(known.iter().filter(|it| same_name(it, name)))[..]
+    {
+        [only] => Some((*only).clone()),
+        _ => known.iter().any(|it| *it == name).then(|| name.to_owned()),
+    };
+    find(name).or_else(|| find(&format!("{prefix}{name}"))).ok_or_else(|| {
+        failure!("the database has no table `{name}`")
+            .help(format!("it has: {}", output::list(known)))
+    })
 }
 
 /// Removes all tables but the wanted ones, their parents and the targets of their foreign keys.

@@ -4,6 +4,7 @@ use doudou_build::syntax::{ident_text, is_identifier};
 use doudou_schema::declared::{Column, DefaultValue, Index, IndexKind, Table, Type};
 use doudou_text::secret::is_stored_secret;
 
+use super::conventions::place;
 use crate::outcome::{Result, failure};
 
 /// Names that the generated svc.rs uses for crates and modules.
@@ -51,10 +52,12 @@ pub(super) struct Resource {
     pub(super) key: Vec<Field>,
 }
 
-/// The meaning of a column. Callers can write only ordinary ones.
+/// The meaning of a column. Callers can change only ordinary ones.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Role {
     Ordinary,
+    /// An insert must set it, because its default belongs to no tenant or to a wrong one.
+    Tenant,
     Created,
     Updated,
     Deleted,
@@ -66,7 +69,11 @@ pub(super) struct Field {
     pub(super) ident: String,
     /// The path from the row to the field, through embedded structs.
     pub(super) access: String,
+    /// The table and the column, for messages.
+    pub(super) place: String,
     pub(super) role: Role,
+    /// Whether a soft delete writes the field.
+    pub(super) is_set_on_delete: bool,
     /// The code for the current time, if the methods write that.
     pub(super) now: Option<String>,
     /// Whether the column's constant takes the value in a `db::Json`.
@@ -141,14 +148,16 @@ impl Resource {
 
     /// Returns the fields that an insert can set.
     pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
-        let ordinary = self.fields.iter().filter(|field| field.role == Role::Ordinary);
-        ordinary.filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
+        let given =
+            self.fields.iter().filter(|it| matches!(it.role, Role::Ordinary | Role::Tenant));
+        given.filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
     }
 
     /// Returns the fields that an update sets.
     pub(super) fn changeable(&self) -> impl Iterator<Item = &Field> {
         let is_key = |field: &Field| self.key.iter().any(|key| key.ident == field.ident);
-        self.insertable().filter(move |it| !is_key(it) && it.column.on_update.is_none())
+        let ordinary = self.insertable().filter(|field| field.role == Role::Ordinary);
+        ordinary.filter(move |it| !is_key(it) && it.column.on_update.is_none())
     }
 }
 
@@ -192,7 +201,9 @@ impl Field {
         Self {
             access: ident.clone(),
             ident,
+            place: place(table, column),
             role: Role::Ordinary,
+            is_set_on_delete: false,
             now: None,
             is_wrapped: document.is_some(),
             ty,
@@ -208,6 +219,12 @@ impl Field {
     pub(super) fn hide(&mut self) {
         self.is_secret = true;
         self.searchable = false;
+    }
+
+    /// Treats the field as the tenant. A list can filter by it, also without an index.
+    pub(super) fn make_tenant(&mut self) {
+        self.role = Role::Tenant;
+        self.searchable = self.scalar && !self.is_secret;
     }
 
     pub(super) fn wire_name(&self) -> String {
@@ -228,42 +245,86 @@ impl Field {
         if self.is_binary() { "doudou_rt::Base64" } else { &self.ty }
     }
 
-    /// Whether an update may omit the field, because callers can't read its value to send it back.
-    pub(super) fn may_stay(&self) -> bool {
-        self.is_secret || self.has_zero_dates
+    /// Returns the field's form in the body of an insert, where only an omission gets the default.
+    pub(super) fn in_insert(&self) -> Presence {
+        let Self { column, has_zero_dates, .. } = self;
+        match (column.nullable, column.has_default()) {
+            _ if self.role == Role::Tenant => Presence::Required,
+            // Null stands for the zero date.
+            (_, true) if *has_zero_dates => Presence::Optional,
+            (true, true) => Presence::Maybe,
+            (false, true) => Presence::NeverNull,
+            (true, false) if !has_zero_dates => Presence::Optional,
+            _ => Presence::Required,
+        }
     }
 
-    /// Declares the field in the body of an update, where an omission must never erase a value.
-    pub(super) fn update_declaration(&self) -> String {
-        const STAYS: &str = "    /// If this is omitted, the stored value stays.\n";
-        let Self { ident, ty, column, .. } = self;
-        if self.is_secret && column.nullable && !matches!(column.ty, Type::Bytes | Type::Json) {
-            format!(
-                "{STAYS}    #[serde(default, skip_serializing_if = \"doudou_rt::Maybe::is_absent\")]\n    \
-                 pub {ident}: doudou_rt::Maybe<{ty}>,\n"
-            )
-        } else if self.is_secret {
-            format!(
-                "{STAYS}    #[schema(nullable = false)]\n    \
-                 #[serde(skip_serializing_if = \"Option::is_none\")]\n{}",
-                self.declaration(true)
-            )
-        } else if column.nullable {
-            let head = if self.may_stay() { STAYS } else { "    #[schema(required)]\n" };
-            format!("{head}{}", self.declaration(true))
-        } else {
-            self.declaration(false)
+    /// Returns the field's form in the body of an update, where an omission must never erase a
+    /// value. It may be omitted if callers can't read its value to send it back.
+    pub(super) fn in_update(&self) -> Presence {
+        match (self.column.nullable, self.is_secret) {
+            (true, true) => Presence::Maybe,
+            (false, true) => Presence::NeverNull,
+            (true, false) if self.has_zero_dates => Presence::Optional,
+            (true, false) => Presence::Nullable,
+            (false, false) => Presence::Required,
         }
     }
 
     /// Declares the field of a request body.
-    pub(super) fn declaration(&self, optional: bool) -> String {
-        let ty = if optional { format!("Option<{}>", self.ty) } else { self.ty.clone() };
-        let attribute = if self.is_binary() {
-            format!("    {}\n", base64_attribute(optional))
-        } else {
-            String::new()
+    pub(super) fn declaration(&self, presence: Presence) -> String {
+        let Self { ident, ty, .. } = self;
+        let (attributes, ty): (&[&str], _) = match presence {
+            Presence::Required => (&[], ty.clone()),
+            Presence::Nullable => (&["schema(required)"], format!("Option<{ty}>")),
+            Presence::Optional => (&[], format!("Option<{ty}>")),
+            Presence::NeverNull => (
+                &["schema(nullable = false)", "serde(skip_serializing_if = \"Option::is_none\")"],
+                format!("Option<{ty}>"),
+            ),
+            Presence::Maybe => (
+                &["serde(default, skip_serializing_if = \"doudou_rt::Maybe::is_absent\")"],
+                format!("doudou_rt::Maybe<{}>", self.parameter_type()),
+            ),
         };
-        format!("{attribute}    pub {}: {ty},\n", self.ident)
+        let mut lines = String::from_iter(attributes.iter().map(|it| format!("    #[{it}]\n")));
+        if self.is_binary() && presence != Presence::Maybe {
+            lines += &format!("    {}\n", base64_attribute(presence != Presence::Required));
+        }
+        format!("{lines}    pub {ident}: {ty},\n")
+    }
+
+    /// Returns the code that sets the column from a field of [`Self::declaration`].
+    pub(super) fn assignment(&self, presence: Presence) -> String {
+        let value = format!("self.{}", self.ident);
+        let value = match presence {
+            Presence::Required if self.is_wrapped => format!("db::Json({value})"),
+            _ if self.is_wrapped => format!("{value}.map(db::Json)"),
+            Presence::Maybe if self.is_binary() => format!("{value}.map(|bytes| bytes.to_vec())"),
+            _ => value,
+        };
+        let method = if presence.may_be_omitted() { "set_some" } else { "set" };
+        format!("{}.{method}({value})", self.constant())
+    }
+}
+
+/// The ways in which a request body treats an omitted field and null.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Presence {
+    /// Both are refused.
+    Required,
+    /// Null stores NULL, and an omission is refused.
+    Nullable,
+    /// Both leave the column to its default or its stored value.
+    Optional,
+    /// An omission leaves the column, and null is refused.
+    NeverNull,
+    /// An omission leaves the column, and null stores NULL.
+    Maybe,
+}
+
+impl Presence {
+    pub(super) fn may_be_omitted(self) -> bool {
+        !matches!(self, Self::Required | Self::Nullable)
     }
 }

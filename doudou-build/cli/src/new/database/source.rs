@@ -5,9 +5,10 @@ use std::path::Path;
 
 use doudou_connect::Target;
 use doudou_ddl::model::Mapping;
+use doudou_schema::Kind;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Column, Described, Table, TableName};
-use doudou_schema::{Kind, reverse};
+use doudou_schema::reverse::{self, Sampled};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
@@ -45,10 +46,15 @@ impl Source {
         Ok(tables.is_empty() && omitted.is_empty())
     }
 
-    /// Returns some distinct values of a column.
-    pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Result<Vec<Option<String>>> {
+    /// Counts some values of a column, and compares them with those of `key`.
+    pub(super) fn sample(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        key: Option<&Column>,
+    ) -> Result<Vec<Sampled>> {
         self.runtime
-            .block_on(reverse::sample(&mut self.connection, table, column))
+            .block_on(reverse::sample(&mut self.connection, table, column, key))
             .context(UNREADABLE)
     }
 
@@ -57,15 +63,16 @@ impl Source {
     pub(super) fn zero_dates(&mut self, tables: &[Table]) -> BTreeSet<(TableName, String)> {
         let mut found = BTreeSet::new();
         let kind = self.connection.kind();
-        let has_zero = |values: Vec<Option<String>>| {
-            values.iter().flatten().any(|value| value.starts_with("0000-00-00"))
+        let has_zero = |values: Vec<Sampled>| {
+            values.iter().flat_map(|it| &it.value).any(|value| value.starts_with("0000-00-00"))
         };
         for table in tables {
             for column in table.columns.iter().filter(|it| is_date(it) && !it.nullable) {
                 // If this account may not read the rows, the service checks them at startup.
                 if table.key_columns().all(|key| key != column.name)
                     && (defaults_to_zero_date(column)
-                        || kind.has_zero_dates() && self.sample(table, column).is_ok_and(has_zero))
+                        || kind.has_zero_dates()
+                            && self.sample(table, column, None).is_ok_and(has_zero))
                 {
                     found.insert((table.full_name(), column.name.clone()));
                 }

@@ -131,6 +131,7 @@ impl<'a> Site<'a> {
             let mut field = Field::new(written.ident.clone(), &written.ty, column, table);
             field.access.clone_from(&written.access);
             field.role = if written.deleted { Role::Deleted } else { Role::Ordinary };
+            field.is_set_on_delete = written.is_set_on_delete();
             field
         });
         let is_taken = |name: &str| self.child(name).exists() || self.is_in_scope(name);
@@ -357,7 +358,7 @@ impl<'a> Site<'a> {
             return Ok(());
         };
         // The test inserts the default value of each type.
-        let takes_default = |Field { column, ty, .. }: &Field| {
+        let takes_default = |field @ Field { column, ty, .. }: &Field| {
             let is_simple = matches!(
                 column.ty,
                 Type::Bool
@@ -368,8 +369,8 @@ impl<'a> Site<'a> {
                     | Type::Uuid
             );
             let refers = table.foreign_keys.iter().any(|key| key.columns.contains(&column.name));
-            column.nullable
-                || !refers && (column.has_default() || is_simple && !ty.starts_with("crate::"))
+            field.in_insert().may_be_omitted() && (column.nullable || !refers)
+                || !refers && is_simple && !ty.starts_with("crate::")
         };
         if compact(&connect).contains("Db::test(")
             && !compact(&connect).contains("from_env")

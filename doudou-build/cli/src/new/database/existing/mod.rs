@@ -14,7 +14,7 @@ use toml_edit::{Item, Value};
 use super::conventions::Recogniser;
 use super::resource::Resource;
 use super::{UNPROTECTED, code};
-use crate::arguments::crud::Crud;
+use crate::arguments::crud::{Conventions, Crud};
 use crate::files::TextFile;
 use crate::link::tokens::mentions;
 use crate::outcome::{Context, Failure, Outcome, Result, failure};
@@ -37,12 +37,13 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let service = &declared.model;
     let mut journal = Journal::new(package);
     let mut domain = Domain::read(package)?;
-    let (names, source) = domain.complete(arguments, &mut journal)?;
-    let mut options = arguments.conventions.clone();
+    let given = &arguments.conventions;
+    let mut options = given.with_remembered(package.folder())?;
+    let (names, source) = domain.complete(&arguments.tables, &options, &mut journal)?;
     options.local_time |= domain.has_local_time();
-    let tables = Vec::from_iter(domain.tables.iter().map(|binding| binding.table.clone()));
-    let mut recogniser = Recogniser::new(options, source, &tables)?;
-    domain.mark_new_structs(&mut recogniser, &mut journal)?;
+    given.check(&Vec::from_iter(domain.tables.iter().map(|binding| binding.table.clone())))?;
+    let mut recogniser = Recogniser::new(options, source);
+    domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
     let mut is_snake = false;
     for script in package.targets_of("custom-build") {
@@ -61,6 +62,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
         resource.case = (!is_snake).then(|| "camelCase".to_owned());
         structs::check_soft_delete(binding, &mut recogniser).map_err(failed)?;
         structs::add_serde(&mut resource, &mut journal).map_err(failed)?;
+        recogniser.note_tenants(&binding.table);
         recogniser.stamp(&binding.table, &mut resource);
         Site::read(package, service)?.add_types(&resource, &domain.name, &mut journal)?;
         Site::read(package, service)?.add_methods(&resource, &mut journal)?;
@@ -70,6 +72,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     recogniser.finish()?;
     if !resources.is_empty() {
         add_dependencies(&resources, domain.new_code(), &mut journal)?;
+        remember(given, &mut journal)?;
         let extended =
             Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
                 failure.help("no file was changed; remove the cause, then try again")
@@ -87,6 +90,34 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
         journal.commit();
     }
     Ok(Outcome::Done)
+}
+
+/// Adds the options to those that the manifest has, for the next run.
+fn remember(given: &Conventions, journal: &mut Journal<'_>) -> Result<()> {
+    const TABLE: &str = "package.metadata.doudou";
+    let package = journal.package;
+    let mut given = given.clone();
+    // This was meant for the named tables. It would make the deletes of later ones permanent.
+    given.deleted.retain(|choice| !choice.is_none() || choice.table.is_some());
+    let changed = Vec::from_iter(given.settings().into_iter().map(|(key, _)| key));
+    let all = given.with_remembered(package.folder())?.settings();
+    for (key, value) in all.iter().filter(|(key, _)| changed.contains(key)) {
+        let edited = journal.edit(&package.manifest_path, |file| {
+            let document = file.parse_toml()?;
+            let old = TABLE.split('.').chain([*key]).try_fold(document.as_item(), Item::get);
+            let Some(old) = old.and_then(Item::span) else {
+                return manifest::add_lines(file, TABLE, &format!("{key} = {value}"));
+            };
+            file.replace(old, value);
+            Ok(())
+        });
+        if edited.is_err() {
+            output::warning(format!(
+                "for the next run, add `{key} = {value}` to `{TABLE}` in Cargo.toml"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Adds the crates, features and extern types that the resources and the new `code` need.

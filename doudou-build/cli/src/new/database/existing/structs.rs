@@ -11,7 +11,7 @@ use doudou_ddl::parse::{database, declare, has_wide_columns};
 use doudou_link::tooling::attributes::{arguments, ends_with, find, string};
 use doudou_link::tooling::paths;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Described, Type};
+use doudou_schema::declared::{Column, Described, Type};
 use doudou_text::dotenv::{Files, process};
 use quote::ToTokens;
 use syn::spanned::Spanned;
@@ -19,13 +19,12 @@ use syn::visit::Visit;
 use syn::{Item, ItemImpl};
 
 use super::journal::Journal;
-use crate::arguments::crud::Crud;
+use crate::arguments::crud::Conventions;
 use crate::generate::tree::{Crates, Definition, Scope};
 use crate::link::tokens::mentions;
-use crate::new::database::conventions::{
-    Recogniser, deletes_without_zone, is_timestamp, report_marker, warn_of_marker,
-};
+use crate::new::database::conventions::{Recogniser, is_timestamp};
 use crate::new::database::resource::{Resource, Role};
+use crate::new::database::soft_delete::{deletes_without_zone, warn_of_marker};
 use crate::new::database::source::Source;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
@@ -117,17 +116,20 @@ impl Domain {
     /// the connection if one is needed.
     pub(super) fn complete(
         &mut self,
-        arguments: &Crud,
+        tables: &[String],
+        options: &Conventions,
         journal: &mut Journal<'_>,
     ) -> Result<(Vec<String>, Option<Source>)> {
         let (mut names, missing): (Vec<_>, Vec<_>) =
-            arguments.tables.iter().cloned().partition(|it| self.find(it).is_some());
+            tables.iter().cloned().partition(|it| self.find(it).is_some());
         let Some(first) = missing.first() else {
             // Only the rows show the form of a time in a number or a text.
-            let mut columns =
-                names.iter().filter_map(|it| self.find(it)).flat_map(|it| &it.table.columns);
-            let needs_rows = columns
-                .any(|it| is_timestamp(it) && matches!(it.ty, Type::Int { .. } | Type::Text));
+            let is_unclear =
+                |it: &Column| is_timestamp(it) && matches!(it.ty, Type::Int { .. } | Type::Text);
+            let needs_rows = names.iter().filter_map(|it| self.find(it)).any(|it| {
+                it.table.columns.iter().any(is_unclear)
+                    || !has_soft_delete(it) && options.concern(&it.table)
+            });
             let source = if needs_rows { self.connect(journal.package).ok() } else { None };
             return Ok((names, source));
         };
@@ -144,14 +146,15 @@ impl Domain {
         }
         let all = Vec::from_iter(tables.iter().map(name));
         let known = Vec::from_iter(&all);
-        let wanted = missing.iter().map(|it| find_table(&known, it)).collect::<Result<Vec<_>>>()?;
         // The existing structs show the prefix that the project omits.
         let used = self
             .tables
             .iter()
             .filter_map(|it| it.table.name.strip_prefix(&prefix)?.strip_suffix(&it.module));
-        let given = arguments.conventions.prefix.as_deref().or(used.max());
+        let given = options.prefix.as_deref().or(used.max());
         let omitted = omitted_prefix(given.map(str::to_owned), &tables);
+        let wanted = missing.iter().map(|it| find_table(&known, it, &format!("{prefix}{omitted}")));
+        let wanted = wanted.collect::<Result<Vec<_>>>()?;
         keep_with_references(&mut tables, &wanted);
         tables.retain(|table| self.tables.iter().all(|own| name(&own.table) != name(table)));
         for table in tables.iter().filter(|table| approximate.contains(&table.name)) {
@@ -185,48 +188,73 @@ impl Domain {
         self.parse().map(|()| (names, Some(source)))
     }
 
-    /// Adds `#[dd(deleted)]` to the generated structs.
-    pub(super) fn mark_new_structs(
+    /// Adds the attributes of soft deletes to the generated structs, and to those among `wanted`
+    /// whose columns the options of this run name.
+    pub(super) fn mark_structs(
         &mut self,
+        wanted: &[String],
+        given: &Conventions,
         recogniser: &mut Recogniser,
         journal: &mut Journal<'_>,
     ) -> Result<()> {
-        for binding in self.tables.iter().filter(|it| self.added.contains(&name(&it.table))) {
-            let marker = recogniser
-                .marker(&binding.table)
-                .inspect_err(|reason| warn_of_marker(&binding.table, reason));
-            let Ok(Some((at, attribute))) = marker else { continue };
+        for binding @ TableBinding { table, .. } in &self.tables {
+            let is_wanted =
+                wanted.iter().filter_map(|it| self.find(it)).any(|it| it.module == binding.module);
+            let is_asked = is_wanted && !has_soft_delete(binding) && given.concern(table);
+            if !is_asked && !self.added.contains(&name(table)) {
+                continue;
+            }
+            let markers = match recogniser.markers(table) {
+                Ok(markers) => markers,
+                Err(reason) if is_wanted => {
+                    return Err(failure!("can't serve `{}`: {}", table.name, reason.message));
+                }
+                Err(reason) => {
+                    warn_of_marker(table, &reason);
+                    continue;
+                }
+            };
             let mut crates = Crates::read(journal.package)?;
             let (scope, index) = locate(&mut crates, &binding.layout.path)?;
-            if let Item::Struct(item) = &*crates.item(scope, index)
-                && let Some(field) = item.fields.iter().nth(at)
-            {
-                journal.insert(vec![(
-                    crates.file(scope),
-                    vec![attributes::above(&field.vis, &attribute)],
-                )])?;
-                report_marker(&binding.table, at, &attribute);
-                self.code += &attribute;
+            let Item::Struct(item) = &*crates.item(scope, index) else { continue };
+            let mut insertions = Vec::new();
+            for marker in markers {
+                // An embedded struct may belong to other tables too, so it stays as it is.
+                let access = &binding.fields[marker.at].access;
+                let is_own = |it: &&syn::Field| it.ident.as_ref().is_some_and(|own| own == access);
+                let Some(field) = item.fields.iter().find(is_own) else { break };
+                insertions.push(attributes::above(&field.vis, &marker.attribute()));
+                marker.report(table);
+                self.code += &marker.attribute();
             }
+            journal.insert(vec![(crates.file(scope), insertions)])?;
         }
         self.parse()
     }
 }
 
-/// Fails if a struct ignores its table's soft delete. Adding the attribute here would change the
+fn has_soft_delete(binding: &TableBinding) -> bool {
+    binding.fields.iter().any(|field| field.deleted)
+}
+
+/// Fails if a struct ignores its table's soft delete. Adding the attribute unasked would change the
 /// results of handwritten queries.
 pub(super) fn check_soft_delete(binding: &TableBinding, recogniser: &mut Recogniser) -> Result<()> {
-    if let Some(at) = binding.fields.iter().position(|field| field.deleted) {
-        if !binding.fields[at].local_time
-            && deletes_without_zone(&binding.table, at)
+    let TableBinding { table, fields, .. } = binding;
+    if has_soft_delete(binding) {
+        let mut written = (0..fields.len()).filter(|at| fields[*at].is_set_on_delete());
+        if fields.iter().all(|field| !field.local_time)
+            && written.any(|at| deletes_without_zone(table, at))
             && recogniser.is_local()
         {
             return Err(failure!("its soft delete writes UTC; put `local_time` beside `deleted`"));
         }
-    } else if let Some((at, attribute)) = recogniser.marker(&binding.table)? {
+    } else if let Some(at) = recogniser.candidates(table).concat().first() {
+        let (table, column) = (name(table), &table.columns[*at].name);
         return Err(failure!(
-            "`{}` seems to mark soft-deleted rows; put `{attribute}` on that field, or pass `--deleted none`",
-            binding.fields[at].ident
+            "`{}` seems to mark soft-deleted rows; put `#[dd(deleted)]` on that field, or pass \
+             `--deleted {table}.{column}` to have it added, or else `--deleted {table}.none`",
+            fields[*at].ident
         ));
     }
     Ok(())

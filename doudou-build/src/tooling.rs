@@ -6,7 +6,8 @@ use crate::compat::Change;
 pub use crate::compat::{summarise, wider_access};
 use crate::diagnostics::Diagnostic;
 pub use crate::document::{
-    DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents, yaml_events,
+    CORRECTIONS, DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents,
+    yaml_events,
 };
 use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
@@ -132,6 +133,11 @@ pub fn proto_path(builder: &crate::Builder) -> Option<&Path> {
 /// Removes the option `typescript` from a builder and returns its path.
 pub fn take_typescript_path(builder: &mut crate::Builder) -> Option<PathBuf> {
     builder.settings.typescript.take()
+}
+
+/// Returns the path of a builder's `compatible_with`. An adopted builder never compares with it.
+pub fn baseline_path(builder: &crate::Builder) -> Option<&Path> {
+    builder.settings.compatible_with.as_deref()
 }
 
 /// Returns the TypeScript client of a service, for writing to `path`.

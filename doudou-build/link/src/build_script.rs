@@ -223,6 +223,7 @@ impl Interpreter {
             }
             // The attribute may be meant for a type that the command doesn't generate.
             ("type_attribute", _) => builder,
+            ("compatible_with", [Text(path)]) => builder.compatible_with(path),
             (name, _) if IRRELEVANT.contains(&name) => builder,
             ("cfg", [Text(option), Value::Flag(is_set)]) => builder.cfg(option, *is_set),
             ("typescript", [Text(path)]) => builder.typescript(path),

@@ -16,6 +16,10 @@ pub(crate) use sections::percent_decoded;
 pub use sections::schema_name;
 pub use yaml::{yaml_documents, yaml_events};
 
+/// The member of a converted operation that lists the places where the conversion had to choose a
+/// meaning, or left something out.
+pub const CORRECTIONS: &str = "x-corrections";
+
 /// The reason why a text can't be read as an OpenAPI document.
 #[derive(Debug)]
 pub enum DocumentError {

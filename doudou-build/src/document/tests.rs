@@ -70,6 +70,46 @@ fn swagger_2_becomes_openapi_3() {
 }
 
 #[test]
+fn no_body_parameter_of_swagger_2_is_lost() {
+    let field = |name: &str| json!({ "in": "body", "name": name, "schema": { "type": "string" } });
+    let whole = json!({ "in": "body", "name": "x", "schema": { "properties": { "inner": {} } } });
+    let file = json!({ "in": "formData", "name": "photo", "type": "file" });
+    for (verb, parameters, pointers) in [
+        (
+            "put",
+            json!([field("a"), field("b")]),
+            ["json/schema/properties/a", "json/schema/properties/b"],
+        ),
+        (
+            "put",
+            json!([whole, field("a")]),
+            ["json/schema/allOf/0/properties/inner", "json/schema/allOf/1/properties/a"],
+        ),
+        (
+            "put",
+            json!([file, field("a")]),
+            ["data/schema/properties/photo", "data/schema/properties/a"],
+        ),
+        (
+            "put",
+            json!([file, whole]),
+            ["data/schema/properties/photo", "json/schema/properties/inner"],
+        ),
+        ("get", json!([field("a"), field("b")]), ["/parameters/0/schema", "/parameters/1/schema"]),
+    ] {
+        let old =
+            json!({ "swagger": "2.0", "paths": { "/": { verb: { "parameters": parameters } } } });
+        let new = &read_document(old.to_string().as_bytes()).unwrap()["paths"]["/"][verb];
+        for pointer in pointers {
+            let pointer = (pointer.replace("json/", "/requestBody/content/application~1json/"))
+                .replace("data/", "/requestBody/content/multipart~1form-data/");
+            assert!(new.pointer(&pointer).is_some(), "no {pointer} in {new}");
+        }
+        assert!(new[super::CORRECTIONS].is_array(), "{new}");
+    }
+}
+
+#[test]
 fn the_values_of_a_string_schema_keep_their_text() {
     let read =
         yaml("[&v [1.10, 010, true, ~], {enum: *v, type: string, default: 1e3}, {enum: *v}]");

@@ -205,9 +205,14 @@ impl Run<'_> {
         Ok(None)
     }
 
+    /// Returns the path of `compatible_with`, if this is the package's own build.
+    fn baseline(&self) -> Option<&Path> {
+        self.settings.compatible_with.as_deref().filter(|_| !self.settings.detached)
+    }
+
     /// Reports the changes that break the clients of the baseline document.
     fn compare(&self, service: Option<&Service>, modules: &mut Modules) -> Result<(), Error> {
-        let Some(baseline) = &self.settings.compatible_with else { return Ok(()) };
+        let Some(baseline) = self.baseline() else { return Ok(()) };
         let (path, generated) = (self.paths.root.join(baseline), self.paths.output(DOCUMENT));
         modules.sources.watch(&path);
         let Some(service) = service.filter(|_| !has_errors(modules)) else { return Ok(()) };
@@ -361,7 +366,7 @@ impl Run<'_> {
     ) -> Result<(), Error> {
         let Products { openapi, yaml, version, .. } = *self.products;
         // A change is accepted by copying the document, so a comparison needs the file too.
-        if openapi || self.settings.compatible_with.is_some() {
+        if openapi || self.baseline().is_some() {
             writer.write(DOCUMENT, &emit::document(service, version))?;
         }
         if yaml {

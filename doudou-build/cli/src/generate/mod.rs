@@ -11,7 +11,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::arguments::Generate;
-use crate::outcome::{Outcome, Result, failure};
+use crate::outcome::{Context, Outcome, Result, failure};
 use crate::project::{Declared, Workspace, enter_build_environment, membership};
 use crate::{files, output};
 
@@ -65,10 +65,33 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     if let Some(workspace) = joining.filter(|_| !arguments.check) {
         workspace.manifest.save()?;
     }
+    for service in &services {
+        outdated |= breaks_baseline(service)?;
+    }
     if !outdated {
         output::line("Everything is up to date");
     }
     Ok(Outcome::found_if(outdated && arguments.check))
+}
+
+/// Warns if the build would fail because of `compatible_with`, and returns whether it would.
+fn breaks_baseline(service: &Declared) -> Result<bool> {
+    let Some(path) = &service.baseline else { return Ok(false) };
+    let name = files::shown(path);
+    let Ok(old) = fs::read(path) else {
+        output::warning(format!("can't read {name}, which build.rs names in `compatible_with`"));
+        return Ok(true);
+    };
+    let action = format!("can't compare with {name}");
+    let old = doudou_build::tooling::read_document(&old).context(&action)?.to_string();
+    let changes = doudou_build::compat(&old, &service.document).context(&action)?;
+    if !changes.is_empty() {
+        output::warning(format!(
+            "the build fails on {} against {name}: `doudou diff {name}` lists them",
+            output::count(changes.len(), "breaking change")
+        ));
+    }
+    Ok(!changes.is_empty())
 }
 
 /// Refuses to replace a file that is not an OpenAPI document, as in `--doc src/svc.rs`.

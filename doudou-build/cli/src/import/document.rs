@@ -9,6 +9,8 @@ use doudou_build::tooling::{read_value, schema_name, to_openapi};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
+use super::model::Notes;
+use super::repeated::note_repeated_keys;
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
 
@@ -41,7 +43,7 @@ const OTHER_FORMATS: &[(&str, &str, &str)] = &[
 ];
 
 /// Returns the document as OpenAPI 3, including the files that it refers to. `-` is standard input.
-pub(super) fn load(path: &Path) -> Result<Value> {
+pub(super) fn load(path: &Path, notes: &mut Notes) -> Result<Value> {
     if path.to_string_lossy().contains("://") {
         return Err(failure!("doudou doesn't download documents")
             .help("pipe it in, as in `curl URL | doudou client -`"));
@@ -69,6 +71,7 @@ pub(super) fn load(path: &Path) -> Result<Value> {
         }
     }
     let mut document = parsed.context(&action)?;
+    note_repeated_keys(&doudou_text::encoding::decode(&bytes).unwrap_or_default(), notes);
     // A pipe has no folder, so its references start in the current one.
     let current =
         env::current_dir().and_then(fs::canonicalize).context("can't read the current folder")?;

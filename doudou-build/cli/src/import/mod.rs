@@ -1,8 +1,8 @@
 //! Imports an OpenAPI document, for `doudou new --from` and `doudou client`.
 //!
-//! `document` loads it, `read` translates it to the `model`, `overlap` completes unions, `names`
-//! assigns identifiers, `errors` merges equal error enums, `write` produces the source, and `verify`
-//! simplifies what the generator refuses.
+//! `document` loads it, `habits` corrects it, `read` translates it to the `model`, `overlap` completes
+//! unions, `names` assigns identifiers, `errors` merges equal error enums, `write` produces the source,
+//! and `verify` simplifies what the generator refuses.
 //!
 //! # Translation
 //!
@@ -65,12 +65,14 @@ mod client_forms;
 mod client_methods;
 mod document;
 mod errors;
+mod habits;
 mod model;
 mod modules;
 mod names;
 mod overlap;
 mod project;
 mod read;
+mod repeated;
 mod report;
 mod selection;
 mod usage;
@@ -84,7 +86,7 @@ use serde_json::Value;
 
 use crate::outcome::{Result, failure};
 pub(crate) use client::client;
-use model::{Api, Target};
+use model::{Api, Notes, Target};
 pub(crate) use project::{Database, Project, project};
 use usage::Usage;
 use verify::Verified;
@@ -107,22 +109,26 @@ const DEPENDENCIES: &[(&str, &str)] = &[
 const SERDE: &str = r#"serde = { version = "1", features = ["derive"] }"#;
 const REGEX: &str = r#"regex = "1""#;
 
-/// Loads a document, with only the operations that `only` names, if it names any.
-fn load(path: &Path, only: &[String]) -> Result<Value> {
-    let mut document = document::load(path)?;
+/// Loads and corrects a document, with only the operations that `only` names, if it names any. Also
+/// returns the notes on the corrections.
+fn load(path: &Path, only: &[String], target: Target) -> Result<(Value, Notes)> {
+    let mut notes = Notes::default();
+    let mut document = document::load(path, &mut notes)?;
     selection::select(&mut document, only)?;
-    Ok(document)
+    habits::correct(&mut document, target, &mut notes);
+    Ok((document, notes))
 }
 
 /// Translates a document to a trait called `name`. The product is the generated document for a
 /// service, and the generated code for a client.
 fn import(
     document: &Value,
+    corrections: Notes,
     name: &str,
     target: Target,
     builder: Builder,
 ) -> Result<(Api, Verified)> {
-    let mut api = read::api(document, &names::service(name), target);
+    let mut api = read::api(document, corrections, &names::service(name), target);
     overlap::keep_values(&mut api);
     let used = Usage::of(&api).used;
     names::assign(&mut api, &used);
@@ -131,7 +137,8 @@ fn import(
     let product = if target == Target::Service { "svc.openapi.json" } else { "svc.rs" };
     let verified = verify::verify(&mut api, builder, product)?;
     if api.methods.is_empty() {
-        let reason = api.notes.0.keys().next().map_or("its `paths` is empty", String::as_str);
+        let reason = api.notes.0.keys().min_by_key(|note| !note.starts_with("operation"));
+        let reason = reason.map_or("its `paths` is empty", String::as_str);
         return Err(failure!(
             "the document has no operation to import: {}",
             report::one_line(reason)

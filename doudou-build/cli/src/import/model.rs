@@ -7,6 +7,9 @@ use serde_json::Value;
 pub(super) const ANY: &str = "serde_json::Value";
 pub(super) const STRING: &str = "String";
 pub(super) const UPLOAD: &str = "doudou_rt::Upload";
+/// The member of a form's media type which says that its fields may be in the query string.
+pub(super) const ALSO_IN_QUERY: &str = "x-also-in-query";
+
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const MULTIPART: &str = "multipart/form-data";
 pub(super) const BYTES: &str = "bytes::Bytes";
@@ -32,6 +35,8 @@ pub(super) struct Api {
     /// The type that replaces problem details in the runtime's own errors.
     pub(super) envelope: Option<usize>,
     pub(super) notes: Notes,
+    /// The number of places among the notes at which the document itself was changed.
+    pub(super) corrections: usize,
 }
 
 impl Api {
@@ -45,12 +50,17 @@ impl Api {
 }
 
 /// The approximations and omissions, each with the parts of the document that it affects.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Notes(pub(super) BTreeMap<String, BTreeSet<String>>);
 
 impl Notes {
     pub(super) fn add(&mut self, origin: &str, text: impl Into<String>) {
         self.0.entry(text.into()).or_default().insert(origin.to_owned());
+    }
+
+    /// Counts the places of all notes.
+    pub(super) fn count(&self) -> usize {
+        self.0.values().map(BTreeSet::len).sum()
     }
 }
 

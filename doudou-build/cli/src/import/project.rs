@@ -64,16 +64,21 @@ pub(crate) fn project(
     source: &Source,
     database: Option<&Database<'_>>,
 ) -> Result<Project> {
-    let document = super::load(path, only)?;
+    let (document, notes) = super::load(path, only, Target::Service)?;
     let is_3_0 = text(&document["openapi"]).starts_with("3.0");
     let version = if is_3_0 { OpenApiVersion::V3_0 } else { OpenApiVersion::V3_1 };
     let builder = doudou_build::configure().openapi_version(version);
-    let (mut api, code) = super::import(&document, module, Target::Service, builder)?;
+    let (mut api, code) = super::import(&document, notes, module, Target::Service, builder)?;
     for id in Writer::new(&api).converted() {
         let note =
             "also the body of the runtime's own errors: review `From<Problem>` in src/svc.rs";
         api.notes.add(&api.types[id].origin, note);
     }
+    let url = document::server_url(&document);
+    let root = root_path(&url).unwrap_or_else(|| {
+        api.notes.add(&url, "left out: the path of the server URL; set GDD_ROUTE_ROOT_PATH");
+        ""
+    });
     let original = format!("{document:#}\n");
     let differences = match compat(&original, &code.product) {
         Ok(changes) => changes.into_iter().map(|change| change.message).collect(),
@@ -122,7 +127,7 @@ pub(crate) fn project(
     let (writer, modules) = (Writer::new(&api), Modules::of(&api));
     files
         .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
-    Ok(Project { files, dependencies, root: root_path(&document::server_url(&document)) })
+    Ok(Project { files, dependencies, root: root.to_owned() })
 }
 
 /// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.
@@ -143,10 +148,10 @@ fn dependencies(code: &Verified, source: &Source, database: Option<&Database<'_>
     format!("{lines}\n\n[build-dependencies]\n{}", for_build.join("\n"))
 }
 
-/// Returns the path of a server URL, or an empty text.
-fn root_path(url: &str) -> String {
+/// Returns the path of a server URL, which may be empty, or `None` if it has unusual characters.
+fn root_path(url: &str) -> Option<&str> {
     let rest = url.split_once("//").map_or(url, |it| it.1);
     let is_plain =
         |path: &&str| path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
-    rest.find('/').map(|at| &rest[at..]).filter(is_plain).unwrap_or_default().to_owned()
+    Some(rest.find('/').map_or("", |at| &rest[at..])).filter(is_plain)
 }

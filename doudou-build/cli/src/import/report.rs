@@ -13,7 +13,8 @@ pub(crate) const REPORT: &str = "IMPORT.md";
 const MAX_SHOWN: usize = 12;
 
 const UNDOCUMENTED: &str = "
-The old server may differ from its document, so run its tests against this service too.
+The old server may differ from its document, so run its tests against this service too. Documents
+often lack fields, result types, error codes, and the authentication that middleware does.
 `#[lenient]` in src/svc.rs accepts `\"1\"` for a number, `null` for an omitted field, and names in
 another letter case. `doudou_rt::set_status` in a method sends another success status.
 ";
@@ -70,9 +71,14 @@ pub(super) fn one_line(text: &str) -> String {
 /// original and the generated document, if they were compared.
 pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
     let Notes(notes) = &api.notes;
-    let summary = format!("Imported {}", output::count(api.methods.len(), "operation"));
+    let summary = format!(
+        "Imported {}, with {} approximated, corrected or left out",
+        output::count(api.methods.len(), "operation"),
+        output::count(api.notes.count(), "place")
+    );
     output::line(&summary);
-    let mut text = format!("# Import report\n\n{summary}.\n\n## Approximated or left out\n\n");
+    let mut text =
+        format!("# Import report\n\n{summary}.\n\n## Approximated, corrected or left out\n\n");
     let mut notes = Vec::from_iter(notes);
     notes.sort_by_key(|(note, _)| !note.starts_with("operation"));
     for (index, (note, origins)) in notes.iter().enumerate() {
@@ -90,11 +96,14 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
     text.extend(notes.is_empty().then_some("Nothing.\n"));
     text += &rewritten_values(api);
     if let Some(differences) = differences {
-        output::line(format_args!(
-            "{} against the document",
-            output::count(differences.len(), "breaking change")
-        ));
-        text += "\n## Breaking changes against the document\n\n";
+        // The comparison can't see these.
+        let corrected = match api.corrections {
+            0 => String::new(),
+            count => format!(", after {} of it", output::count(count, "correction")),
+        };
+        let count = output::count(differences.len(), "breaking change");
+        output::line(format_args!("{count} against the document{corrected}"));
+        text += &format!("\n## Breaking changes against the document{corrected}\n\n");
         text.extend(differences.iter().map(|it| format!("- {}\n", one_line(it))));
         text.extend(differences.is_empty().then_some("None.\n"));
         text += UNDOCUMENTED;

@@ -24,6 +24,8 @@ pub(crate) struct Declared {
     pub(crate) document: String,
     /// The path of the TypeScript client in build.rs.
     pub(crate) typescript: Option<PathBuf>,
+    /// The document of `compatible_with` in build.rs.
+    pub(crate) baseline: Option<PathBuf>,
     /// The file of `.proto(…)`, if the server takes gRPC calls.
     pub(crate) proto: Option<ProtoFile>,
     /// Whether build.rs generates its server.
@@ -104,6 +106,7 @@ impl Declared {
                 diagnostics,
                 document,
                 typescript,
+                baseline: doudou_build::tooling::baseline_path(&builder).map(|it| folder.join(it)),
                 proto,
                 has_server,
                 builder,

@@ -305,6 +305,108 @@ components: {schemas: {Name: {type: string}}}",
 }
 
 #[test]
+fn the_habits_of_swag_are_corrected_and_counted() {
+    let mut folder = with_document(
+        "swagger: '2.0'
+info: {title: Labels, version: '1', contact: {}}
+paths:
+  /labels:
+    get:
+      parameters: [{in: body, name: state, schema: {type: integer}}]
+      responses: {200: {schema: {$ref: '#/definitions/app.Response'}}}
+    post:
+      parameters:
+        - {in: body, name: title, required: true, schema: {type: string}}
+        - {in: body, name: author, schema: {type: integer}}
+      responses: {204: {}}
+definitions:
+  app.Response: {type: object, properties: {data: {type: object}}}
+  app.Unused: {type: object, properties: {data: {type: object}}}",
+    );
+    let counts =
+        ["with 4 places", "\n0 breaking changes against the document, after 4 corrections"];
+    folder.expect(0, "doudou new labels --from api.yaml", &counts);
+    folder.enter("labels");
+    assert_has(
+        &folder.read("IMPORT.md"),
+        &["fields of one object\n  - `POST /labels`", "Response > data"],
+    );
+    assert_code(
+        &folder,
+        "src/svc.rs",
+        &["#[query] state: Option<i64>", "-urlencoded\", \"multipart/"],
+    );
+    let fields =
+        ["pub title: String", "pub author: Option<i64>", "data: Option<serde_json::Value>"];
+    assert_code(&folder, "src/types.rs", &fields);
+
+    folder.run(0, "doudou generate --check");
+    folder.replace("src/types.rs", "pub title: String", "pub title: bool");
+    folder.expect(1, "doudou generate --check", &["breaking change", "against src/original.json"]);
+    folder.expect(
+        0,
+        "doudou generate --doc src/original.json && doudou generate --check",
+        &["up to date"],
+    );
+}
+
+#[test]
+fn the_habits_of_go_doudou_are_corrected() {
+    let document = "openapi: 3.0.2
+info: {title: Usersvc, version: v20220709}
+paths:
+  /page:
+    post:
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Page'}}}}
+      responses: {200: {content: {application/json: {schema: {$ref: '#/components/schemas/PageRet'}}}}}
+  /sign/up:
+    post:
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema: {required: [a], properties: {a: &text {type: string}, b: *text, c: *text, d: *text}}
+      responses: {204: {}}
+components:
+  schemas:
+    Page: {required: [orders, size], properties: {orders: {type: array, items: *text}, size: {type: integer}}}
+    PageRet: {required: [items], properties: {items: {type: object}}}";
+    let folder = with_document(document);
+    folder.expect(0, "doudou new users --from api.yaml", &["\n0 breaking", "PageRet > items"]);
+    let fields = [
+        "orders: Option<Vec<String>>",
+        "#[serde(default)] pub size: i64",
+        "items: serde_json::Value",
+    ];
+    assert_code(&folder, "users/src/types.rs", &fields);
+    assert_code(&folder, "users/src/svc.rs", &["#[form] a: String"]);
+    // A client sends all fields, as the document asks.
+    folder.run(0, "doudou client api.yaml");
+    assert_code(
+        &folder,
+        "usersvc-client/src/types.rs",
+        &["orders: Vec<String>", "items: serde_json::Value"],
+    );
+
+    folder.write("api.yaml", &document.replace("v20220709", "v1"));
+    folder.expect(0, "doudou new other --from api.yaml", &["with 0 places"]);
+    assert_code(&folder, "other/src/types.rs", &["orders: Vec<String>", "items: BTreeMap<"]);
+}
+
+#[test]
+fn parts_that_no_parser_sees_are_named() {
+    let folder = with_document(
+        r#"{"swagger": "2.0", "basePath": "/a b", "paths": {
+            "/a": {"put": {"responses": {"204": {}}}},
+            "/a": {"get": {"responses": {"204": {}}}, "POST": {"responses": {}}, "link": {"responses": {}}}
+        }}"#,
+    );
+    let notes =
+        ["repeated key (paths > /a)", "lower case (POST /a)", "(LINK /a)", "GDD_ROUTE_ROOT_PATH"];
+    folder.expect(0, "doudou new odd --from api.yaml", &notes);
+}
+
+#[test]
 fn a_part_of_a_document_can_be_chosen() {
     let folder =
         with_document(&LIBRARY.replace("    delete:\n", "    delete:\n      tags: [Old Books]\n"));

@@ -1,5 +1,6 @@
 //! Converts Swagger 2.0 to OpenAPI 3.0.
 
+mod body;
 mod operation;
 mod schema;
 
@@ -13,7 +14,8 @@ pub(super) fn convert(root: &Value) -> Value {
     if let Some(servers) = servers(root) {
         document["servers"] = servers;
     }
-    document["paths"] = map(&root["paths"], |item| operation::path_item(root, item));
+    let lists_fields = body::lists_fields(root);
+    document["paths"] = map(&root["paths"], |item| operation::path_item(root, item, lists_fields));
     let parameters: Value = members(&root["parameters"])
         .filter(|(_, parameter)| !operation::is_in_body(parameter))
         .map(|(name, parameter)| (name, operation::parameter(parameter)))

@@ -4,42 +4,58 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
-use super::{items, map, members, pick, reference, schema};
-use crate::document::percent_decoded;
+use super::{body, items, map, members, pick, reference, schema};
+use crate::document::{CORRECTIONS, percent_decoded};
 
 const VERBS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "patch"];
 const UNCHANGED: [&str; 7] =
     ["tags", "summary", "description", "externalDocs", "operationId", "deprecated", "security"];
+const JSON: &str = "application/json";
 const FORM: &str = "application/x-www-form-urlencoded";
 const MULTIPART: &str = "multipart/form-data";
 
 /// Converts a path item. Its parameters move into the operations, because they may be bodies.
-pub(super) fn path_item(root: &Value, item: &Value) -> Value {
+/// `lists_fields` says that the document has a body parameter for each field.
+pub(super) fn path_item(root: &Value, item: &Value, lists_fields: bool) -> Value {
     let mut new = pick(item, &["$ref"]);
-    for (verb, old) in members(item).filter(|(verb, _)| VERBS.contains(verb)) {
-        new[verb] = operation(root, item, old);
+    for (verb, old) in members(item) {
+        if VERBS.contains(&verb) || old.get("responses").is_some() {
+            new[verb] = operation(root, item, (verb, old), lists_fields);
+        }
     }
     new
 }
 
-fn operation(root: &Value, item: &Value, old: &Value) -> Value {
-    let mut new = pick(old, &UNCHANGED);
-    let key = |parameter| ["in", "name", "$ref"].map(|it| resolve(root, parameter)[it].as_str());
+fn operation(root: &Value, item: &Value, (verb, old): (&str, &Value), lists_fields: bool) -> Value {
+    let (mut new, mut notes) = (pick(old, &UNCHANGED), Vec::new());
+    let key =
+        |parameter| match ["in", "name", "$ref"].map(|it| resolve(root, parameter)[it].as_str()) {
+            // The operation's body replaces that of the path.
+            [body @ Some("body"), ..] => [body, None, None],
+            key => key,
+        };
     let own: HashSet<_> = items(&old["parameters"]).map(key).collect();
     let inherited = items(&item["parameters"]).filter(|it| !own.contains(&key(it)));
     let (in_body, others): (Vec<_>, Vec<_>) =
         inherited.chain(items(&old["parameters"])).partition(|it| is_in_body(resolve(root, it)));
-    if !others.is_empty() {
-        new["parameters"] = others.into_iter().map(parameter).collect();
+    let mut others = Vec::from_iter(others.into_iter().map(parameter));
+    let (mut bodies, fields): (Vec<_>, Vec<_>) =
+        in_body.into_iter().map(|it| resolve(root, it)).partition(|it| it["in"] == "body");
+    let are_fields =
+        bodies.len() > 1 || lists_fields && bodies.iter().any(|it| body::is_scalar(root, it));
+    if are_fields && ["get", "head"].contains(&verb) {
+        notes.push("the body parameters of a GET or HEAD are taken to be query parameters".into());
+        others.extend(bodies.drain(..).map(|old| {
+            let mut new = parameter(old);
+            new["in"] = "query".into();
+            new
+        }));
     }
-    let in_body: Vec<&Value> = in_body.into_iter().map(|it| resolve(root, it)).collect();
-    let consumes = media_types(root, old, "consumes");
-    if let Some(body) = in_body.iter().rfind(|it| it["in"] == "body") {
-        new["requestBody"] = pick(body, &["description", "required"]);
-        let media = json!({ "schema": schema::of_parameter(body) });
-        new["requestBody"]["content"] = content(&consumes, &media);
-    } else if !in_body.is_empty() {
-        new["requestBody"] = form(&in_body, consumes);
+    if !others.is_empty() {
+        new["parameters"] = others.into();
+    }
+    if let Some(body) = request_body(root, old, (&bodies, are_fields), &fields, &mut notes) {
+        new["requestBody"] = body;
     }
     let produces = media_types(root, old, "produces");
     // A shared response has the document's media types, so other types need a copy.
@@ -53,11 +69,68 @@ fn operation(root: &Value, item: &Value, old: &Value) -> Value {
     if let Some(success) = success.filter(|_| is_download) {
         success["content"] = content(&produces, &json!({}));
     }
+    let mut schemas = members(&old["responses"]).filter_map(|it| resolve(root, it.1).get("schema"));
+    if schemas.any(|schema| formats(root, schema, &produces) != produces) {
+        notes.push("a JSON object or list is not also sent as `text/plain`".into());
+    }
+    if old.get("schemes").is_some_and(|own| *own != root["schemes"]) {
+        notes.push("uses the common base URL instead of its own `schemes`".into());
+    }
+    if !notes.is_empty() {
+        new[CORRECTIONS] = notes.into();
+    }
     new
 }
 
+/// Converts the body parameters and the form fields of an operation. `are_fields` says that each
+/// body parameter is a field of the body.
+fn request_body(
+    root: &Value,
+    old: &Value,
+    (bodies, are_fields): (&[&Value], bool),
+    fields: &[&Value],
+    notes: &mut Vec<String>,
+) -> Option<Value> {
+    let mut consumes = media_types(root, old, "consumes");
+    let mut new = match bodies {
+        [] if fields.is_empty() => return None,
+        [] => return Some(form(root, fields, &consumes, notes)),
+        _ if !fields.is_empty() && bodies.iter().all(|it| body::is_scalar(root, it)) => {
+            notes.push("the body parameters are taken to be further fields of the form".into());
+            return Some(form(root, &[fields, bodies].concat(), &consumes, notes));
+        }
+        [only] if !are_fields => {
+            let mut new = pick(only, &["description", "required"]);
+            new["content"] = content(&consumes, &json!({ "schema": schema::of_parameter(only) }));
+            new
+        }
+        _ => {
+            notes.push("the body parameters are taken to be the fields of one object".into());
+            if old.get("consumes").or(root.get("consumes")).is_none() {
+                notes.push("without `consumes`, these fields may be JSON or a form".into());
+                consumes.extend([FORM, MULTIPART]);
+            }
+            let media = json!({ "schema": body::object(root, bodies, notes) });
+            let is_required = bodies.iter().any(|it| it["required"] == true);
+            json!({ "required": is_required, "content": content(&consumes, &media) })
+        }
+    };
+    if !fields.is_empty() {
+        notes
+            .push("the body and the form fields are taken to be two formats of the request".into());
+        let whole = new["content"][consumes[0]].clone();
+        for (name, media) in members(&form(root, fields, &consumes, notes)["content"]) {
+            if new["content"].get(name).is_some() {
+                new["content"][JSON] = whole.clone();
+            }
+            new["content"][name] = media.clone();
+        }
+    }
+    Some(new)
+}
+
 /// Follows a reference. Returns the value itself if it is no reference or has no target.
-fn resolve<'a>(root: &'a Value, value: &'a Value) -> &'a Value {
+pub(super) fn resolve<'a>(root: &'a Value, value: &'a Value) -> &'a Value {
     let pointer = value["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
     pointer.and_then(|pointer| root.pointer(&percent_decoded(pointer))).unwrap_or(value)
 }
@@ -70,7 +143,7 @@ pub(super) fn is_in_body(parameter: &Value) -> bool {
 pub(super) fn media_types<'a>(root: &'a Value, operation: &'a Value, name: &str) -> Vec<&'a str> {
     let listed = items(operation.get(name).unwrap_or(&root[name]));
     let listed: Vec<&str> = listed.filter_map(Value::as_str).collect();
-    if listed.is_empty() { vec!["application/json"] } else { listed }
+    if listed.is_empty() { vec![JSON] } else { listed }
 }
 
 fn content(media_types: &[&str], media: &Value) -> Value {
@@ -82,7 +155,8 @@ pub(super) fn parameter(old: &Value) -> Value {
     if let Some(target) = old["$ref"].as_str() {
         return reference(target);
     }
-    let mut new = pick(old, &["name", "in", "description", "required", "deprecated"]);
+    let mut new =
+        pick(old, &["name", "in", "description", "required", "deprecated", "allowEmptyValue"]);
     new["schema"] = schema::of_parameter(old);
     let is_simple =
         old["collectionFormat"].as_str().is_none_or(|it| ["csv", "multi"].contains(&it));
@@ -104,30 +178,24 @@ fn set_list_style(old: &Value, new: &mut Value) {
     (new["style"], new["explode"]) = (style.into(), (format == "multi").into());
 }
 
-fn form(fields: &[&Value], mut consumes: Vec<&str>) -> Value {
-    let (mut media, mut required) = (json!({ "schema": { "type": "object" } }), Vec::new());
-    for field in fields {
-        let Some(name) = field["name"].as_str() else { continue };
-        let mut property = schema::of_parameter(field);
-        if let Some(description) = field.get("description").filter(|_| property.is_object()) {
-            property["description"] = description.clone();
-        }
-        media["schema"]["properties"][name] = property;
-        required.extend((field["required"] == true).then_some(name));
-        if field["type"] == "array" && !has_file(field) {
+fn form(root: &Value, fields: &[&Value], consumes: &[&str], notes: &mut Vec<String>) -> Value {
+    let mut media = json!({ "schema": body::object(root, fields, notes) });
+    for field in fields.iter().filter(|it| it["type"] == "array" && !has_file(it)) {
+        if let Some(name) = field["name"].as_str() {
             set_list_style(field, &mut media["encoding"][name]);
         }
     }
-    let is_required = !required.is_empty();
-    if is_required {
-        media["schema"]["required"] = required.into();
-    }
     let has_files = fields.iter().any(|field| has_file(field));
-    consumes.retain(|name| name.starts_with(MULTIPART) || name.starts_with(FORM) && !has_files);
-    if consumes.is_empty() {
-        consumes.push(if has_files { MULTIPART } else { FORM });
+    let mut forms = consumes.to_vec();
+    forms.retain(|name| name.starts_with(MULTIPART) || name.starts_with(FORM) && !has_files);
+    if forms.is_empty() {
+        forms.push(if has_files { MULTIPART } else { FORM });
+        if !has_files {
+            notes.push(format!("`consumes` names no form, so the form is taken to be `{FORM}`"));
+        }
     }
-    json!({ "required": is_required, "content": content(&consumes, &media) })
+    let is_required = fields.iter().any(|field| field["required"] == true);
+    json!({ "required": is_required, "content": content(&forms, &media) })
 }
 
 fn has_file(field: &Value) -> bool {
@@ -143,17 +211,18 @@ pub(super) fn response(root: &Value, old: &Value, produces: &[&str]) -> Value {
         new["headers"] = map(headers, parameter);
     }
     if let Some(schema) = old.get("schema") {
-        // `produces` is one list for all responses of an operation. Beside JSON, plain text is the
-        // format of its strings, because an object has no such form.
-        let target = resolve(root, schema);
-        let is_json = produces.iter().any(|name| name.contains("json"))
-            && (["object", "array"].iter().any(|it| target["type"] == *it)
-                || target.get("properties").or(target.get("allOf")).is_some());
-        let produces = produces.iter().filter(|name| !(is_json && name.starts_with("text/plain")));
-        new["content"] = content(
-            &Vec::from_iter(produces.copied()),
-            &json!({ "schema": schema::convert(schema) }),
-        );
+        let media = json!({ "schema": schema::convert(schema) });
+        new["content"] = content(&formats(root, schema, produces), &media);
     }
     new
+}
+
+/// Returns the media types of a response. `produces` is one list for all responses of an operation.
+/// Beside JSON, plain text is the format of its strings, because an object has no such form.
+fn formats<'a>(root: &Value, schema: &Value, produces: &[&'a str]) -> Vec<&'a str> {
+    let target = resolve(root, schema);
+    let is_json = produces.iter().any(|name| name.contains("json"))
+        && (["object", "array"].iter().any(|it| target["type"] == *it)
+            || target.get("properties").or(target.get("allOf")).is_some());
+    produces.iter().copied().filter(|name| !(is_json && name.starts_with("text/plain"))).collect()
 }

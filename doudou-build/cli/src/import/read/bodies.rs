@@ -10,7 +10,8 @@ use super::types::type_name;
 use super::{Reader, Site};
 use crate::import::document::{items, members, text};
 use crate::import::model::{
-    Base, FORM, Field, GROUP_FROM, Kind, MULTIPART, Method, Place, STRING, Type, UPLOAD,
+    ALSO_IN_QUERY, Base, FORM, Field, GROUP_FROM, Kind, MULTIPART, Method, Place, STRING, Type,
+    UPLOAD,
 };
 
 pub(super) const JSON: &str = "application/json";
@@ -352,9 +353,10 @@ impl<'a> Reader<'a> {
             _ => !field.ty.is(UPLOAD),
         };
         let fields = &method.parameters[start..];
-        // Only a struct can have two media types.
+        // Only a struct can have two media types, and only parameters are read from a query string.
         if content.media_types.len() == 1
             && fields.iter().filter(|it| is_value(it)).count() < GROUP_FROM
+            || content.node[ALSO_IN_QUERY] == true
             || fields.iter().any(|it| it.place != Place::Text("form", None))
         {
             return false;

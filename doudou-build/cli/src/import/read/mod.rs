@@ -26,7 +26,7 @@ use merged::{Merged, Merger};
 pub(super) use operations::{VERBS, method_name};
 
 /// Returns the API of a document. `name` is the name of the trait.
-pub(super) fn api(document: &Value, name: &str, target: Target) -> Api {
+pub(super) fn api(document: &Value, corrections: Notes, name: &str, target: Target) -> Api {
     let info = &document["info"];
     let mut reader = Reader {
         document,
@@ -41,7 +41,8 @@ pub(super) fn api(document: &Value, name: &str, target: Target) -> Api {
             methods: Vec::new(),
             types: Vec::new(),
             envelope: None,
-            notes: Notes::default(),
+            corrections: corrections.count(),
+            notes: corrections,
         },
     };
     reader.operations();

@@ -26,9 +26,15 @@ impl<'a> Reader<'a> {
             let site = Site::new(String::new(), path, true);
             let Some(item) = self.resolve(item, &site) else { continue };
             let others = members(&item["additionalOperations"]).map(|it| &**it.0);
-            for verb in others.chain(item.get("query").map(|_| "QUERY")) {
-                let note = "operation left out: a service can't declare this HTTP method";
-                self.api.notes.add(&format!("{verb} {path}"), note);
+            let unknown = members(item).filter(|(name, node)| {
+                *name == "query" || !VERBS.contains(&name.as_str()) && node["responses"].is_object()
+            });
+            for verb in others.chain(unknown.map(|it| &**it.0)) {
+                let note = match VERBS.contains(&&*verb.to_lowercase()) {
+                    true => "operation left out: write its HTTP method in lower case",
+                    false => "operation left out: a service can't declare this HTTP method",
+                };
+                self.api.notes.add(&format!("{} {path}", verb.to_uppercase()), note);
             }
             for verb in VERBS.into_iter().filter(|verb| item[verb].is_object()) {
                 let Some(node) = self.resolve(&item[verb], &site) else { continue };
@@ -45,8 +51,13 @@ impl<'a> Reader<'a> {
                 self.define_pending();
             }
         }
-        for (name, _) in members(&self.document["webhooks"]) {
+        for (name, _) in
+            ["webhooks", "x-webhooks"].iter().flat_map(|it| members(&self.document[it]))
+        {
             self.api.notes.add(name, "webhook left out");
+        }
+        for (path, _) in members(&self.document["x-ms-paths"]) {
+            self.api.notes.add(path, "operation left out: it is in `x-ms-paths`");
         }
     }
 

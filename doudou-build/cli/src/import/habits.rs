@@ -1,0 +1,171 @@
+//! Corrects the known mistakes of the programs that write documents.
+//!
+//! The corrected document is the one that is translated, saved and compared, so each correction gets
+//! a note. `doudou diff` and `compatible_with` make none of those that are specific to Go.
+
+use std::collections::BTreeSet;
+
+use doudou_build::tooling::CORRECTIONS;
+use serde_json::{Value, json};
+
+use super::document::{items, members, reference_name, text};
+use super::model::{ALSO_IN_QUERY, FORM, Notes, Target, reachable};
+
+const ANY_VALUE: &str = "any JSON value instead of an object without properties, which is how Go's \
+    `interface{}` is described";
+const OMITTED: &str = "optional in requests, because go-doudou takes a missing field for its zero \
+    value; if the Go field has a `validate` tag, add its rules";
+const WIDE_INTEGERS: &str =
+    "go-doudou describes Go's `int` as `int32`; change an `i32` that needs 64 bits to `i64`";
+const WHOLE_BODY: &str = "the whole body is one JSON value; if swag's `@Param` meant a field of an \
+    object, take a struct instead";
+
+/// The program that wrote a document.
+#[derive(Clone, Copy, PartialEq)]
+enum Author {
+    GoDoudou,
+    Swag,
+    Other,
+}
+
+impl Author {
+    /// Neither program names itself, so their fixed parts must identify them.
+    fn of(document: &Value) -> Self {
+        let info = &document["info"];
+        let date = text(&info["version"]).strip_prefix('v').filter(|it| it.len() == 8);
+        let names = Vec::from_iter(members(&document["components"]["schemas"]).map(|it| it.0));
+        let is_qualified =
+            |name: &&&String| name.starts_with(char::is_lowercase) && name.contains('.');
+        let has_go_names = names.iter().filter(is_qualified).count() * 2 > names.len();
+        // swag writes `contact` even if it is empty.
+        let has_swags_info = info["contact"].is_object() && has_go_names
+            || info["contact"] == json!({}) && names.is_empty();
+        match text(&document["openapi"]) {
+            "3.0.2" if date.is_some_and(|it| it.parse::<u32>().is_ok()) => Self::GoDoudou,
+            version if version.starts_with("3.0") && has_swags_info => Self::Swag,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// Corrects a document, and adds notes for that and for the conversion from Swagger 2.
+pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
+    let (author, is_service) = (Author::of(document), target == Target::Service);
+    let (mut used, mut sent) = (Vec::new(), Vec::new());
+    for (path, item) in members_mut(document, "paths") {
+        for (verb, operation) in item.as_object_mut().into_iter().flatten() {
+            let origin = format!("{} {path}", verb.to_uppercase());
+            let converted = operation.as_object_mut().and_then(|it| it.remove(CORRECTIONS));
+            items(&converted.unwrap_or_default())
+                .iter()
+                .for_each(|it| notes.add(&origin, text(it)));
+            if author == Author::Other || !operation.is_object() {
+                continue;
+            }
+            references(operation, &mut used);
+            references(&operation["parameters"], &mut sent);
+            let body = operation.get_mut("requestBody");
+            for (name, media) in body.into_iter().flat_map(|it| members_mut(it, "content")) {
+                let Some(schema) = media.get_mut("schema") else { continue };
+                if name.contains("json") {
+                    references(schema, &mut sent);
+                    free_objects(schema, &origin, notes);
+                    let kind = text(&schema["type"]);
+                    if author == Author::Swag && !["", "array", "object"].contains(&kind) {
+                        notes.add(&origin, WHOLE_BODY);
+                    }
+                } else if name == FORM && author == Author::GoDoudou {
+                    media[ALSO_IN_QUERY] = true.into();
+                }
+            }
+            let responses = members_mut(operation, "responses");
+            for (_, media) in responses.flat_map(|(_, response)| members_mut(response, "content")) {
+                media.get_mut("schema").into_iter().for_each(|it| free_objects(it, &origin, notes));
+            }
+        }
+    }
+    let [used, sent] = [used, sent].map(|roots| with_parts(document, &roots));
+    let components = document.get_mut("components");
+    for (name, schema) in components.into_iter().flat_map(|it| members_mut(it, "schemas")) {
+        // A named object without properties is an empty struct.
+        if used.contains(name) {
+            free_parts(schema, name, notes);
+        }
+        if author == Author::GoDoudou && is_service && sent.contains(name) {
+            allow_omissions(schema, name, notes);
+        }
+    }
+    if author == Author::GoDoudou && is_service {
+        notes.add("all operations", WIDE_INTEGERS);
+    }
+}
+
+/// Lists the members of an object in a value.
+fn members_mut<'a>(
+    value: &'a mut Value,
+    name: &str,
+) -> impl Iterator<Item = (&'a String, &'a mut Value)> + use<'a> {
+    value.get_mut(name).and_then(Value::as_object_mut).into_iter().flatten()
+}
+
+/// Collects the names of the components that a value refers to.
+fn references(value: &Value, names: &mut Vec<String>) {
+    names.extend(value["$ref"].as_str().map(reference_name));
+    members(value).map(|it| it.1).chain(items(value)).for_each(|part| references(part, names));
+}
+
+/// Returns the names of some schemas, and of all that they contain.
+fn with_parts(document: &Value, roots: &[String]) -> BTreeSet<String> {
+    let schemas = document["components"]["schemas"].as_object();
+    let known = |name: &String| Some(schemas?.get_key_value(name)?.0);
+    let found = reachable(roots.iter().filter_map(known), |name| {
+        let mut parts = Vec::new();
+        references(&document["components"]["schemas"][name], &mut parts);
+        Vec::from_iter(parts.iter().filter_map(known))
+    });
+    found.into_iter().cloned().collect()
+}
+
+/// Lets a schema and its parts be any value where they are an object without further keywords.
+fn free_objects(schema: &mut Value, origin: &str, notes: &mut Notes) {
+    let is_bare = members(schema).all(|(name, _)| {
+        ["type", "description", "example"].contains(&&**name) || name.starts_with("x-")
+    });
+    if is_bare && schema["type"] == "object" {
+        schema.as_object_mut().map(|it| it.remove("type"));
+        notes.add(origin, ANY_VALUE);
+    }
+    free_parts(schema, origin, notes);
+}
+
+fn free_parts(schema: &mut Value, origin: &str, notes: &mut Notes) {
+    for (name, property) in members_mut(schema, "properties") {
+        free_objects(property, &format!("{origin} > {name}"), notes);
+    }
+    for keyword in ["items", "additionalProperties"] {
+        schema.get_mut(keyword).into_iter().for_each(|it| free_objects(it, origin, notes));
+    }
+    let parts = schema.get_mut("allOf").and_then(Value::as_array_mut).into_iter().flatten();
+    parts.for_each(|part| free_parts(part, origin, notes));
+}
+
+/// Makes the required properties optional. Those of a simple type get Go's zero value as a default.
+fn allow_omissions(schema: &mut Value, origin: &str, notes: &mut Notes) {
+    let required = schema.as_object_mut().and_then(|it| it.remove("required")).unwrap_or_default();
+    for (name, property) in members_mut(schema, "properties") {
+        let origin = format!("{origin} > {name}");
+        allow_omissions(property, &origin, notes);
+        if !items(&required).iter().any(|it| it == name) {
+            continue;
+        }
+        notes.add(&origin, OMITTED);
+        let zero = match text(&property["type"]) {
+            _ if property.get("default").or(property.get("enum")).is_some() => continue,
+            "boolean" => json!(false),
+            "integer" | "number" => json!(0),
+            "string" if property.get("format").is_none() => json!(""),
+            _ => continue,
+        };
+        property["default"] = zero;
+    }
+}

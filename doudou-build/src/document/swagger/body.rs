@@ -1,0 +1,56 @@
+//! Converts the body parameters of a Swagger 2.0 operation.
+//!
+//! Swagger allows one, for the whole body. swag writes one for each field, as a comment such as
+//! `@Param title body string true` declares it, and Gin reads those from JSON or from a form.
+
+use serde_json::{Value, json};
+
+use super::operation::resolve;
+use super::{items, members, schema};
+
+/// Whether some operation has several body parameters.
+pub(super) fn lists_fields(root: &Value) -> bool {
+    let mut operations = members(&root["paths"]).flat_map(|(_, item)| members(item));
+    operations.any(|(_, operation)| {
+        items(&operation["parameters"]).filter(|it| resolve(root, it)["in"] == "body").count() > 1
+    })
+}
+
+pub(super) fn is_scalar(root: &Value, parameter: &Value) -> bool {
+    let schema = resolve(root, parameter.get("schema").unwrap_or(parameter));
+    ["boolean", "integer", "number", "string"].iter().any(|name| schema["type"] == *name)
+}
+
+/// Whether a parameter is a struct, whose fields are those of the body whatever its name is.
+fn is_struct(root: &Value, parameter: &Value) -> bool {
+    let schema = resolve(root, &parameter["schema"]);
+    schema.get("properties").or(schema.get("allOf")).is_some()
+}
+
+/// Returns the schema of an object with the fields of all parameters.
+pub(super) fn object(root: &Value, parameters: &[&Value], notes: &mut Vec<String>) -> Value {
+    let (mut own, mut parts, mut required) = (json!({ "type": "object" }), Vec::new(), Vec::new());
+    for parameter in parameters {
+        let mut schema = schema::of_parameter(parameter);
+        let name = parameter["name"].as_str().unwrap_or_default();
+        if parameter["in"] == "body" && is_struct(root, parameter) {
+            parts.push(schema);
+        } else if name.is_empty() || own["properties"].get(name).is_some() {
+            notes.push(format!("left out: the field `{name}`, whose name is empty or repeated"));
+        } else {
+            if let Some(description) = parameter.get("description").filter(|_| schema.is_object()) {
+                schema["description"] = description.clone();
+            }
+            own["properties"][name] = schema;
+            required.extend((parameter["required"] == true).then_some(name));
+        }
+    }
+    if !required.is_empty() {
+        own["required"] = required.into();
+    }
+    if parts.is_empty() {
+        return own;
+    }
+    parts.push(own);
+    json!({ "allOf": parts })
+}

@@ -112,7 +112,7 @@ fn becomes_a_service(server: &'static TestServer) {
     let sync = r#"println!("{:?}", db.sync(crm::dao::TABLES).await.unwrap_err().to_string()); //"#;
     folder.replace("src/main.rs", "//", sync);
     let mut running = folder.start("TZ=CST-8 DB_SYNC=check doudou run --once --port 0");
-    let differences = running.wait_for("the tables differ");
+    let differences = running.wait_for("cannot start on these tables");
     assert!(
         differences.contains("solved") && differences.matches(r"\n  ").count() == 1,
         "{differences}"
@@ -184,7 +184,13 @@ fn becomes_a_service(server: &'static TestServer) {
             r#""seats":null,"floors":2,"logo":null,"tags":null"#,
         ),
         ("POST", "/dept", r#"{"id": 6, "tenant_id": 1, "logo": "eQ=="}"#, 201, "eQ=="),
-        ("PUT", "/dept/1", r#"{"tenant_id": 2}"#, 400, "tenant_id"),
+        (
+            "PUT",
+            "/dept/1",
+            r#"{"tenant_id": 2, "seats": 1, "floors": 1, "logo": null, "tags": null}"#,
+            400,
+            "tenant_id",
+        ),
         ("DELETE", "/dept/1", "", 204, ""),
     ]);
     let is_deleted = "is_del = 0 AND deleted_on > 0 AND modified_on > 0";

@@ -18,8 +18,7 @@ pub struct Fields {
     pub computed: Option<i32>,
     #[dd(generated = "(concat(latin, 'x'))", stored)]
     pub kept: String,
-    #[dd(set_on_delete)]
-    #[dd(type = "datetime(3)", default = "now(3)", on_update = "CURRENT_TIMESTAMP(3)")]
+    #[dd(set_on_delete, type = "datetime(3)", default = "now(3)", on_update = "CURRENT_TIMESTAMP(3)")]
     pub touched: NaiveDateTime,
     #[dd(default = 0, fill = "former % 2", down(former = "0"))]
     pub zero: i8,

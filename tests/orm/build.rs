@@ -3,8 +3,10 @@
 fn main() {
     doudou_ddl::compile("before");
     doudou_ddl::compile("after");
+    doudou_ddl::compile("domains");
     doudou_ddl::compile("legacy");
     doudou_ddl::compile("sites");
     doudou_ddl::compile("uuids");
+    doudou_ddl::compile("zoned");
     doudou_build::compile("office.rs");
 }

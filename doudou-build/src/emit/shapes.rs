@@ -201,6 +201,9 @@ fn simple(service: &Service, ty: &Type) -> &'static str {
                         Some(r#"Time("0000-00-00 00:00:00.0")"#)
                     }
                     "Time" => Some(r#"Time("00:00:00.0")"#),
+                    "DateTime" if service.is_lenient => Some(r#"Time("0000-00-00T00:00:00Z")"#),
+                    "NaiveDate" | "Date" if service.is_lenient => Some(r#"Time("0000-00-00")"#),
+                    "NaiveTime" if service.is_lenient => Some(r#"Time("00:00:00")"#),
                     _ => (ty.kind == Some("string")).then_some("Formatted"),
                 } =>
         {

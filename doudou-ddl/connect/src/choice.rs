@@ -43,7 +43,18 @@ impl Target {
             |name: &str| Ok(lookup(name)?.filter(|it| !(hides_url && name == URL) || is_own(it)));
         let mut chosen = Self::from_variables(&lookup)?;
         chosen.doubt = doubt(&chosen, &lookup, profile);
+        chosen.warnings.extend(chosen.target.read_zone(&lookup)?);
         Ok(chosen)
+    }
+
+    /// Applies `DB_TIME_ZONE`. Returns a warning if the database has no zone.
+    ///
+    /// # Errors
+    /// Fails if the value is invalid, or if the URL declares another zone.
+    pub fn read_zone(&mut self, lookup: Lookup<'_>) -> Result<Option<String>, Error> {
+        let text = lookup(settings::TIME_ZONE.about.name)?.map(|variable| variable.value);
+        let zone = settings::TIME_ZONE.read(&|_| text.clone())?;
+        zone.map_or(Ok(None), |zone| self.declare_zone(&zone))
     }
 
     /// Describes the first statement of a profile that names another database.

@@ -26,6 +26,7 @@ mod tests;
 #[cfg(feature = "network")]
 pub mod topology;
 mod variables;
+mod zone;
 
 pub use error::Error;
 #[cfg(feature = "mysql")]
@@ -35,3 +36,4 @@ pub use mysql::Tls;
 pub use replicas::Replicas;
 pub use target::Target;
 pub use variables::{Chosen, Lookup, Variable};
+pub use zone::Zone;

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::{Error, Replicas};
+use crate::{Error, Replicas, Zone};
 
 /// The limits of `DB_ROLLBACK_WINDOW`.
 pub const WINDOWS: RangeInclusive<Duration> =
@@ -86,6 +86,8 @@ macro_rules! settings {
 settings! {
     ("DB_PREFIX", "any text", "", PREFIX: String = text,
         "prefix of the table names"),
+    ("DB_TIME_ZONE", "a zone such as `Asia/Shanghai`, an offset such as `+08:00`, or `Local`", "", TIME_ZONE: Option<Zone> = zone,
+        "zone of the times that are stored without one; empty means that of the URL, or else UTC"),
     ("DB_POOL_SIZE", "a whole number from 1", "10", POOL_SIZE: NonZeroU32 = number,
         "maximum number of connections"),
     ("DB_WAIT_MS", MILLIS, "30000", WAIT_MS: NonZeroU32 = number,
@@ -144,6 +146,10 @@ fn switch(text: &str) -> Result<bool, String> {
 
 fn replicas(text: &str) -> Result<Replicas, String> {
     Replicas::parse(text).map_err(|error| format!(": {error}"))
+}
+
+fn zone(text: &str) -> Result<Option<Zone>, String> {
+    (!text.is_empty()).then(|| text.parse()).transpose().map_err(|error| format!(": {error}"))
 }
 
 fn sync_mode(text: &str) -> Result<Option<SyncMode>, String> {

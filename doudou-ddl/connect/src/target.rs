@@ -5,11 +5,11 @@ use std::fmt;
 use doudou_model::Kind;
 use doudou_text::dotenv::{self, Environment};
 
-use crate::Error;
 #[cfg(feature = "mysql")]
 use crate::mysql::ConnectOptions;
 #[cfg(feature = "postgres")]
 use crate::postgres;
+use crate::{Error, Zone};
 
 pub(crate) const EXAMPLES: &str = "postgres://user:password@host/database, \
                         mysql://user:password@host/database or sqlite://app.db?mode=rwc";
@@ -102,6 +102,65 @@ impl Target {
                 let whole = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path));
                 whole.map_or_else(|_| path.to_owned(), |whole| whole.display().to_string())
             }
+        }
+    }
+
+    /// Returns the declared time zone, if its rules are known.
+    pub fn zone(&self) -> Option<Zone> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => options.time_zone().cloned(),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => options.zone(),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => None,
+        }
+    }
+
+    /// Declares a zone as `DB_TIME_ZONE` does. Returns a warning if the database has no zone.
+    ///
+    /// # Errors
+    /// The URL declares another zone.
+    pub fn declare_zone(&mut self, zone: &Zone) -> Result<Option<String>, Error> {
+        match (self.zone(), self) {
+            (Some(own), _) if own.agrees_with(zone) => {}
+            (Some(own), _) => {
+                return Err(Error::Options(format!(
+                    "DB_TIME_ZONE is {zone}, but the URL declares the time zone {own}; remove one"
+                )));
+            }
+            // UTC only confirms the default, in which the session is in UTC too.
+            #[cfg(feature = "mysql")]
+            (None, Self::MySql(options)) if zone.is_utc() => {
+                options.session_zone = Some(zone.clone());
+            }
+            #[cfg(feature = "mysql")]
+            (None, Self::MySql(options)) => options.client_zone = Some(zone.clone()),
+            #[cfg(feature = "postgres")]
+            (None, Self::Postgres(options)) => options.set_zone(zone)?,
+            #[cfg(feature = "sqlite")]
+            (None, Self::Sqlite(_)) => {
+                let warning = format!("DB_TIME_ZONE is {zone}, but times in SQLite stay in UTC");
+                return Ok((!zone.is_utc()).then_some(warning));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Gives a read replica the time zone of its primary.
+    pub fn adopt_zone(&mut self, primary: &Self) {
+        match (self, primary) {
+            #[cfg(feature = "mysql")]
+            (Self::MySql(own), Self::MySql(primary)) => {
+                own.client_zone.clone_from(&primary.client_zone);
+                own.session_zone.clone_from(&primary.session_zone);
+            }
+            #[cfg(feature = "postgres")]
+            (Self::Postgres(own), Self::Postgres(primary)) => {
+                own.time_zone.clone_from(&primary.time_zone);
+            }
+            #[allow(unreachable_patterns, reason = "there may be only one database")]
+            _ => {}
         }
     }
 

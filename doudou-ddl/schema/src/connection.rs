@@ -169,6 +169,31 @@ impl Connection {
         Ok(())
     }
 
+    /// Returns a warning if no time zone is declared, but the server or the newest rows suggest
+    /// another one than UTC.
+    #[doc(hidden)]
+    pub async fn zone_doubt(&mut self) -> Option<String> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.zone_doubt().await,
+            #[cfg(feature = "postgres")]
+            Self::Postgres(own) => own.zone_doubt().await,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => None,
+        }
+    }
+
+    /// Returns a write with the clock of the declared time zone, if the server's is in another one.
+    #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_self))]
+    pub(crate) fn with_clock(&self, sql: String) -> String {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return own.0.with_clock(sql);
+        }
+        sql
+    }
+
     /// Returns the statements that make those after them compute values as the service's writes do.
     pub(crate) fn like_writers(&self) -> String {
         #[cfg(feature = "postgres")]

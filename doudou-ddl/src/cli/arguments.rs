@@ -37,6 +37,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_SCHEMA     the database
   DB_CHARSET    utf8mb4, utf8mb3 or utf8; connections always use utf8mb4
   DB_PREFIX     the prefix of the tables, for `--pre` without a value
+  DB_TIME_ZONE  the time zone of the stored times, also with `--url`
   DB_BACKFILL_REPLICAS  the URLs of the replicas for which a backfill pauses
   NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
     };

@@ -53,6 +53,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             .retain(|name| parsed.views.iter().all(|view| view.name != *name));
         selection::leave_out(session, &parsed.declared, &mut reversed.described);
         output::warn(connection.take_warnings());
+        output::warn(connection.zone_doubt().await);
         let fresh = match arguments.overwrite {
             true => {
                 Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)

@@ -128,10 +128,11 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
     let (lookup, profile) = (|name: &str| variables.get(name), &variables.files.profile);
     let (mut target, origin, doubt) = match &common.url {
         Some(url) => {
-            let (target, warnings) =
+            let (mut target, warnings) =
                 Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
                     .map_err(|error| failed(format!("--url: {error}")))?;
             output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
+            output::warn(target.read_zone(&lookup).map_err(failed)?);
             let other = target.contradiction(&lookup, profile);
             output::warn(other.map(|it| format!("{it}, but --url selects {}", target.place())));
             (target, "--url".to_owned(), None)

@@ -67,6 +67,7 @@ pub mod __private {
     pub use crate::driver::errors::warn_once;
     pub use crate::driver::in_background;
     pub use crate::error::invalid;
+    pub use crate::options::settings::declared_zone;
     pub use crate::table::{Live, Mark, Marker};
     pub use crate::value::{FieldKind, FieldType, kind_of};
     pub use crate::*;

@@ -3,13 +3,17 @@
 
 pub mod after;
 pub mod before;
+pub mod domains;
 pub mod legacy;
 pub mod office;
 pub mod sites;
 pub mod uuids;
+pub mod zoned;
 
 doudou_rt::include_tables!(pub mod dao, "after");
+doudou_rt::include_tables!(pub mod domains_dao, "domains");
 doudou_rt::include_tables!(pub mod legacy_dao, "legacy");
 doudou_rt::include_tables!(pub mod old_dao, "before");
 doudou_rt::include_tables!(pub mod sites_dao, "sites");
 doudou_rt::include_tables!(pub mod uuids_dao, "uuids");
+doudou_rt::include_tables!(pub mod zoned_dao, "zoned");

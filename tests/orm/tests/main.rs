@@ -98,6 +98,7 @@ mod trips;
 mod upserts;
 mod views;
 mod warnings;
+mod zones;
 
 use doudou_test_support::orm::{all_urls, urls};
 use doudou_test_support::production;

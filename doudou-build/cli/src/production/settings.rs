@@ -17,9 +17,10 @@ pub(super) const PRODUCTION: &str = "prod";
 pub(super) const GOSSIP_KEY: &str = "GDD_MEM_SECRET_KEY";
 
 /// The variables of `.env` that describe the service itself, and so apply in every profile.
-const INHERITED: [&str; 12] = [
+const INHERITED: [&str; 13] = [
     "DB_PREFIX",
     "DB_TIMEOUT_MS",
+    "DB_TIME_ZONE",
     "GDD_GRACE_TIMEOUT",
     "GDD_LOAD_SHEDDING",
     "GDD_MANAGE_PORT",

@@ -143,10 +143,10 @@ impl Files {
         Self { profile, ..files }
     }
 
-    /// Reads one file. Unless that has a prefix, the project's stays: it names the tables, not the
-    /// database.
+    /// Reads one file. Unless that has its own, the project's prefix and time zone stay: they describe
+    /// the tables, not the database.
     fn of_path(path: &Path) -> Self {
-        const PREFIX: &str = "DB_PREFIX";
+        const KEPT: [&str; 2] = ["DB_PREFIX", "DB_TIME_ZONE"];
         let mut profile = Profile::new(path.display().to_string(), Selection::Path);
         let mut files = profile.add(path, &process);
         let own = path.file_name().and_then(|file| profile_of(file.to_str()?));
@@ -154,8 +154,10 @@ impl Files {
             Some(own) if name == PROFILE => Some(own.to_owned()),
             _ => process(name),
         });
-        project.entries.retain(|name, _| name == PREFIX);
-        if !files.entries.contains_key(PREFIX) && !project.entries.is_empty() {
+        project
+            .entries
+            .retain(|name, _| KEPT.contains(&&**name) && !files.entries.contains_key(name));
+        if !project.entries.is_empty() {
             files.append(Self {
                 entries: project.entries,
                 paths: project.paths,

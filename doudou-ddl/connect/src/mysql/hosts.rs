@@ -74,8 +74,9 @@ impl topology::Host for Candidate {
         let Self { options, is_listed } = self.clone();
         let mut warnings = Vec::new();
         let mut batcher = Batcher::open(&options, &mut warnings).await?;
-        let session =
+        let mut session =
             session::configure(&mut batcher, options.lock_wait_timeout, &mut warnings).await?;
+        session.clock = super::zone::apply(&mut batcher, &options).await?;
         let connection = Opened { batcher, session, options, warnings, is_listed };
         match connection.session.node.rank(is_listed) {
             Ok(rank) => Ok((connection, rank)),

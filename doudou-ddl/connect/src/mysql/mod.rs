@@ -8,6 +8,7 @@ mod node;
 mod options;
 mod relay;
 pub mod session;
+pub mod zone;
 
 pub use hosts::{Opened, open};
 pub use login::connect_with_keepalives;

@@ -2,8 +2,8 @@
 
 use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
-use crate::Error;
 use crate::network::{ESCAPING, decode, invalid};
+use crate::{Error, Zone};
 
 /// Connection options. Parse them from a URL, or start from [`Default`].
 #[derive(Clone, PartialEq, Eq)]
@@ -39,6 +39,10 @@ pub struct ConnectOptions {
     /// The time for which a statement keeps trying to lock its table, in waits of 1 s. MySQL waits
     /// at least once; MariaDB also accepts 0. Default: 10 s.
     pub lock_wait_timeout: Duration,
+    /// The zone of the stored times: Go's `loc`. It leaves the session in the server's zone.
+    pub client_zone: Option<Zone>,
+    /// The zone of the session: `time_zone`. Without `client_zone`, also that of the stored times.
+    pub session_zone: Option<Zone>,
 }
 
 /// Whether a connection is encrypted.
@@ -93,6 +97,8 @@ impl Default for ConnectOptions {
             tls_key: None,
             connect_timeout: Duration::from_secs(10),
             lock_wait_timeout: Duration::from_secs(10),
+            client_zone: None,
+            session_zone: None,
         }
     }
 }
@@ -109,6 +115,7 @@ impl fmt::Debug for ConnectOptions {
             .field("tls_key", &self.tls_key)
             .field("connect_timeout", &self.connect_timeout)
             .field("lock_wait_timeout", &self.lock_wait_timeout)
+            .field("time_zone", &self.time_zone().map(Zone::to_string))
             .finish()
     }
 }
@@ -127,8 +134,8 @@ impl FromStr for ConnectOptions {
     /// Omitted parts keep their defaults. Several `host:port` are separated by commas.
     ///
     /// The parameters are `socket`, `charset`, `tls`, `tls-ca`, `tls-cert`, `tls-key` (or sqlx's
-    /// `ssl-mode`, `sslca`, …), `connect-timeout` and `lock-wait-timeout` (seconds). As in sqlx,
-    /// other parameters are ignored.
+    /// `ssl-mode`, `sslca`, …), `connect-timeout`, `lock-wait-timeout` (seconds), `time_zone`
+    /// and `loc` (or JDBC's names). As in sqlx, other parameters are ignored.
     fn from_str(url: &str) -> Result<Self, Error> {
         Self::parse_url(url).map(|(options, _)| options)
     }
@@ -180,17 +187,28 @@ impl ConnectOptions {
             return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
         }
         options.set_address(address)?;
-        let mut follows_password = false;
+        let (mut follows_password, mut sets_session) = (false, false);
         let mut unknown = Vec::new();
         for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
             let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
-            if !options.set_parameter(name, &decode(value, name)?)? && !follows_password {
+            if name.eq_ignore_ascii_case("forceConnectionTimeZoneToSession") {
+                sets_session = value.eq_ignore_ascii_case("true");
+            } else if !options.set_parameter(name, &decode(value, name)?)? && !follows_password {
                 unknown.push(name.to_owned());
             }
             // Later names may be the rest of a password with an `&`.
             follows_password |= name.eq_ignore_ascii_case("password");
         }
+        if sets_session {
+            options.session_zone = options.client_zone.take().or(options.session_zone);
+        }
         Ok((options, unknown))
+    }
+
+    /// Returns the declared zone of the stored times.
+    #[must_use]
+    pub fn time_zone(&self) -> Option<&Zone> {
+        self.client_zone.as_ref().or(self.session_zone.as_ref())
     }
 
     /// Returns the options for each host of the list, or these for a single server.
@@ -250,6 +268,8 @@ impl ConnectOptions {
     /// Applies a URL parameter. Returns whether it has an effect.
     fn set_parameter(&mut self, name: &str, value: &str) -> Result<bool, Error> {
         let path = || Some(PathBuf::from(value));
+        let zone =
+            || value.parse().map(Some).map_err(|error| invalid(&format!("`{name}`: {error}")));
         let seconds = || {
             value
                 .parse()
@@ -261,8 +281,14 @@ impl ConnectOptions {
             "charset" if matches!(value, "utf8mb4" | "utf8mb3" | "utf8") => {
                 self.charset = Some(value.to_owned());
             }
-            // Every session is in UTC.
-            "timezone" | "time-zone" if matches!(value, "UTC" | "+00:00") => {}
+            // These name the server's zone, whose rules a client can't read.
+            "timezone" | "time-zone" | "connectiontimezone" | "servertimezone"
+                if ["SYSTEM", "SERVER"].contains(&value.to_uppercase().trim_matches('\'')) =>
+            {
+                return Ok(false);
+            }
+            "timezone" | "time-zone" => self.session_zone = zone()?,
+            "loc" | "connectiontimezone" | "servertimezone" => self.client_zone = zone()?,
             // The values of Go's MySQL driver.
             "tls" if value == "true" => self.tls = Tls::VerifyIdentity,
             "tls" if value == "skip-verify" => self.tls = Tls::Required,
@@ -374,6 +400,24 @@ mod tests {
         ] {
             assert_eq!(read(&format!("mysql://h/s?tls={value}")).unwrap().tls, tls);
         }
+    }
+
+    #[test]
+    fn the_zone_is_read_as_each_driver_means_it() {
+        for (parameters, client, session) in [
+            ("loc=Asia%2FShanghai", "Asia/Shanghai", ""),
+            ("serverTimezone=GMT%2B8", "+08:00", ""),
+            ("TimeZone=+08:00", "", "+08:00"),
+            ("loc=Asia/Tokyo&time_zone=%27%2B09%3A00%27", "Asia/Tokyo", "+09:00"),
+            ("forceConnectionTimeZoneToSession=true&connectionTimeZone=UTC", "", "UTC"),
+            ("connectionTimeZone=SERVER", "", ""),
+        ] {
+            let options = read(&format!("mysql://h/s?{parameters}")).unwrap();
+            let zones = [options.client_zone, options.session_zone];
+            let shown = zones.map(|zone| zone.map(|it| it.to_string()).unwrap_or_default());
+            assert_eq!(shown, [client, session], "{parameters}");
+        }
+        assert!(read("mysql://h/s?loc=Asia/Shanghi").unwrap_err().contains("not a time zone"));
     }
 
     #[test]

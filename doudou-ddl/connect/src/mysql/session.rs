@@ -5,6 +5,7 @@ use std::time::Duration;
 use doudou_model::mysql::model::{Charsets, Flavor, Server};
 
 use super::batch::{Batcher, Row};
+use super::zone::Clock;
 use super::{Node, error};
 use crate::Error;
 
@@ -80,6 +81,8 @@ pub struct Session {
     pub node: Node,
     /// Whether this session has turned on `explicit_defaults_for_timestamp`.
     pub overrides_timestamps: bool,
+    /// The declared time zone, unless all is in UTC.
+    pub clock: Option<Clock>,
 }
 
 /// Sets up a new session in two round trips. Settings that the server rejects are added to
@@ -173,6 +176,7 @@ pub(super) async fn configure(
         policy,
         node,
         overrides_timestamps,
+        clock: None,
     })
 }
 

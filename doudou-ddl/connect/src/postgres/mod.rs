@@ -20,6 +20,7 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod tls;
+pub mod zone;
 
 #[cfg(feature = "pipeline")]
 pub use cancel::CancelRequest;

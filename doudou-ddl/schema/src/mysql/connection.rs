@@ -61,6 +61,7 @@ impl Connection {
         tables: &[Table],
         options: &Options,
     ) -> Result<Plan, Error> {
+        let options = &self.0.zoned(options);
         let (mut plan, mut inexpressible) =
             live::typed_plan(&mut self.0, &model(tables)?, options).await?;
         let scope = Scope::new(options, [], []);
@@ -89,7 +90,7 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        let desired = model(tables)?;
+        let (desired, options) = (model(tables)?, &self.0.zoned(options));
         match lock {
             AdvisoryLock::Take => {
                 database::apply(&mut self.0, &desired, options, apply, progress).await
@@ -159,6 +160,10 @@ impl Connection {
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
         script::write(&self.0, plan, show)
+    }
+
+    pub(crate) async fn zone_doubt(&mut self) -> Option<String> {
+        self.0.zone_doubt().await
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

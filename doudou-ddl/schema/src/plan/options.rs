@@ -35,6 +35,8 @@ pub struct Options {
     /// type shows it: `serde_json::Value` does, and an enum that is numbered from 1 doesn't.
     #[doc(hidden)]
     pub reads_zero: BTreeMap<(String, String), bool>,
+    /// The database's declared time zone in the server's spelling, unless all is in UTC.
+    pub(crate) declared_zone: Option<String>,
     /// The tables whose rows are updated after the plan has run.
     pub(crate) updated_tables: Vec<String>,
     /// The fields that may read less than their columns hold, by table and column.

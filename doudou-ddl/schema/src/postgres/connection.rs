@@ -84,6 +84,10 @@ impl Connection {
         self.options.time_zone.as_ref().map(set).unwrap_or_default()
     }
 
+    pub(crate) async fn zone_doubt(&mut self) -> Option<String> {
+        postgres::zone::doubt(&mut self.session.connection, &self.options).await
+    }
+
     /// Returns the major and the minor version of the server.
     #[must_use]
     pub fn version(&self) -> (u32, u32) {
@@ -362,6 +366,9 @@ impl Connection {
 
     async fn planned(&mut self, tables: &[Table], options: &Options) -> Result<Planned, Error> {
         let compared = self.compared(tables, options).await?;
+        let is_utc = self.options.zone().is_some_and(|zone| zone.is_utc());
+        let declared_zone = self.options.time_zone.clone().filter(|_| !is_utc);
+        let options = &Options { declared_zone, ..options.clone() };
         let mut planned = diff::plan(&mut self.session, &compared, options).await?;
         self.costs = planned.steps.iter().map(|it| (it.statement.sql.clone(), it.cost)).collect();
         self.blocking = blocking::tables(&planned.steps);

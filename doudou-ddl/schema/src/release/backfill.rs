@@ -63,7 +63,7 @@ impl Backfill {
         let dialect = connection.dialect();
         let condition = format!("({})", dialect.in_update(&self.condition));
         let doing = format!("filling `{}`.`{}`", table.full_name(), self.column);
-        let set = self.set(dialect, table);
+        let set = connection.with_clock(self.set(dialect, table));
         let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();
         let estimate = dialect.estimate(&table.full_name());
         let table = dialect.table(&table.full_name());

@@ -19,7 +19,11 @@ impl Tables {
 }
 
 /// The SQL in `extra` can also make a column `auto`, generated or touched.
-pub(super) fn columns(table: &declared::Table) -> Vec<Definition> {
+pub(super) fn columns(table: &declared::Table, has_wrong_clock: bool) -> Vec<Definition> {
+    let is_today = |sql: &str| {
+        let name = sql.trim_matches(['(', ')', ' ']);
+        ["curdate", "current_date"].iter().any(|it| it.eq_ignore_ascii_case(name))
+    };
     let define = |column: model::Column| Definition {
         ty: Type::from(&column.ty),
         is_nullable: column.nullable,
@@ -30,6 +34,8 @@ pub(super) fn columns(table: &declared::Table) -> Vec<Definition> {
         is_unchecked: matches!(column.ty, ColumnType::Bit(_) | ColumnType::Year),
         default: column.default.map(|default| match default {
             DefaultValue::Literal(text) => Initial::Literal(text),
+            DefaultValue::CurrentTimestamp(_) if has_wrong_clock => Initial::Now,
+            DefaultValue::Expression(sql) if has_wrong_clock && is_today(&sql) => Initial::Now,
             _ => Initial::Computed,
         }),
     };

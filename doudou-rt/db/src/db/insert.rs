@@ -42,8 +42,13 @@ pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
     });
 }
 
-/// Sets the columns of a new row whose defaults the database may lack.
+/// Sets the columns of a new row whose defaults the database may lack, or would get wrong.
 pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Column]) {
+    for (at, column) in columns.iter().enumerate() {
+        if matches!(column.default, Some(Initial::Now)) && row.get(at).is_none() {
+            row.set(at, Change::Now);
+        }
+    }
     for &at in shape.lost_defaults() {
         if row.get(at).is_some() {
             continue;
@@ -144,9 +149,7 @@ impl Db {
                 for row in &mut rows {
                     omit_computed(row, &layout.columns);
                     session.builder.give_tenant(shape, row)?;
-                }
-                if !shape.lost_defaults().is_empty() {
-                    rows.iter_mut().for_each(|row| add_lost_defaults(row, shape, &layout.columns));
+                    add_lost_defaults(row, shape, &layout.columns);
                 }
                 let batches = batches(&mut rows, &session.builder.can);
                 let inserted = session.insert_batches(shape, batches, None).await;

@@ -102,8 +102,8 @@ impl ResultRows for Key {
 
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
         match *self {
-            Self::Id(id @ ..0) => Ok(Cell(Content::Signed(id.try_into()?))),
-            Self::Id(id) => Ok(Cell(Content::Unsigned(id.try_into()?))),
+            Self::Id(id @ ..0) => Ok(Cell::new(Content::Signed(id.try_into()?))),
+            Self::Id(id) => Ok(Cell::new(Content::Unsigned(id.try_into()?))),
             Self::Within(ref found, columns) => found.0.cell(row, columns[column]),
         }
     }

@@ -5,10 +5,13 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use doudou_connect::Zone;
+use doudou_connect::settings::{TEST_URL, TIME_ZONE};
 use tokio::runtime::Handle;
 
 use super::handle::Db;
 use crate::backend;
+use crate::error::Error;
 use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
 
@@ -21,26 +24,29 @@ impl Db {
     ///
     /// It is SQLite in memory, unless `DB_TEST_URL` names a server. `DATABASE_URL` is never used.
     /// In a program with a server's driver, raw SQL on that default warns once, because the server
-    /// may read it differently.
+    /// may read it differently. A database on a server gets `DB_TIME_ZONE`.
     ///
     /// # Panics
     /// If the database cannot be created.
     pub async fn test(tables: Tables) -> Self {
         let files = crate::env::load().unwrap_or_else(|error| panic!("{error}"));
-        let url = crate::env::lookup(&files)(doudou_connect::settings::TEST_URL);
+        let lookup = crate::env::lookup(&files);
+        let url = lookup(TEST_URL);
+        let zone = TIME_ZONE.read(&|name| Some(lookup(name)?.value));
+        let zone = zone.unwrap_or_else(|error| panic!("{error}"));
         let is_stand_in = url.is_none() && cfg!(any(feature = "mysql", feature = "postgres"));
         let url = url.as_ref().map_or(backend::TEST_URL, |url| &url.value);
-        Self::scratch(url, tables, is_stand_in).await
+        Self::scratch(url, zone, tables, is_stand_in).await
     }
 
     /// Like [`test`](Self::test), in a new database on the server at `url`.
     ///
     /// The database or file that the URL names is not touched.
     pub async fn test_on(url: &str, tables: Tables) -> Self {
-        Self::scratch(url, tables, false).await
+        Self::scratch(url, None, tables, false).await
     }
 
-    async fn scratch(url: &str, tables: Tables, is_stand_in: bool) -> Self {
+    async fn scratch(url: &str, zone: Option<Zone>, tables: Tables, is_stand_in: bool) -> Self {
         let create = async {
             let mut options = Options {
                 sync: SyncMode::Apply,
@@ -49,6 +55,9 @@ impl Db {
                 is_stand_in,
                 ..Options::new(url)?
             };
+            if let Some(zone) = &zone {
+                options.target.declare_zone(zone).map_err(|it| Error::Config(it.to_string()))?;
+            }
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);

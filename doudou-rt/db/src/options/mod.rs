@@ -6,7 +6,7 @@ use std::fmt;
 use std::time::Duration;
 
 use doudou_connect::settings::{self as declared, Values, WINDOWS};
-use doudou_connect::{Replicas, Variable};
+use doudou_connect::{Replicas, Variable, Zone};
 use doudou_text::dotenv::{Profile, is_development};
 
 use crate::error::{Error, Result};
@@ -64,6 +64,8 @@ pub struct Options {
     pub(crate) is_scratch: bool,
     /// Whether it is SQLite only by default, in a program with a server's driver.
     pub(crate) is_stand_in: bool,
+    /// `DB_TIME_ZONE`, or else the zone of the URL. `target` has it too, unless it is SQLite.
+    pub(crate) zone: Option<Zone>,
     /// `DB_PREFIX`: the prefix of table names. Default: none.
     pub prefix: String,
     /// `DB_POOL_SIZE`: the maximum number of connections. Default: 10. SQLite in memory uses 1.
@@ -152,6 +154,7 @@ impl Options {
             && (values(declared::PIPELINE.about.name).is_some()
                 || declared::PIPELINE.read(&|name| std::env::var(name).ok()).unwrap_or(true));
         Ok(Self {
+            zone: declared::TIME_ZONE.read(values)?.or_else(|| target.zone()),
             target,
             origin: None,
             doubt: None,

@@ -5,13 +5,17 @@ use std::sync::OnceLock;
 use doudou_connect::settings::{
     ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BLOCKING_ROWS, DATABASE_URL, FINISH_RENAMES,
     KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS, ROLLBACK_WINDOW,
-    SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIMEOUT_MS, WAIT_MS,
+    SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE, TIMEOUT_MS, WAIT_MS,
 };
+use doudou_connect::{Target, Zone};
 
 use super::Options;
 
 /// The settings of the first database that this process opened.
 static OPENED: OnceLock<Vec<Setting>> = OnceLock::new();
+
+/// The first time zone that an opened database has declared.
+static ZONE: OnceLock<Zone> = OnceLock::new();
 
 /// A variable with its effective value.
 #[derive(Debug, Clone)]
@@ -43,8 +47,25 @@ pub fn settings() -> &'static [Setting] {
     OPENED.get().map_or(&[], Vec::as_slice)
 }
 
+/// Returns the time zone of the service. If no opened database declares one, as in a test, it is that
+/// of the variables.
+pub fn declared_zone() -> Option<&'static Zone> {
+    static READ: OnceLock<Option<Zone>> = OnceLock::new();
+    let read = || {
+        let files = crate::env::load().ok()?;
+        let lookup = crate::env::lookup(&files);
+        let of_url =
+            || Target::choose(&|name| Ok(lookup(name)), &files.profile).ok()?.target.zone();
+        TIME_ZONE.read(&|name| Some(lookup(name)?.value)).ok()?.or_else(of_url)
+    };
+    ZONE.get().or_else(|| READ.get_or_init(read).as_ref())
+}
+
 /// Records the options of a database, unless it is not the first.
 pub(crate) fn publish(options: &Options) {
+    if let Some(zone) = &options.zone {
+        ZONE.get_or_init(|| zone.clone());
+    }
     OPENED.get_or_init(|| {
         let changed = |(now, read): (Setting, &Setting)| match now.value == read.value {
             true => read.clone(),
@@ -60,6 +81,7 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
     let values = [
         (DATABASE_URL, options.target.to_string()),
         (PREFIX.about, options.prefix.clone()),
+        (TIME_ZONE.about, options.zone.as_ref().map(Zone::to_string).unwrap_or_default()),
         (POOL_SIZE.about, options.pool_size.to_string()),
         (WAIT_MS.about, options.wait.as_millis().to_string()),
         (TIMEOUT_MS.about, options.timeout.unwrap_or_default().as_millis().to_string()),

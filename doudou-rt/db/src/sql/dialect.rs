@@ -28,6 +28,8 @@ pub(crate) struct Capabilities {
     pub(crate) update_returns: bool,
     /// Whether the database itself sets `on_update` columns.
     pub(crate) touches_rows: bool,
+    /// Whether the database's own `on_update` would write the time of another zone.
+    pub(crate) has_wrong_clock: bool,
     /// Whether transactions run concurrently and lock rows. Otherwise each locks the database.
     pub(crate) locks_rows: bool,
     /// Whether `FOR UPDATE` works with groups, `DISTINCT` and outer joins.
@@ -194,6 +196,11 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns the form of a value that the ORM's own SQL has computed.
     fn own_form(&self, column: &Column) -> Form {
         self.form("", column)
+    }
+
+    /// Returns the zone in which a column of this type holds an instant. `None` is UTC.
+    fn zone(&self, _: Option<&Type>) -> Option<&doudou_connect::Zone> {
+        None
     }
 
     /// Encodes a value that was coerced to `ty`, or one of unknown type. The error is a reason.

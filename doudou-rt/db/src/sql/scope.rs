@@ -42,14 +42,11 @@ impl Builder {
 
     /// Returns a value as a column stores it, to find the row that was just written with it.
     pub(crate) fn stored(&self, shape: &'static Shape, column: usize, value: &Bound) -> Bound {
+        let layout = self.layout(shape);
+        let ty = Some(&layout.forms[column].stored);
         match value {
             Bound::Uuid(_) => None,
-            _ => coerce(
-                value.clone(),
-                Some(&self.layout(shape).forms[column].stored),
-                Purpose::Store,
-            )
-            .ok(),
+            _ => coerce(value.clone().in_zone(self.dialect.zone(ty)), ty, Purpose::Store).ok(),
         }
         .unwrap_or_else(|| value.clone())
     }
@@ -241,7 +238,7 @@ impl Scope<'_> {
         {
             return Ok(Expr::Value(number.into()));
         }
-        let value = match coerce(value, ty, Purpose::Compare) {
+        let value = match coerce(value.in_zone(self.dialect.zone(ty)), ty, Purpose::Compare) {
             Ok(Bound::Float(number)) if column.field.kind == FieldKind::Single => {
                 Ok(Bound::Float((number as f32).into()))
             }
@@ -273,6 +270,7 @@ impl Scope<'_> {
             // The column is compared as a number, so the database's range applies.
             self.dialect.encode(value.clone(), None, Purpose::Store).map_err(failed)?;
         }
+        let value = value.in_zone(self.dialect.zone(Some(ty)));
         let value = coerce(value, Some(ty), Purpose::Store).map_err(failed)?;
         let native = match (&value, ty) {
             (Bound::Time(micros), _) => Some(Content::Signed(*micros)),
@@ -306,7 +304,7 @@ impl Scope<'_> {
             (Value::Bytes(bytes), _) => bytes.as_deref().map(Content::Bytes),
             _ => None,
         });
-        content.map_or(Ok(()), |content| column.check(Cell(content)))?;
+        content.map_or(Ok(()), |content| column.check(Cell::new(content)))?;
         Ok(value)
     }
 
@@ -368,7 +366,9 @@ impl Scope<'_> {
                     Type::Set(_) | Type::Binary { is_fixed: true, .. } => {
                         self.builder.can.rewrites_strings
                     }
-                    Type::YEAR => (definition.field.check)(Cell(Content::Signed(2155))).is_err(),
+                    Type::YEAR => {
+                        (definition.field.check)(Cell::new(Content::Signed(2155))).is_err()
+                    }
                     _ => false,
                 };
                 if is_converted {

@@ -210,9 +210,10 @@ impl Builder {
             } else if column.is_touched {
                 keeps_times = KEEPS_TIMES.try_get().is_ok();
                 match (keeps_times, self.can.touches_rows) {
-                    (false, false) => values.push((at, scope.change(at, Change::Now)?)),
+                    (false, true) if !self.can.has_wrong_clock => {}
+                    (false, _) => values.push((at, scope.change(at, Change::Now)?)),
                     (true, true) => values.push((at, Expr::col(column.name.clone()))),
-                    _ => {}
+                    (true, false) => {}
                 }
             }
         }

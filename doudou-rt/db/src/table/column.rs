@@ -87,6 +87,8 @@ impl Type {
 pub(crate) enum Initial {
     Literal(String),
     Computed,
+    /// The current time, which an insert must set because the database's clock is in another zone.
+    Now,
 }
 
 /// A column as one database defines it. [`Column`] describes the fields of the same names.

@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 
-use chrono::{NaiveDate, NaiveDateTime};
+use chrono::{FixedOffset, NaiveDate, NaiveDateTime};
+use doudou_connect::Zone;
 
 /// A statement argument, independent of the database.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,6 +40,14 @@ pub enum Bound {
 impl Bound {
     pub(crate) fn invalid(reason: impl Display) -> Self {
         Self::Invalid(reason.to_string())
+    }
+
+    /// Converts an instant to its local time, if there is a zone.
+    #[inline]
+    pub(crate) fn in_zone(self, zone: Option<&Zone>) -> Self {
+        let (Self::Timestamp(time), Some(zone)) = (&self, zone) else { return self };
+        let offset = FixedOffset::east_opt(zone.offset_at(time.and_utc().timestamp()));
+        offset.and_then(|offset| time.checked_add_offset(offset)).map_or(self, Self::DateTime)
     }
 
     /// Returns a text that identifies the value: a type tag, then the content.

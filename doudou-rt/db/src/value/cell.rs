@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime};
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeDelta};
+use doudou_connect::Zone;
 
 use crate::error::BoxError;
 
@@ -10,7 +11,7 @@ use crate::error::BoxError;
 ///
 /// Each accessor fails if the value is of another kind.
 #[derive(Debug, Clone, Copy)]
-pub struct Cell<'a>(pub(crate) Content<'a>);
+pub struct Cell<'a>(pub(crate) Content<'a>, Option<&'a Zone>);
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Content<'a> {
@@ -25,6 +26,18 @@ pub(crate) enum Content<'a> {
 }
 
 impl<'a> Cell<'a> {
+    /// Returns a value whose time, if it is one, is in UTC.
+    #[inline]
+    pub(crate) fn new(content: Content<'a>) -> Self {
+        Self(content, None)
+    }
+
+    /// Sets the zone of a time without an offset.
+    #[inline]
+    pub(crate) fn in_zone(self, zone: Option<&'a Zone>) -> Self {
+        Self(self.0, zone)
+    }
+
     /// Returns binary data, or the bytes of a text.
     pub fn bytes(self) -> Result<&'a [u8], BoxError> {
         match self.0 {
@@ -93,6 +106,18 @@ impl<'a> Cell<'a> {
             Content::DateTime(time) => Ok(time),
             _ => Ok(parse_date_time(self.text()?)?),
         }
+    }
+
+    /// Returns a time in UTC.
+    pub(super) fn instant(self) -> Result<NaiveDateTime, BoxError> {
+        let time = self.date_time()?;
+        let has_offset = || {
+            let Content::Bytes(text) = self.0 else { return false };
+            text.iter().skip("2026-01-31".len()).any(|byte| b"+-ZzUu".contains(byte))
+        };
+        let Some(zone) = self.1.filter(|_| !has_offset()) else { return Ok(time) };
+        let offset = TimeDelta::seconds(zone.offset_of_local(time.and_utc().timestamp()).into());
+        Ok(time.checked_sub_signed(offset).ok_or("the time is out of range")?)
     }
 }
 

@@ -101,14 +101,14 @@ fn element<V: Value>(item: Json) -> Result<V, BoxError> {
     let bytes = match item {
         _ if V::KIND == FieldKind::Json => item.to_string().into_bytes(),
         Json::Null => return Err("an element is NULL, but its type is not an `Option`".into()),
-        Json::Bool(flag) => return V::from_cell(Cell(Content::Signed(flag.into()))),
+        Json::Bool(flag) => return V::from_cell(Cell::new(Content::Signed(flag.into()))),
         Json::String(text) if V::KIND == FieldKind::Bytes => {
             from_hex(&text).ok_or("an element is not binary data")?
         }
         Json::String(text) => text.into_bytes(),
         _ => item.to_string().into_bytes(),
     };
-    V::from_cell(Cell(Content::Bytes(&bytes)))
+    V::from_cell(Cell::new(Content::Bytes(&bytes)))
 }
 
 /// Writes bytes as `\x00ff`.

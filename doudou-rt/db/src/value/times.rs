@@ -55,7 +55,7 @@ where
     }
 
     fn from_cell(cell: Cell<'_>) -> Result<Self, BoxError> {
-        Ok(cell.date_time()?.and_utc().into())
+        Ok(cell.instant()?.and_utc().into())
     }
 }
 
@@ -75,24 +75,26 @@ mod time_crate {
         )
     }
 
-    fn read(cell: Cell<'_>) -> Result<OffsetDateTime, BoxError> {
-        let micros = cell.date_time()?.and_utc().timestamp_micros();
+    fn read(time: NaiveDateTime) -> Result<OffsetDateTime, BoxError> {
+        let micros = time.and_utc().timestamp_micros();
         Ok(OffsetDateTime::from_unix_timestamp_nanos(i128::from(micros) * 1000)?)
     }
 
-    value!(OffsetDateTime, DateTime, |time| bind(*time, Bound::Timestamp), |cell| read(cell)?);
+    value!(OffsetDateTime, DateTime, |time| bind(*time, Bound::Timestamp), |cell| read(
+        cell.instant()?
+    )?);
     value!(UtcDateTime, DateTime, |time| bind((*time).into(), Bound::Timestamp), |cell| read(
-        cell
+        cell.instant()?
     )?
     .into());
     value!(PrimitiveDateTime, DateTime, |time| bind(time.assume_utc(), Bound::DateTime), |cell| {
-        read(cell).map(|time| Self::new(time.date(), time.time()))?
+        read(cell.date_time()?).map(|time| Self::new(time.date(), time.time()))?
     });
     value!(
         Date,
         Date,
         |date| bind(date.midnight().assume_utc(), |time| Bound::Date(time.date())),
-        |cell| read(cell)?.date()
+        |cell| read(cell.date_time()?)?.date()
     );
     value!(Time, Time, |time| (*time - Self::MIDNIGHT).to_bound(), |cell| Self::MIDNIGHT
         + time_of_day(cell)?);

@@ -48,7 +48,8 @@ pub enum Shape {
     Text,
     /// A string that is never empty, such as a date.
     Formatted,
-    /// A local time with the layout that its type reads, such as `0000-00-00T00:00:00`.
+    /// A time with the layout that its type reads, such as `0000-00-00T00:00:00`. A final `Z` stands
+    /// for an offset.
     Time(&'static str),
     /// A `BigDecimal` if `true`, otherwise a `Decimal`.
     Decimal(bool),

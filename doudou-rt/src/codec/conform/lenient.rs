@@ -7,6 +7,7 @@ use std::mem;
 
 use super::fault::{Fault, Mismatch};
 use super::object::{Entry, Object, has_name};
+use super::times;
 use super::tokens::{REMOVED, Tokens};
 use super::walk::{LONGEST_NUMBER, accepts};
 use crate::body::shape::Shape;
@@ -74,6 +75,14 @@ impl Walk<'_> {
                 self.reading.edits.extend(empty(shape).map(|json| (at, json.to_owned())));
             }
             (_, b'n') | (Shape::Any, _) => self.keep(shape, at),
+            (Shape::Optional(inner), b'"') if is_blank(inner, tokens.raw(at)) => {
+                self.reading.edits.push((at, "null".to_owned()));
+            }
+            (Shape::Time(layout), _) => match times::respelled(tokens, at, layout) {
+                Some(Ok(json)) => self.reading.edits.push((at, json)),
+                Some(Err(reason)) if !self.reading.is_trial => self.refuse(at, reason),
+                _ => self.keep(shape, at),
+            },
             (Shape::Optional(inner) | Shape::Newtype(inner), _) => self.visit(inner, at, left)?,
             (Shape::Untagged(variants), _) => self.untagged(variants, at, left)?,
             (Shape::List(item), b'[') => {
@@ -147,7 +156,9 @@ impl Walk<'_> {
         for ((_, shape), value) in fields.iter().zip(values) {
             let Some(value) = value else { continue };
             let is_null = self.tokens.raw(value) == b"null" && empty(shape).is_none();
-            if is_null && !is_required(shape) && !accepts(self.tokens, shape, value) {
+            let is_omitted = is_null && !accepts(self.tokens, shape, value)
+                || is_blank(shape, self.tokens.raw(value)) && !matches!(shape, Shape::Optional(_));
+            if is_omitted && !is_required(shape) {
                 self.reading.edits.push((value, REMOVED.to_owned()));
             } else {
                 self.visit(shape, value, None)?;
@@ -213,6 +224,20 @@ fn empty(shape: &Shape) -> Option<&'static str> {
         Shape::List(_) => Some("[]"),
         Shape::Map(_) => Some("{}"),
         _ => None,
+    }
+}
+
+/// Whether a value is an empty string for a type that has none. Jackson reads that as `null`.
+fn is_blank(shape: &Shape, raw: &[u8]) -> bool {
+    use Shape::{Bool, Decimal, Double, Float, Integer, Numbers, Time, WideInteger};
+    match shape.unrestricted() {
+        Shape::Optional(inner) | Shape::Newtype(inner) => is_blank(inner, raw),
+        // A space is a `char`.
+        Shape::Formatted => raw == br#""""#,
+        Bool | Decimal(_) | Double | Float | Integer(..) | Numbers(_) | Time(_) | WideInteger => {
+            matches!(raw, [b'"', text @ .., b'"'] if text.trim_ascii().is_empty())
+        }
+        _ => false,
     }
 }
 

@@ -11,6 +11,7 @@ mod ignored;
 mod lenient;
 mod locate;
 mod object;
+mod times;
 mod tokens;
 mod walk;
 

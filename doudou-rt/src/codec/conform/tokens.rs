@@ -120,7 +120,7 @@ impl<'j> Tokens<'j> {
         (outer..self.all[outer].next as usize).contains(&at)
     }
 
-    /// Returns the text with some scalars or keys replaced, and some values [`REMOVED`].
+    /// Returns the text with some scalars, keys or arrays of numbers replaced, and some values [`REMOVED`].
     pub(super) fn respell(&self, mut edits: Vec<(usize, String)>) -> Vec<u8> {
         edits.sort_unstable();
         let (mut json, mut copied) = (Vec::with_capacity(self.json.len()), 0);
@@ -137,7 +137,12 @@ impl<'j> Tokens<'j> {
             }
             json.extend(&self.json[copied..start]);
             json.extend(text.bytes());
-            copied = if text == REMOVED { self.skip(*at, &mut json) } else { end as usize };
+            let end = end as usize;
+            copied = match self.raw(*at) {
+                _ if text == REMOVED => self.skip(*at, &mut json),
+                b"[" => memchr::memchr(b']', &self.json[end..]).map_or(end, |at| end + at + 1),
+                _ => end,
+            };
             // The padding keeps the positions that later errors report.
             let gap = self.json[start..copied].iter().skip(text.len());
             json.extend(gap.map(|&byte| if byte == b'\n' { byte } else { b' ' }));

@@ -24,6 +24,7 @@ mod unmanaged;
 mod values;
 mod variants;
 mod wrapper;
+mod zones;
 
 use package::Package;
 use project::Project;

@@ -1,13 +1,21 @@
 //! Arithmetic, periods and `toggle` on each pair of a field type and a column type.
 
+use std::cell::Cell;
+
 use bigdecimal::BigDecimal;
-use chrono::{Datelike as _, NaiveDate, Weekday};
-use doudou_db::{Backend, Column, Db, Error, Filter, Number};
+use chrono::{Datelike as _, NaiveDate, TimeDelta, Weekday};
+use doudou_connect::Zone;
+use doudou_db::{Backend, Bound, Column, Db, Error, Filter, Number};
 use rust_decimal::Decimal;
 
 use super::model::{Key, number};
 use super::operations::Model;
 use super::table::{ID, Pair, Row};
+
+thread_local! {
+    /// The time zone that the databases of this test declare.
+    pub(super) static ZONE: Cell<Option<&'static Zone>> = const { Cell::new(None) };
+}
 
 pub(super) async fn check(db: &Db, (at, pair): (usize, &Pair), model: &Model, case: &str) {
     match pair.field.name {
@@ -58,7 +66,9 @@ async fn periods(db: &Db, (at, pair): (usize, &Pair), model: &Model, case: &str)
     let found = db.list(Filter::all().select((column.week(), column.month(), column.year()))).await;
     let expected = model.values().map(|row| {
         let Key::Time(time) = pair.key(&row.values[at]) else { return (None, None, None) };
-        let date = time.date();
+        let zone = ZONE.get().filter(|_| matches!(row.values[at], Bound::Timestamp(_)));
+        let offset = zone.map_or(0, |zone| zone.offset_at(time.and_utc().timestamp()));
+        let date = (time + TimeDelta::seconds(offset.into())).date();
         (Some(date.week(Weekday::Mon).first_day()), date.with_day(1), date.with_ordinal(1))
     });
     assert_eq!(found.map_err(|error| error.to_string()), Ok(expected.collect()), "{case}");

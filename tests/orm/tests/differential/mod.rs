@@ -56,6 +56,29 @@ async fn sqlite_mysql_and_the_model_agree() {
     compare(servers.map(|server| (&*server.name, &*server.url))).await;
 }
 
+#[tokio::test]
+async fn the_servers_and_the_model_agree_in_a_zone_with_summer_time() {
+    let mysql = mysql_server::servers().map(|server| (&server.name, &server.url, "loc"));
+    let postgres =
+        production::servers().iter().map(|server| (&server.name, &server.url, "TimeZone"));
+    let mut subjects = Vec::new();
+    for (name, url, parameter) in mysql.chain(postgres) {
+        let url =
+            format!("{url}{}{parameter}=Europe/Berlin", if url.contains('?') { '&' } else { '?' });
+        subjects.push(subject(name, &url, Tables::new(&[])).await);
+    }
+    if subjects.is_empty() {
+        return doudou_test_support::skip("DOUDOU_DATABASES omits all servers");
+    }
+    arithmetic::ZONE.set(Some(Box::leak(Box::new("Europe/Berlin".parse().unwrap()))));
+    let mut pairs = Pair::all();
+    pairs.retain(|pair| {
+        pair.field.name.contains("Date") && pair.is_on("date datetime timestamp varchar blob")
+    });
+    let random = &mut StdRng::seed_from_u64(0);
+    assert_eq!(try_pairs(&subjects, pairs, random, &mut BTreeSet::new()).await, 0);
+}
+
 /// Opens a database. `DOUDOU_EDITION` gives its tables the edition.
 async fn subject(name: &str, url: &str, tables: Tables) -> Subject {
     let db = Db::test_on(url, tables).await;
@@ -93,22 +116,32 @@ async fn compare(urls: impl Iterator<Item = (&'static str, &'static str)>) {
         pairs.retain(|pair| {
             rounds.is_some() || random.random_bool(0.2) || differences::is_witness(pair)
         });
-        pairs.shuffle(&mut random);
-        let mut usable = Vec::new();
-        for pairs in pairs.chunks(COLUMNS) {
-            let tried = AssertUnwindSafe(operations::try_values(&subjects, pairs, &mut seen));
-            usable.extend(
-                tried.catch_unwind().await.inspect_err(|_| failures += 1).unwrap_or_default(),
-            );
-        }
-        for pairs in usable.chunks_mut(COLUMNS) {
-            for pair in pairs.iter_mut() {
-                (pair.is_nullable, pair.is_indexed) = (random.random_bool(0.7), random.random());
-            }
-            let run = AssertUnwindSafe(operations::run(&subjects, pairs, &mut random));
-            failures += usize::from(run.catch_unwind().await.is_err());
-        }
+        failures += try_pairs(&subjects, pairs, &mut random, &mut seen).await;
     }
     assert_eq!(failures, 0);
     differences::check(&subjects, seen).await;
+}
+
+/// Stores the samples of some pairs, and runs random operations. Returns the number of failed tables.
+async fn try_pairs(
+    subjects: &[Subject],
+    mut pairs: Vec<Pair>,
+    random: &mut StdRng,
+    seen: &mut differences::Seen,
+) -> usize {
+    pairs.shuffle(random);
+    let (mut usable, mut failures) = (Vec::new(), 0);
+    for pairs in pairs.chunks(COLUMNS) {
+        let tried = AssertUnwindSafe(operations::try_values(subjects, pairs, seen));
+        usable
+            .extend(tried.catch_unwind().await.inspect_err(|_| failures += 1).unwrap_or_default());
+    }
+    for pairs in usable.chunks_mut(COLUMNS) {
+        for pair in pairs.iter_mut() {
+            (pair.is_nullable, pair.is_indexed) = (random.random_bool(0.7), random.random());
+        }
+        let run = AssertUnwindSafe(operations::run(subjects, pairs, random));
+        failures += usize::from(run.catch_unwind().await.is_err());
+    }
+    failures
 }

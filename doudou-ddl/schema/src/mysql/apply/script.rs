@@ -7,7 +7,6 @@ use doudou_connect::mysql::session::{SET_EXPLICIT, STRICT};
 use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::statement::{is_lossy, lock_for_loss, loose_mode, recounts};
 use super::wrapper::leftovers;
-use crate::mysql::diff::live::zone::SET_UTC;
 use crate::mysql::diff::live::{cluster, scratch};
 use crate::mysql::model::Schema;
 use crate::mysql::session::Connection;
@@ -41,11 +40,12 @@ pub(crate) fn write(
     show: &dyn Fn(&Statement, &str) -> String,
 ) -> String {
     let wait = connection.options().lock_wait_timeout.as_secs().max(1);
+    let restore = connection.restore_zone();
     let mut script = format!(
-        "SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\nSET lock_wait_timeout = {wait};\n{SET_UTC};\n"
+        "SET NAMES utf8mb4;\nSET sql_mode = '{STRICT}';\nSET lock_wait_timeout = {wait};\n{restore};\n"
     );
     script.extend(connection.session.overrides_timestamps.then(|| format!("{SET_EXPLICIT};\n")));
-    script.extend(plan.statements.iter().flat_map(expect_no_loss));
+    script.extend(plan.statements.iter().flat_map(|statement| expect_no_loss(statement, &restore)));
     let steps = &connection.steps;
     let mut converted = BTreeSet::new();
     for group in plan.statements.chunk_by(|one, next| steps.is_locked(one) == steps.is_locked(next))
@@ -68,7 +68,7 @@ pub(crate) fn write(
                 Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),
                 Some(KeyChecks::On) | None => shown,
             };
-            script.extend(statement.setting.as_ref().map(|_| format!("{SET_UTC};\n")));
+            script.extend(statement.setting.as_ref().map(|_| format!("{restore};\n")));
         }
         script.extend(is_locked.then_some("\nUNLOCK TABLES;\n"));
     }
@@ -77,19 +77,19 @@ pub(crate) fn write(
 
 /// Returns the checks that a statement's conversions still change no value, where the plan has
 /// counted none. Strict mode alone would let the server round numbers and times.
-fn expect_no_loss(statement: &Statement) -> impl Iterator<Item = String> {
+fn expect_no_loss(statement: &Statement, restore: &str) -> impl Iterator<Item = String> {
     let conversions = statement.changes.iter().filter(|change| {
         change.allow == Some(Allow::DataLoss) && matches!(change.object, Object::Column(_))
     });
     let stakes = conversions.filter_map(|change| change.at_stake.as_ref());
-    stakes.filter(|stake| stake.rows == Some(0)).map(|stake| {
+    stakes.filter(|stake| stake.rows == Some(0)).map(move |stake| {
         let check = format!(
             "SET @doudou_counted = ({}) = 0;\n\
              SET sql_mode = IF(@doudou_counted, '{STRICT}', '{UNCOUNTED}');\n",
             stake.query
         );
         match &statement.setting {
-            Some(zone) => format!("{zone};\n{check}{SET_UTC};\n"),
+            Some(zone) => format!("{zone};\n{check}{restore};\n"),
             None => check,
         }
     })
@@ -112,7 +112,7 @@ fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str
         "\n{};\nSET @doudou_counted = TRUE;{}\n\
          SET sql_mode = IF(@doudou_counted, '{}', '{UNCOUNTED}');\
          {shown}SET sql_mode = '{STRICT}';\n",
-        statement.setting.as_deref().unwrap_or(SET_UTC),
+        statement.setting.clone().unwrap_or_else(|| connection.restore_zone()),
         String::from_iter(conditions),
         loose_mode()
     );

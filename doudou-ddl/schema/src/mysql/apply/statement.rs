@@ -7,7 +7,6 @@ use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::steps::{added_keys, lock_tables};
 use super::wrapper;
 use crate::mysql::diff::Method;
-use crate::mysql::diff::live::zone;
 use crate::mysql::model::{Server, Table};
 use crate::mysql::session::Connection;
 use crate::mysql::sql::identifier;
@@ -32,7 +31,8 @@ pub(crate) async fn run(
     if connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped) {
         return wrapper::run(connection, statement).await;
     }
-    let mut resets = Vec::from_iter(statement.setting.as_deref().map(|_| zone::SET_UTC.to_owned()));
+    let mut resets =
+        Vec::from_iter(statement.setting.as_deref().map(|_| connection.restore_zone()));
     if statement.is_update() {
         execute(connection, "SET @doudou_backfill = 1".to_owned()).await?;
     }
@@ -146,7 +146,7 @@ async fn count_again(
     statement: &Statement,
     table: &Table,
 ) -> Result<(), String> {
-    let set_zone = statement.setting.as_deref().unwrap_or(zone::SET_UTC);
+    let set_zone = statement.setting.clone().unwrap_or_else(|| connection.restore_zone());
     for (change, stake, query) in recounts(connection.server(), statement, table) {
         let answer = connection
             .query(format!("{set_zone}; {query}"))

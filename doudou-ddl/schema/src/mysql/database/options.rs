@@ -69,7 +69,7 @@ pub enum Tls {
 
 /// Converts from one form of the options to the other.
 macro_rules! convert {
-    ($from:ident, $to:ident) => {
+    ($from:ident, $to:ident $(, $unset:ident)*) => {
         impl From<$from::Tls> for $to::Tls {
             fn from(tls: $from::Tls) -> Self {
                 match tls {
@@ -99,12 +99,13 @@ macro_rules! convert {
                     tls_key: options.tls_key,
                     connect_timeout: options.connect_timeout,
                     lock_wait_timeout: options.lock_wait_timeout,
+                    $($unset: None,)*
                 }
             }
         }
     };
 }
-convert!(self, inner);
+convert!(self, inner, client_zone, session_zone);
 convert!(inner, self);
 
 impl FromStr for Tls {
@@ -157,7 +158,10 @@ impl ConnectOptions {
     /// # Errors
     /// Fails if the URL is malformed, or ambiguous because of an unescaped password.
     pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
-        let (options, ignored) = inner::ConnectOptions::parse_url(url)?;
+        let (options, mut ignored) = inner::ConnectOptions::parse_url(url)?;
+        // This form has no field for a zone.
+        ignored
+            .extend(options.time_zone().filter(|it| !it.is_utc()).map(|_| "timezone".to_owned()));
         Ok(((&options).into(), ignored))
     }
 }

@@ -92,7 +92,8 @@ impl Clause {
 
 /// Returns the time zone of other programs' sessions, as SQL.
 pub(crate) fn sessions_zone(options: &Options) -> String {
-    options.time_zone.as_deref().map_or("@@global.time_zone".to_owned(), sql::string)
+    let zone = options.time_zone.as_deref().or(options.declared_zone.as_deref());
+    zone.map_or("@@global.time_zone".to_owned(), sql::string)
 }
 
 impl Pair<'_> {
@@ -125,9 +126,10 @@ impl Pair<'_> {
         self.options.field(&self.declared.name, &column.name)
     }
 
-    /// Returns the time zone of other programs' sessions, as SQL.
-    pub(super) fn time_zone(&self) -> String {
-        sessions_zone(self.options)
+    /// Returns the time zones of our session and of other programs' sessions, as SQL arguments.
+    pub(super) fn time_zones(&self) -> String {
+        let own = self.options.declared_zone.as_deref().unwrap_or("+00:00");
+        format!("{}, {}", sql::string(own), sessions_zone(self.options))
     }
 
     /// Whether an expression of `actual` uses a column with a pending rename.

@@ -2,6 +2,7 @@
 
 mod queries;
 mod waits;
+mod zone;
 
 use std::fmt;
 use std::sync::Weak;

@@ -19,6 +19,8 @@ pub(super) struct Conversion {
     casts: [String; 2],
     /// The server's time zone as SQL, if it isn't UTC and only one of the types follows it.
     pub(super) zone: Option<String>,
+    /// The declared time zone as SQL, if a local time becomes an instant or the reverse.
+    local: Option<String>,
     /// Whether every value stays as it is.
     pub(super) is_exact: bool,
     pub(super) rewrites: bool,
@@ -41,6 +43,10 @@ fn element(ty: &Type) -> &str {
 
 fn is_instant(ty: &Type) -> bool {
     rust_type(&ty.base) == Rust::Instant
+}
+
+fn is_local(ty: &Type) -> bool {
+    matches!(rust_type(&ty.base), Rust::DateTime | Rust::Date)
 }
 
 fn family(ty: &Type) -> Family {
@@ -98,17 +104,41 @@ impl Diff<'_> {
         }
         let stays = old.sql == new.sql
             && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
-        let widens = if stays { Some(true) } else { widens(&old, new) };
-        let zone = (is_instant(&old) != is_instant(new)).then(|| self.server_zone()).flatten();
+        let crosses = is_instant(&old) != is_instant(new);
+        let has_local = is_local(&old) || is_local(new);
+        let local = self.declared_zone().filter(|_| crosses && has_local);
+        let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
+        let zone = (crosses && local.is_none())
+            .then(|| self.declared_zone().or_else(|| self.server_zone()))
+            .flatten();
         Conversion {
             casts: [self.casts(&old, new), self.casts(new, &old)],
             is_exact: widens.is_some() && zone.is_none(),
             zone,
+            local,
             rewrites: wraps || widens != Some(true),
             wraps,
             new: new.clone(),
             old,
         }
+    }
+
+    /// Returns the declared zone as an operand of `AT TIME ZONE`, where a number would count westward.
+    fn declared_zone(&self) -> Option<String> {
+        let zone = self.options.declared_zone.as_ref()?;
+        Some(
+            zone.parse::<f64>()
+                .map_or_else(|_| string(zone), |it| format!("INTERVAL '{it} hours'")),
+        )
+    }
+
+    /// Returns a default that reads the clock as the service's sessions compute it, if that differs.
+    pub(super) fn local_default(&self, ty: &Type, default: &str) -> Option<String> {
+        const CLOCKS: [&str; 4] = ["now", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP", "CURRENT_DATE"];
+        let name = default.trim_end_matches(|it: char| it.is_ascii_digit() || "()".contains(it));
+        let zone = self.declared_zone().filter(|_| is_local(ty) && CLOCKS.contains(&name))?;
+        let day = if name == "CURRENT_DATE" { "::date" } else { "" };
+        Some(format!("(now() AT TIME ZONE {zone}){day}::{}", ty.sql))
     }
 
     /// Returns the zone of sessions that choose none, unless it is UTC. Ours hides the server's
@@ -157,7 +187,14 @@ impl Conversion {
 
     /// Returns the converted value of a column.
     pub(super) fn value(&self, column: &str) -> String {
-        self.source(column) + &self.casts[0]
+        self.shifted(self.source(column), &self.old) + &self.casts[0]
+    }
+
+    /// Turns a local time of the type `ty` into an instant, or the reverse.
+    fn shifted(&self, value: String, ty: &Type) -> String {
+        let Some(zone) = &self.local else { return value };
+        let cast = if is_instant(ty) { "" } else { "::timestamp" };
+        format!("({value}{cast} AT TIME ZONE {zone})")
     }
 
     /// Returns the value of a column as an array of labels.
@@ -225,7 +262,7 @@ impl Conversion {
     fn changes_in_utc(&self, column: &str) -> String {
         use Family::{Bool, Bytes, Json, Moment, Number, Text};
         let (source, value) = (self.source(column), self.value(column));
-        let back = format!("{value}{}", self.casts[1]);
+        let back = self.shifted(value.clone(), &self.new) + &self.casts[1];
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
         let array = if self.new.is_array() { "[]" } else { "" };
         let types = [&self.old, &self.new].map(|ty| rust_type(&ty.base));

@@ -4,6 +4,8 @@
 //! fails. That takes an exclusive lock without changing the row, so concurrent upserts wait instead
 //! of deadlocking.
 
+use doudou_connect::Zone;
+use doudou_connect::mysql::zone::Clock;
 use doudou_model::declared;
 use doudou_model::mysql::model::Server;
 use sea_query::{
@@ -29,17 +31,19 @@ pub(super) struct MySqlDialect {
     is_mysql: bool,
     json_equality: Equality,
     pub(super) tokenizer: Tokenizer,
+    clock: Option<Clock>,
 }
 
 impl MySqlDialect {
     /// Without a server, it is the dialect of MySQL.
-    pub(super) fn new(server: Option<&Server>, packet: usize) -> Self {
+    pub(super) fn new(server: Option<&Server>, packet: usize, clock: Option<Clock>) -> Self {
         let is_mariadb = |minor| server.is_some_and(|server| server.mariadb(10, minor, 0));
         let can = Capabilities {
             name: if is_mariadb(0) { "MariaDB" } else { "MySQL" },
             insert_returns: is_mariadb(5),
             update_returns: false,
             touches_rows: true,
+            has_wrong_clock: clock.as_ref().is_some_and(|clock| clock.is_wrong),
             locks_rows: true,
             locks_any_query: true,
             has_weak_locks: false,
@@ -76,7 +80,13 @@ impl MySqlDialect {
             (true, true) => Equality::Template("(JSON_EQUALS(?, ?) = 1)"),
             (true, false) => Equality::Operator,
         };
-        Self { can, is_mysql: !is_mariadb(0), json_equality, tokenizer: Tokenizer::default() }
+        Self {
+            can,
+            is_mysql: !is_mariadb(0),
+            json_equality,
+            tokenizer: Tokenizer::default(),
+            clock,
+        }
     }
 }
 
@@ -163,7 +173,7 @@ impl Dialect for MySqlDialect {
     }
 
     fn columns(&self, table: &declared::Table) -> Vec<Definition> {
-        lowered::columns(table)
+        lowered::columns(table, self.can.has_wrong_clock)
     }
 
     fn form(&self, _: &str, column: &Column) -> Form {
@@ -210,6 +220,11 @@ impl Dialect for MySqlDialect {
             _ if column.is_bits => Form { order: Some("(? + 0)"), ..plain },
             _ => plain,
         }
+    }
+
+    fn zone(&self, ty: Option<&Type>) -> Option<&Zone> {
+        let is_timestamp = matches!(ty, Some(Type::DateTime { is_utc: true, .. }));
+        self.clock.as_ref().map(|clock| clock.zone_of(is_timestamp))
     }
 
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
@@ -348,6 +363,6 @@ impl Dialect for MySqlDialect {
     }
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
-        raw_sql::condition(sql, arguments)
+        raw_sql::condition(sql, arguments, self.zone(None))
     }
 }

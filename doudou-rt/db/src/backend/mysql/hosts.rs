@@ -19,6 +19,8 @@ pub(super) struct Address {
     pub(super) driver: OnceCell<MySqlConnectOptions>,
     pub(super) is_listed: bool,
     pub(super) sends_keepalives: bool,
+    /// The `time_zone` of the sessions.
+    pub(super) zone: String,
 }
 
 #[derive(Clone)]
@@ -54,7 +56,7 @@ impl topology::Host for Host {
     }
 
     async fn open(&self) -> Result<(Self::Connection, Rank), Refusal> {
-        let Address { options, driver, is_listed, sends_keepalives } = &*self.address;
+        let Address { options, driver, is_listed, sends_keepalives, zone } = &*self.address;
         let negotiate = async || mysql::open(options).await.map(Opened::into_driver);
         let driver = driver.get_or_try_init(async || {
             let (first, driver) = Box::pin(negotiate()).await.map_err(|it| it.to_string())?;
@@ -68,7 +70,8 @@ impl topology::Host for Host {
                 false => driver.connect().await,
             };
             let mut inner = connected.map_err(|error| refusal(&error))?;
-            let variables = session::set_up(&mut inner).await.map_err(|error| refusal(&error))?;
+            let variables =
+                session::set_up(&mut inner, zone).await.map_err(|error| refusal(&error))?;
             Ok((inner, variables))
         };
         let late = |_| Err(refusal(&sqlx::Error::Io(std::io::ErrorKind::TimedOut.into())));

@@ -1,6 +1,7 @@
 //! MySQL and MariaDB.
 
 mod admin;
+mod clock;
 mod dialect;
 mod errors;
 mod fence;
@@ -26,13 +27,14 @@ use self::dialect::MySqlDialect;
 use self::hosts::Address;
 use self::server::Server;
 use crate::driver::Pool;
+use crate::driver::errors::warn_once;
 use crate::driver::remote::Remote;
 use crate::error::{Error, Result};
 use crate::options::{Options, SyncMode};
 use crate::sql::Builder;
 
 pub(super) fn offline_builder() -> Builder {
-    Builder::new(MySqlDialect::new(None, 64 << 20), "")
+    Builder::new(MySqlDialect::new(None, 64 << 20, None), "")
 }
 
 async fn connect(target: &ConnectOptions) -> Result<Opened> {
@@ -41,14 +43,23 @@ async fn connect(target: &ConnectOptions) -> Result<Opened> {
 
 /// Opens a pool. A first connection finds the TLS mode and the properties of the server.
 pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<Arc<Pool>> {
-    let first = connect(target).await?;
+    let mut first = connect(target).await?;
+    if !options.is_replica {
+        mysql::zone::doubt(&mut first.batcher, target).await.into_iter().for_each(warn_once);
+    }
+    let clock = first.session.clock.take();
+    let zone = clock.as_ref().map_or("+00:00", |clock| &clock.session).to_owned();
+    let stamped = match clock.as_ref().is_some_and(|clock| clock.is_wrong) {
+        true => clock::stamped_tables(&mut first.batcher).await,
+        false => Vec::new(),
+    };
     for warning in &first.warnings {
         doudou_text::log!(WARN, "{warning}");
     }
     let version = first.session.server.clone();
     let chosen = first.options.address();
     let (mut first, driver) = first.into_driver();
-    let variables = session::set_up(&mut first).await;
+    let variables = session::set_up(&mut first, &zone).await;
     let variables = variables.map_err(|error| errors::classify(error, None).error)?;
     let refused = |error: doudou_connect::Error| Error::Config(error.to_string());
     let mut warning = variables.node.admit(options.allow_unsafe_topology).map_err(refused)?;
@@ -64,7 +75,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     if let Some(warning) = warning {
         doudou_text::log!(WARN, "{warning}");
     }
-    let mut dialect = MySqlDialect::new(Some(&version), variables.packet);
+    let mut dialect = MySqlDialect::new(Some(&version), variables.packet, clock.clone());
     // A server that hides these settings is taken to have the default ones.
     let _ = dialect.tokenizer.learn(&mut first).await;
     let _ = first.close().await;
@@ -79,11 +90,14 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
         options: host,
         is_listed,
         sends_keepalives: options.keepalives,
+        zone: zone.clone(),
     };
     let server = Arc::new(Server {
         remote,
         addresses: hosts.into_iter().map(address).map(Arc::new).collect(),
         allows_unsafe_topology: options.allow_unsafe_topology,
+        clock: clock.map(Arc::new),
+        stamped,
     });
     Ok(Pool::new(Box::new(server), options.pool_size, options))
 }

@@ -35,7 +35,7 @@ use crate::table::Shape;
 
 pub(super) struct MySqlPhysical {
     pub(super) inner: MySqlConnection,
-    server: Arc<Server>,
+    pub(super) server: Arc<Server>,
     pub(super) variables: Variables,
     pub(super) identity: Option<Identity>,
     canceller: Option<Arc<dyn Cancel>>,
@@ -123,6 +123,8 @@ impl MySqlPhysical {
     /// has any effect, so it is repeated then.
     async fn run_built(&mut self, statement: &Statement, fetch: bool) -> sqlx::Result<Outcome> {
         let Statement { text, values, .. } = statement;
+        let corrected = self.server.corrected(text.as_str());
+        let text = corrected.map_or_else(|| text.clone(), |sql| AssertSqlSafe(sql).into_sql_str());
         let is_kept = self.admit(text.as_str(), values.len()).await?;
         loop {
             match self.run_prepared((text.clone(), values), is_kept, fetch).await {
@@ -156,7 +158,7 @@ impl MySqlPhysical {
         fetch: bool,
     ) -> impl Future<Output = sqlx::Result<Outcome>> {
         // `execute` would wrap this stream in two more.
-        rows::receive(self.inner.fetch_many(query), fetch)
+        rows::receive(self.inner.fetch_many(query), fetch, self.server.clock.as_ref())
     }
 
     /// Runs a statement that has neither arguments nor rows.
@@ -347,7 +349,12 @@ impl PhysicalConnection for MySqlPhysical {
         Box::pin(async move {
             let is_replica = self.server.remote.is_replica;
             let found = position::read(&mut self.inner, &mut self.variables, is_replica).await;
-            found.map_err(|error| self.failure(error, None))?.map_err(Failure::refused)
+            let found = found.map_err(|error| self.failure(error, None))?;
+            let mut position = found.map_err(Failure::refused)?;
+            if let Some(clock) = &self.server.clock {
+                position.add_fact(format!("the time zone {}", clock.offsets.join(" and ")));
+            }
+            Ok(position)
         })
     }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use doudou_connect::Zone;
 use sea_query::{Expr, Value};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqlSafeStr as _};
 
@@ -29,7 +30,7 @@ pub(super) const SYNTAX: Syntax = Syntax {
 const PLAIN: &str = "SELECT INSERT UPDATE DELETE REPLACE WITH VALUES TABLE DO (";
 
 /// Returns the syntax under which a statement has one `?` per argument, and the encoded arguments.
-fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
+fn bind(sql: &str, arguments: &[Bound], zone: Option<&Zone>) -> Result<(Syntax, Vec<Value>)> {
     let count =
         |syntax| tokens::with_comments(sql, syntax).filter(|it| it.kind == Kind::Mark).count();
     // The session's `sql_mode` can turn escapes off.
@@ -38,15 +39,15 @@ fn bind(sql: &str, arguments: &[Bound]) -> Result<(Syntax, Vec<Value>)> {
         .find(|syntax| count(*syntax) == arguments.len())
         .ok_or_else(|| tokens::wrong_count(sql, count(SYNTAX), arguments.len()))?;
     let encode = |value: &Bound| {
-        coerce(value.clone(), None, Purpose::Store)
+        coerce(value.clone().in_zone(zone), None, Purpose::Store)
             .and_then(|value| encode(value, None, Purpose::Store))
             .map_err(|reason| Error::invalid(format!("invalid value: {reason}")))
     };
     Ok((syntax, arguments.iter().map(encode).collect::<Result<_>>()?))
 }
 
-pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
-    let (syntax, values) = bind(sql, arguments)?;
+pub(super) fn condition(sql: &str, arguments: &[Bound], zone: Option<&Zone>) -> Result<Expr> {
+    let (syntax, values) = bind(sql, arguments, zone)?;
     tokens::condition(sql, syntax, values.into_iter().map(Expr::Value))
 }
 
@@ -59,7 +60,8 @@ pub(super) fn only_reads(sql: &str) -> bool {
 
 pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<Outcome, Failure> {
     let Script { text, arguments, fetch, is_pinned, .. } = script;
-    let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
+    let zone = physical.server.clock.as_ref().map(|clock| clock.zone_of(false));
+    let (syntax, values) = bind(&text, &arguments, zone).map_err(Failure::refused)?;
     physical.check_size(&text, &values)?;
     let mut tokens = tokens::split(&text, syntax);
     while tokens.pop_if(|last| last.is(";")).is_some() {}
@@ -113,6 +115,9 @@ async fn send(
     fetch: bool,
     is_query: bool,
 ) -> sqlx::Result<Outcome> {
+    // A definition keeps its clock, because it outlasts the present offset.
+    let corrected = if is_query { physical.server.corrected(sql) } else { None };
+    let sql = corrected.as_deref().unwrap_or(sql);
     let text = AssertSqlSafe(sql.to_owned()).into_sql_str();
     if !is_query && values.is_empty() {
         // The attempt also proves that the text is a single statement.

@@ -1,6 +1,9 @@
 //! Reads result rows.
 
+use std::sync::Arc;
+
 use chrono::{NaiveDate, NaiveDateTime};
+use doudou_connect::mysql::zone::Clock;
 use futures_util::TryStreamExt as _;
 use futures_util::stream::BoxStream;
 use sqlx::mysql::types::{MySqlTime, MySqlTimeSign};
@@ -15,6 +18,7 @@ use crate::value::{Cell, Content, Fetched, ResultRows, UnexpectedNull};
 pub(super) async fn receive(
     mut results: BoxStream<'_, sqlx::Result<Either<MySqlQueryResult, MySqlRow>>>,
     fetch: bool,
+    clock: Option<&Arc<Clock>>,
 ) -> sqlx::Result<Outcome> {
     let (mut rows, mut affected, mut id) = (Vec::new(), 0, 0);
     while let Some(result) = results.try_next().await? {
@@ -27,21 +31,25 @@ pub(super) async fn receive(
             Either::Right(_) => {}
         }
     }
-    Ok(Outcome { rows: Fetched(Box::new(rows)), affected, id, has_star: false, writes: false })
+    let rows = Fetched(Box::new(Rows(rows, clock.cloned())));
+    Ok(Outcome { rows, affected, id, has_star: false, writes: false })
 }
 
-impl ResultRows for Vec<MySqlRow> {
+struct Rows(Vec<MySqlRow>, Option<Arc<Clock>>);
+
+impl ResultRows for Rows {
     fn len(&self) -> usize {
-        Self::len(self)
+        self.0.len()
     }
 
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
-        let value = self[row].try_get_raw(column)?;
+        let value = self.0[row].try_get_raw(column)?;
         if value.is_null() {
             return Err(UnexpectedNull.into());
         }
-        let ty = self[row].columns()[column].type_info();
-        Ok(Cell(if <[u8] as Type<MySql>>::compatible(ty) {
+        let ty = self.0[row].columns()[column].type_info();
+        let zone = self.1.as_ref().map(|clock| clock.zone_of(ty.name() == "TIMESTAMP"));
+        let content = if <[u8] as Type<MySql>>::compatible(ty) {
             Content::Bytes(Decode::<MySql>::decode(value)?)
         } else if <u64 as Type<MySql>>::compatible(ty) {
             Content::Unsigned(Decode::<MySql>::decode(value)?)
@@ -69,19 +77,20 @@ impl ResultRows for Vec<MySqlRow> {
                 }
                 _ => Content::Bytes(Decode::<MySql>::decode(value)?),
             }
-        }))
+        };
+        Ok(Cell::new(content).in_zone(zone))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {
-        self[row].try_get_raw(column).is_ok_and(|value| value.is_null())
+        self.0[row].try_get_raw(column).is_ok_and(|value| value.is_null())
     }
 
     fn names(&self, row: usize) -> Vec<String> {
-        self[row].columns().iter().map(|column| column.name().to_owned()).collect()
+        self.0[row].columns().iter().map(|column| column.name().to_owned()).collect()
     }
 
     fn starts_result(&self, row: usize) -> bool {
-        !std::ptr::eq(self[row].columns(), self[row - 1].columns())
+        !std::ptr::eq(self.0[row].columns(), self.0[row - 1].columns())
     }
 }
 

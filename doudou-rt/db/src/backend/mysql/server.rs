@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use doudou_connect::mysql::zone::Clock;
 use doudou_connect::topology;
 use sqlx::Executor as _;
 use tokio::time::timeout;
@@ -21,6 +22,10 @@ pub(super) struct Server {
     /// There is at least one.
     pub(super) addresses: Vec<Arc<Address>>,
     pub(super) allows_unsafe_topology: bool,
+    /// The declared time zone, unless all is in UTC.
+    pub(super) clock: Option<Arc<Clock>>,
+    /// See [`super::clock::stamped_tables`]. Empty unless the clock is wrong.
+    pub(super) stamped: Vec<[String; 3]>,
 }
 
 impl Server {

@@ -1,6 +1,7 @@
 //! The settings of a session, and the server variables that the ORM reads.
 
 use doudou_connect::mysql::{GROUP_CONCAT_MAX_LEN, Node};
+use doudou_model::mysql::sql::string;
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use crate::driver::errors::warn_once;
@@ -9,7 +10,7 @@ use crate::driver::errors::warn_once;
 /// server would otherwise cut, and error messages are parsed for the names of indexes. Some
 /// servers accept no `sql_select_limit` above `i64::MAX`.
 const SETTINGS: &str = "\
-    SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, completion_type = 0, \
+    SET NAMES utf8mb4, autocommit = 1, completion_type = 0, \
     sql_select_limit = CAST(GREATEST(@@sql_select_limit, 9223372036854775807) AS UNSIGNED), \
     sql_big_selects = 1, sql_safe_updates = 0, \
     sql_auto_is_null = 0, foreign_key_checks = 1, unique_checks = 1, lc_messages = 'en_US', \
@@ -42,14 +43,15 @@ pub(super) struct Variables {
     pub(super) packet: usize,
 }
 
-pub(super) async fn set_up(physical: &mut MySqlConnection) -> sqlx::Result<Variables> {
-    let all = format!("{SETTINGS}, group_concat_max_len = {GROUP_CONCAT_MAX_LEN}");
+pub(super) async fn set_up(physical: &mut MySqlConnection, zone: &str) -> sqlx::Result<Variables> {
+    let needed = format!("{SETTINGS}, time_zone = {}", string(zone));
+    let all = format!("{needed}, group_concat_max_len = {GROUP_CONCAT_MAX_LEN}");
     match physical.execute(AssertSqlSafe(all)).await {
         Ok(_) => {}
         // A proxy may not support the variable, and a server may have a lower maximum. Most
         // programs don't depend on it, so they must still connect.
         Err(sqlx::Error::Database(refusal)) => {
-            physical.execute(SETTINGS).await?;
+            physical.execute(AssertSqlSafe(needed)).await?;
             warn_once(format!(
                 "cannot raise `group_concat_max_len`: {}; the server cuts long results of \
                  `group_concat` without an error, so raise its global value if you use that function",

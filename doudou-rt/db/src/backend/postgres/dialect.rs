@@ -13,6 +13,8 @@
 
 use std::fmt::Write as _;
 
+use chrono::FixedOffset;
+use doudou_connect::Zone;
 use doudou_model::declared::{self, Deferral, IndexKey, IndexPart, TableName};
 use doudou_model::postgres::names::{clip, identifier, qualified};
 use sea_query::{
@@ -37,6 +39,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     insert_returns: true,
     update_returns: true,
     touches_rows: false,
+    has_wrong_clock: false,
     locks_rows: true,
     locks_any_query: false,
     has_weak_locks: true,
@@ -87,6 +90,8 @@ const SKIP_IDS: &str = "\
 
 pub(super) struct PostgresDialect {
     pub(super) is_citus: bool,
+    /// The declared time zone, unless it is UTC.
+    pub(super) zone: Option<Zone>,
 }
 
 impl Dialect for PostgresDialect {
@@ -130,7 +135,24 @@ impl Dialect for PostgresDialect {
         forms::form(column)
     }
 
+    fn zone(&self, ty: Option<&Type>) -> Option<&Zone> {
+        let is_local = !matches!(ty?, Type::DateTime { is_utc: true, .. } | Type::Native);
+        self.zone.as_ref().filter(|_| is_local)
+    }
+
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+        // A domain may be based on either type of time. The server keeps the offset for one, and
+        // ignores it for the other. With seconds in the offset, the text is left to the server.
+        if let (Bound::Timestamp(time), Some(Type::Native), Some(zone)) = (&value, ty, &self.zone)
+            && let Some(offset) = FixedOffset::east_opt(zone.offset_at(time.and_utc().timestamp()))
+        {
+            return Ok(time
+                .and_utc()
+                .with_timezone(&offset)
+                .format("%F %T%.6f%::z")
+                .to_string()
+                .into());
+        }
         forms::encode(value, ty, purpose)
     }
 
@@ -167,8 +189,8 @@ impl Dialect for PostgresDialect {
             Some(Type::DateTime { digits: digits @ ..6, .. }) => {
                 format!("date_bin('{} us', ?, 'epoch')", 10_u32.pow(6 - u32::from(*digits)))
             }
-            Some(Type::Text { .. }) => "timezone('UTC', ?)".to_owned(),
-            Some(Type::Binary { .. }) => "convert_to(timezone('UTC', ?)::text, 'UTF8')".to_owned(),
+            Some(Type::Text { .. }) => "CAST(? AS timestamp)".to_owned(),
+            Some(Type::Binary { .. }) => "convert_to(?::timestamp::text, 'UTF8')".to_owned(),
             _ => "?".to_owned(),
         };
         Ok(fill(&template, Func::cust("statement_timestamp").into()))

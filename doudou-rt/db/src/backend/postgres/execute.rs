@@ -67,20 +67,20 @@ impl PostgresPhysical {
     pub(super) async fn execute(&mut self, request: &Request) -> sqlx::Result<Outcome> {
         if request.is_simple {
             let results = self.exchange(Work::Simple(request.text.as_str())).await?;
-            return Ok(results.last()?.into_outcome(Arc::default()));
+            return Ok(results.last()?.into_outcome(Arc::default(), None));
         }
         let (statement, arguments) = self.fit(request).await?;
         #[cfg(feature = "pipeline")]
         if statement.driver.is_none() {
             let (results, columns) = self.run_fitted(request, &statement, &[arguments]).await?;
-            return Ok(results.last()?.into_outcome(columns));
+            return Ok(results.last()?.into_outcome(columns, self.server.zone.clone()));
         }
         let prepared = statement.driver.as_ref().expect("without a pipeline, sqlx prepares");
         let plans =
             request.shape.is_some_and(|shape| needs_own_plan(shape, statement.text.as_str()));
         let (results, columns) =
             self.run_plainly((&statement, prepared), &arguments, request.fetch, plans).await?;
-        Ok(results.last()?.into_outcome(columns))
+        Ok(results.last()?.into_outcome(columns, self.server.zone.clone()))
     }
 
     /// Runs several requests with the same SQL text in one round trip. Runs none and returns an
@@ -98,7 +98,12 @@ impl PostgresPhysical {
         }
         let Some(statement) = common else { return Ok(Vec::new()) };
         let (results, columns) = self.run_fitted(&requests[0], &statement, &lists).await?;
-        Ok(results.0.into_iter().map(|rows| rows.into_outcome(Arc::clone(&columns))).collect())
+        let zone = &self.server.zone;
+        Ok(results
+            .0
+            .into_iter()
+            .map(|rows| rows.into_outcome(Arc::clone(&columns), zone.clone()))
+            .collect())
     }
 
     /// Describes the request's statement, adding casts where the arguments or columns need them.

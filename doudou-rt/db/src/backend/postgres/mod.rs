@@ -105,7 +105,7 @@ use crate::options::Options;
 use crate::sql::Builder;
 
 pub(super) fn offline_builder() -> Builder {
-    Builder::new(PostgresDialect { is_citus: false }, "")
+    Builder::new(PostgresDialect { is_citus: false, zone: None }, "")
 }
 
 /// Creates the connection pool. It first opens one trial connection, to check that the server is
@@ -147,10 +147,12 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
     }
     let is_citus = citus::detect(&mut first.connection, options).await;
     physical::close(first.connection, first.shared_socket).await;
-    let builder = Builder::new(PostgresDialect { is_citus: is_citus? }, &options.prefix);
+    let zone = target.zone().filter(|zone| !zone.is_utc());
+    let dialect = PostgresDialect { is_citus: is_citus?, zone: zone.clone() };
+    let builder = Builder::new(dialect, &options.prefix);
     let mut remote = Remote::new(target.to_string(), builder, !first.is_read_only);
     remote.is_replica = options.is_replica;
     remote.has_peers = target.follows_roles();
-    let server = Server::new(remote, target, first.is_pooled, options.wait);
+    let server = Server::new(remote, target, zone, first.is_pooled, options.wait);
     Ok(Pool::new(Box::new(Arc::new(server)), options.pool_size, options))
 }

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use doudou_connect::Zone;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
@@ -17,6 +18,9 @@ use crate::value::{Cell, Content, Fetched, ResultRows, UnexpectedNull};
 /// `MAX_RESERVED` bytes.
 const LIST: usize = 24;
 const MAX_RESERVED: usize = 8 << 10;
+
+/// The OID of the type `timestamptz`. A result has the base type in place of a domain.
+const TIMESTAMPTZ: u32 = 1184;
 
 /// The rows of a statement's result, not yet decoded, and its count of affected rows.
 #[derive(Default)]
@@ -70,10 +74,10 @@ impl RawRows {
         self.value(row, column).and_then(|value| value.try_into().ok()).ok_or_else(malformed)
     }
 
-    pub(super) fn into_outcome(self, columns: Arc<[Column]>) -> Outcome {
+    pub(super) fn into_outcome(self, columns: Arc<[Column]>, zone: Option<Zone>) -> Outcome {
         Outcome {
             affected: self.affected,
-            rows: Fetched(Box::new(Rows { raw: self, columns, texts: OnceLock::new() })),
+            rows: Fetched(Box::new(Rows { raw: self, columns, zone, texts: OnceLock::new() })),
             id: 0,
             has_star: false,
             writes: false,
@@ -84,6 +88,8 @@ impl RawRows {
 struct Rows {
     raw: RawRows,
     columns: Arc<[Column]>,
+    /// The zone of all times but those of the type `timestamptz`.
+    zone: Option<Zone>,
     /// Storage for values that are decoded into a string, such as decimals. It is filled on demand,
     /// so that a [`Cell`] can borrow the string.
     texts: OnceLock<Vec<OnceLock<String>>>,
@@ -102,13 +108,14 @@ impl ResultRows for Rows {
         let value = self.raw.value(row, column).ok_or(UnexpectedNull)?;
         let wire = Wire::of(ty)
             .ok_or_else(|| format!("it has the type {}; cast it to `text`", ty.name))?;
-        Ok(Cell(match decode(value, wire)? {
+        let content = match decode(value, wire)? {
             Decoded::Content(content) => content,
             Decoded::Text(text) => {
                 let all = self.texts.get_or_init(|| vec![OnceLock::new(); self.len() * width]);
                 Content::Bytes(all[row * width + column].get_or_init(|| text).as_bytes())
             }
-        }))
+        };
+        Ok(Cell::new(content).in_zone(self.zone.as_ref().filter(|_| ty.oid != TIMESTAMPTZ)))
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use doudou_connect::Zone;
 use doudou_connect::postgres::{self, Opened, Retryability};
 use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
@@ -30,6 +31,8 @@ pub(super) const IDENTIFY: &str = "SELECT pg_backend_pid(), now()";
 pub(super) struct Server {
     pub(super) remote: Remote,
     pub(super) target: postgres::Options,
+    /// The declared time zone, unless it is UTC.
+    pub(super) zone: Option<Zone>,
     /// The longest time that an operation waits for a connection.
     pub(super) wait: Duration,
     /// A counter that is incremented to make all connections discard their prepared statements
@@ -112,12 +115,14 @@ impl Server {
     pub(super) fn new(
         remote: Remote,
         target: postgres::Options,
+        zone: Option<Zone>,
         is_pooled: bool,
         wait: Duration,
     ) -> Self {
         Self {
             remote,
             target,
+            zone,
             wait,
             epoch: 0.into(),
             expects_pooler: is_pooled.into(),

@@ -1,7 +1,7 @@
 //! Configures each new session of a pool, and warns about database settings that would change query
 //! results.
 
-use doudou_connect::postgres::Options;
+use doudou_connect::postgres::{Options, zone};
 use doudou_model::postgres::names::string;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
@@ -15,23 +15,6 @@ const HIDDEN_OPERATORS: &str = "\
     FROM pg_catalog.pg_operator o JOIN pg_catalog.pg_cast ON castsource = oprleft \
     WHERE oprname = '=' AND castcontext = 'i' AND o.oid >= 16384 \
     AND NOT pg_operator_is_visible(o.oid)";
-
-/// A query for the time zone that other clients get by default, to warn if it isn't UTC.
-///
-/// It returns the setting of the role or the database, if there is one. sqlx's own zone hides the
-/// server's default, so `log_timezone` is the fallback. That is only a guess, so it is used only
-/// if a `date` or `timestamp` column has a default, which may be `now()` and depend on the zone.
-const USUAL_ZONE: &str = "\
-    SELECT coalesce((\
-        SELECT split_part(setting, '=', 2) \
-        FROM pg_catalog.pg_db_role_setting, unnest(setconfig) AS setting \
-        WHERE setting ILIKE 'TimeZone=%' AND setrole IN (0, quote_ident(session_user)::regrole) \
-        AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) \
-        ORDER BY setrole DESC, setdatabase DESC LIMIT 1\
-    ), (\
-        SELECT current_setting('log_timezone') FROM pg_catalog.pg_attrdef \
-        JOIN pg_catalog.pg_attribute ON attrelid = adrelid AND attnum = adnum \
-        WHERE atttypid IN ('date'::regtype, 'timestamp'::regtype) LIMIT 1))";
 
 /// Makes the server check each second whether the client is still connected, so that it aborts the
 /// statement of a disconnected client. Applies only on Linux, and only if the check is off.
@@ -116,16 +99,7 @@ pub(super) async fn check(
     target: &Options,
 ) -> sqlx::Result<Vec<String>> {
     set_zone(physical, target).await?;
-    let mut warnings = Vec::new();
-    if target.time_zone.is_none()
-        && let Ok(Some(zone)) = text(physical, USUAL_ZONE).await
-        && !["UTC", "GMT"].iter().any(|name| zone.to_uppercase().ends_with(name))
-    {
-        warnings.push(format!(
-            "the database's time zone is {zone}, but these sessions use UTC, which `now()` stores \
-             in a `timestamp` column; add `TimeZone={zone}` or `TimeZone=UTC` to the URL"
-        ));
-    }
+    let mut warnings = Vec::from_iter(zone::doubt(physical, target).await);
     if target.schema.is_none()
         && let Ok(Some(hidden)) = text(physical, HIDDEN_OPERATORS).await
     {

@@ -30,6 +30,7 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     insert_returns: true,
     update_returns: true,
     touches_rows: false,
+    has_wrong_clock: false,
     locks_rows: false,
     locks_any_query: true,
     has_weak_locks: false,
@@ -159,7 +160,7 @@ impl Dialect for SqliteDialect {
     }
 
     fn columns(&self, table: &declared::Table) -> Vec<Definition> {
-        lowered::columns(table)
+        lowered::columns(table, false)
     }
 
     fn form(&self, table: &str, column: &Column) -> Form {

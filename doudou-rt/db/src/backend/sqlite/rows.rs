@@ -17,7 +17,7 @@ impl ResultRows for Vec<SqliteRow> {
             return Err(UnexpectedNull.into());
         }
         let ty = value.type_info().into_owned();
-        Ok(Cell(match ty.name() {
+        Ok(Cell::new(match ty.name() {
             "INTEGER" => Content::Signed(Decode::<Sqlite>::decode(value)?),
             "REAL" => Content::Float(Decode::<Sqlite>::decode(value)?),
             _ => Content::Bytes(Decode::<Sqlite>::decode(value)?),

@@ -53,7 +53,8 @@ impl Db {
         }
         let mut nodes = Vec::new();
         for url in shared.options.replicas.targets() {
-            for (name, target) in backend::admin(url)?.as_replicas()? {
+            for (name, mut target) in backend::admin(url)?.as_replicas()? {
+                target.adopt_zone(&shared.options.target);
                 nodes.push((name, Options { target, is_replica: true, ..shared.options.clone() }));
             }
         }

@@ -28,7 +28,7 @@ fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
         Type::Json => Content::Bytes(b"null"),
         Type::Text { .. } | Type::Binary { .. } | Type::Set(_) => Content::Bytes(b""),
     };
-    (column.field.check)(Cell(content)).is_ok()
+    (column.field.check)(Cell::new(content)).is_ok()
 }
 
 impl Db {

@@ -91,13 +91,88 @@ async fn nothing_is_lost() {
     assert_eq!(twins, json!({"kind": "Twins", "url": 1, "URL": 2, "ids": null}));
 }
 
+/// Returns the value that the method received for one field of `Times`.
+async fn time(field: &str, sent: &str) -> Result<Value, String> {
+    Ok(post("/times", &format!("{{\"{field}\": {sent}, \"other\": [1]}}")).await?[field].take())
+}
+
+#[tokio::test]
+async fn the_times_and_empty_strings_of_jackson_are_read() {
+    for (field, sent, expected) in [
+        ("at", r#""2024-01-01T10:00:00""#, json!("2024-01-01T10:00:00Z")),
+        ("at", r#""2024-01-01 10:00""#, json!("2024-01-01T10:00:00Z")),
+        ("at", r#""2024-01-01""#, json!("2024-01-01T00:00:00Z")),
+        ("at", r#""2024-01-01T10:00:00.120+0800""#, json!("2024-01-01T10:00:00.120+08:00")),
+        ("at", r#""2024-01-01T10:00-03""#, json!("2024-01-01T10:00:00-03:00")),
+        ("at", r#""2024-01-01T10:00:00+01:00[Europe/Paris]""#, json!("2024-01-01T10:00:00+01:00")),
+        ("at", r#""Mon, 01 Jan 2024 10:00:00 GMT""#, json!("2024-01-01T10:00:00Z")),
+        ("at", "1704103200120", json!("2024-01-01T10:00:00.120Z")),
+        ("at", r#""1704103200000""#, json!("2024-01-01T10:00:00Z")),
+        ("at", "1704103200.500000000", json!("2024-01-01T10:00:00.500Z")),
+        ("at", "-1", json!("1969-12-31T23:59:59.999Z")),
+        ("local", "[2024, 2, 29, 10, 0, 5, 7000]", json!("2024-02-29T10:00:05.000007")),
+        ("local", r#""2024-01-01T10:00:00+08:00""#, json!("2024-01-01T02:00:00")),
+        ("day", "[2024, 1, 31]", json!("2024-01-31")),
+        ("day", r#""2024-01-31 10:00:00""#, json!("2024-01-31")),
+        ("clock", "[10, 5]", json!("10:05:00")),
+        ("either", r#""2024-01-01T10:00:00+0800""#, json!("2024-01-01T10:00:00+08:00")),
+        ("either", "[2024, 1, 31]", json!([2024, 1, 31])),
+        ("at", r#""""#, Value::Null),
+        ("flag", r#"" ""#, Value::Null),
+        ("key", r#""""#, Value::Null),
+        ("note", r#""""#, json!("")),
+        ("count", r#""""#, json!(0)),
+    ] {
+        assert_eq!(time(field, sent).await, Ok(expected), "{field}: {sent}");
+    }
+    for sent in ["1704103200", r#""20240101""#] {
+        assert!(time("at", sent).await.unwrap_err().contains("`/at`: this number may count"));
+    }
+    for sent in [
+        r#""2023-02-29 10:00:00""#,
+        r#""2024-01-01 24:00:00""#,
+        r#""2024-01-01T10:00:00+8""#,
+        r#""2024-01-01T10:00:00[Europe/Paris]""#,
+        "[2024, 13, 1]",
+        "[2024, 1, [1]]",
+        "[]",
+        "9223372036854775807",
+        "true",
+    ] {
+        assert!(time("at", sent).await.unwrap_err().contains("`/at"), "{sent}");
+    }
+}
+
+#[tokio::test]
+async fn a_time_without_an_offset_is_in_the_zone_of_the_database() {
+    if doudou_test_support::ran_in_own_process() {
+        return;
+    }
+    let variables = [("DATABASE_URL", "sqlite::memory:"), ("DB_TIME_ZONE", "Europe/Berlin")];
+    let lookup = |name: &str| Some(variables.iter().find(|it| it.0 == name)?.1.to_owned());
+    let options = doudou_rt::db::Options::from_variables(lookup).unwrap();
+    doudou_rt::db::Db::connect_with(options).await.unwrap();
+    assert_eq!(time("at", r#""2024-07-01 10:00:00""#).await.unwrap(), "2024-07-01T10:00:00+02:00");
+    assert_eq!(time("local", r#""2024-01-01T10:00:00Z""#).await.unwrap(), "2024-01-01T11:00:00");
+    // chrono is the model for the calendar.
+    let mut dice = Dice::new(1);
+    for _ in 0..200 {
+        let millis = dice.below(4_000_000).cast_signed() as i64 * 61_234_567 - 50_000_000_000_000;
+        let received = time("at", &millis.to_string()).await.unwrap();
+        let received = chrono::DateTime::parse_from_rfc3339(received.as_str().unwrap()).unwrap();
+        assert_eq!(received.timestamp_millis(), millis);
+        let day = received.date_naive().to_string();
+        assert_eq!(time("day", &format!("\"{day} 12:00\"")).await.unwrap(), day);
+    }
+}
+
 #[tokio::test]
 async fn a_lossy_ambiguous_or_malformed_value_is_named() {
     for (pointer, value, expected) in [
         ("/id", json!("18446744073709551616"), "`: expected an integer"),
         ("/id", json!("1.0000000000000000001"), "`: expected an integer"),
         ("/id", json!(null), "`: expected an integer"),
-        ("/owner", json!(""), "`: expected an integer"),
+        ("/id", json!(""), "`: expected an integer"),
         ("/days/1", json!(null), "`: expected a string"),
         (
             "/days/1",

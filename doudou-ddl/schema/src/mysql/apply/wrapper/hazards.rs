@@ -17,7 +17,7 @@ use crate::mysql::sql;
 use crate::plan::{Allow, Attribute, Change, Edit, Object, Risk, Statement, Wrapper};
 
 const NUMBERS: &str = "the tool could give a row another number each time that it writes it";
-const ZONE: &str = "the tool would compute its values in the server's time zone, which isn't UTC";
+const ZONE: &str = "the tool would compute its values in the server's time zone, and that or the declared one isn't UTC";
 const NAMES: &str = "constraints have other names in the tool's copy";
 
 /// The copy of one table by a tool.
@@ -25,7 +25,8 @@ pub(super) struct Copying<'a> {
     pub(crate) wrapper: &'a Wrapper,
     pub(crate) table: &'a Altered,
     pub(crate) server: &'a Server,
-    pub(super) is_server_in_utc: bool,
+    /// Whether both the tool and the sync work in UTC.
+    pub(super) is_in_utc: bool,
     /// Whether `explicit_defaults_for_timestamp` is off in the tool's session, but on in ours.
     pub(super) has_implicit_timestamps: bool,
 }
@@ -43,7 +44,7 @@ impl Copying<'_> {
             || wrapper.mentions("-include-triggers") && wrapper.mentions("-trigger-suffix");
         Some(if step.is_locked {
             "a foreign key is dropped and added again under a lock".to_owned()
-        } else if statement.setting.is_some() || may_shift && !self.is_in_utc() {
+        } else if statement.setting.is_some() || may_shift && !self.is_in_utc {
             "the tool's `time_zone` could change generated values".to_owned()
         } else if statement.table.contains([',', '=']) {
             "the tool could misread the table's name".to_owned()
@@ -68,10 +69,6 @@ impl Copying<'_> {
                 |change: &Change| Some(format!("{}: {}", change.object(), self.of_change(change)?));
             statement.changes.iter().find_map(describe)?
         })
-    }
-
-    fn is_in_utc(&self) -> bool {
-        self.is_server_in_utc || self.wrapper.mentions("time_zone")
     }
 
     fn may_be_gh_ost(&self) -> bool {
@@ -181,7 +178,7 @@ impl Copying<'_> {
             Some(DefaultValue::Expression(_)) => true,
             Some(_) => is_instant,
         };
-        (follows_zone && !self.is_in_utc()).then_some(ZONE)
+        (follows_zone && !self.is_in_utc).then_some(ZONE)
     }
 
     /// Judges a conversion in which every value fits.
@@ -197,7 +194,7 @@ impl Copying<'_> {
             );
         let is_known = match (&old.ty, &new.ty) {
             (T::Set(_), _) => return Some("the tool could lose the values of a set"),
-            (T::Timestamp(_), _) | (_, T::Timestamp(_)) if !self.is_in_utc() => return Some(ZONE),
+            (T::Timestamp(_), _) | (_, T::Timestamp(_)) if !self.is_in_utc => return Some(ZONE),
             (T::Integer { .. }, T::Integer { .. })
             | (T::Varchar(_), T::Varchar(_))
             | (T::Varbinary(_), T::Varbinary(_)) => true,

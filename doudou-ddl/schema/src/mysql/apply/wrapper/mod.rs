@@ -58,11 +58,14 @@ pub(crate) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
     if size.and_then(|row| row.number(0)).is_some_and(|size| size < wrapper.min_size) {
         return Ok(());
     }
-    let is_server_in_utc = !connection.rows(IS_UTC.to_owned()).await.is_empty();
+    // A tool works in the server's zone, in the one that its command sets, or in UTC.
+    let is_session_in_utc =
+        connection.session.clock.as_ref().is_none_or(|it| it.offsets == ["+00:00"]);
+    let is_in_utc = is_session_in_utc
+        && (wrapper.mentions("time_zone") || !connection.rows(IS_UTC.to_owned()).await.is_empty());
     let server = &connection.server().clone();
     let has_implicit_timestamps = connection.session.overrides_timestamps;
-    let copying =
-        Copying { wrapper: &wrapper, table, server, is_server_in_utc, has_implicit_timestamps };
+    let copying = Copying { wrapper: &wrapper, table, server, is_in_utc, has_implicit_timestamps };
     for statement in &table.statements {
         let step = connection.steps.by_sql.get_mut(&statement.sql);
         let Some(step) = step.filter(|step| step.method != Method::Definition) else { continue };

@@ -187,7 +187,7 @@ pub(super) fn convert(pair: &Pair<'_>, from: &Column, to: &Column) -> Conversion
         _ => text::convert(&source, to),
     };
     let Some(conversion) = known else { return Conversion::new("NULL").invalid_if("TRUE") };
-    let mut conversion = time::in_zone(conversion, &source, &to.ty, &pair.time_zone());
+    let mut conversion = time::in_zone(conversion, &source, &to.ty, &pair.time_zones());
     let unreadable = fields::unreadable(pair, &source, to, &conversion.value);
     conversion.invalid.extend(unreadable);
     conversion
@@ -210,7 +210,7 @@ pub(super) fn shown(pair: &Pair<'_>, value: &str, ty: &ColumnType) -> String {
         ColumnType::Float { .. } => number::shortest(value, ty),
         // The server reserves too few characters for a decimal such as -0.99.
         ColumnType::Bit(_) | ColumnType::Decimal { .. } => format!("{value} + 0"),
-        ColumnType::Timestamp(_) => time::local(value, &pair.time_zone()),
+        ColumnType::Timestamp(_) => time::local(value, &pair.time_zones()),
         ColumnType::Geometry(_) => format!("ST_AsText({value})"),
         _ if family(ty) == Family::Bytes => format!("CONCAT('0x', HEX({value}))"),
         _ => value.to_owned(),

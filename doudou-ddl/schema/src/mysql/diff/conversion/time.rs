@@ -60,18 +60,18 @@ pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion
     }))
 }
 
-/// Returns a time in UTC as a session in `zone` reads it from a `TIMESTAMP`.
-pub(super) fn local(value: &str, zone: &str) -> String {
-    format!("COALESCE(CONVERT_TZ({value}, '+00:00', {zone}), {value})")
+/// Returns a `TIMESTAMP` in the first of `zones` as a session in the second reads it.
+pub(super) fn local(value: &str, zones: &str) -> String {
+    format!("COALESCE(CONVERT_TZ({value}, {zones}), {value})")
 }
 
-/// Adds the rows that sessions in `zone` read at another time afterwards. The conversion runs in
-/// UTC, as the ORM does, and only a `TIMESTAMP` follows the reader's zone.
+/// Adds the rows that sessions in the second of `zones` read at another time afterwards. The
+/// conversion runs in the first, as the ORM does, and only a `TIMESTAMP` follows the reader's zone.
 pub(super) fn in_zone(
     conversion: Conversion,
     source: &Source<'_>,
     ty: &ColumnType,
-    zone: &str,
+    zones: &str,
 ) -> Conversion {
     let instant = match (&source.column.ty, ty) {
         (ColumnType::Timestamp(_), ColumnType::Timestamp(_)) => return conversion,
@@ -79,6 +79,6 @@ pub(super) fn in_zone(
         (_, ColumnType::Timestamp(_)) => &conversion.value,
         _ => return conversion,
     };
-    let moves = format!("{} <> {instant}", local(instant, zone));
+    let moves = format!("{} <> {instant}", local(instant, zones));
     conversion.changes_if(moves).named(crate::plan::wording::CHANGED_IN_ZONE)
 }

@@ -1,8 +1,8 @@
 //! Chooses the time zone in which a table is altered.
 //!
 //! A copy of a table computes its generated columns and their indexes again, in the zone of the
-//! session. Ours is UTC, but other programs may have written the rows in the server's zone.
-//! Nothing records the zone of a stored value, so a query tries both.
+//! session. Ours is UTC unless a zone is declared, but other programs may have written the rows in
+//! the server's zone. Nothing records the zone of a stored value, so a query tries both.
 
 use crate::mysql::diff::{differ, follows_zone, is_local, rounded, sessions_zone};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Schema, Table, same_name};
@@ -16,8 +16,6 @@ use crate::plan::{
 
 const DOING: &str = "comparing generated values in both time zones";
 const SET: &str = "SET time_zone = ";
-/// Restores the zone of our sessions.
-pub(crate) const SET_UTC: &str = "SET time_zone = '+00:00'";
 
 /// Returns a statement without its setting of the zone.
 pub(super) fn without_setting(statement: &Statement) -> &str {
@@ -42,8 +40,9 @@ pub(crate) async fn check(
     actual: &Schema,
     options: &Options,
 ) -> Result<(), Error> {
+    let restore = connection.restore_zone();
     if options.time_zone.is_some() {
-        let attempt = connection.query(format!("{SET}{}; {SET_UTC}", sessions_zone(options))).await;
+        let attempt = connection.query(format!("{SET}{}; {restore}", sessions_zone(options))).await;
         attempt.complete("trying the time zone")?;
     }
     let server = &connection.server().clone();
@@ -58,11 +57,12 @@ pub(crate) async fn check(
         );
         if !stored.is_empty()
             && let Some(change) =
-                outcome(connection, SET_UTC, table, &stored, &[], options).await?.changes.first()
+                outcome(connection, &restore, table, &stored, &[], options).await?.changes.first()
         {
             let message = format!(
-                "a `fill` or a rename updates its rows in UTC, but the {} was computed in another \
+                "a `fill` or a rename updates its rows in {}, but the {} was computed in another \
                  time zone; make this change in SQL, in a session of that zone",
+                options.declared_zone.as_ref().map_or("UTC", |_| "the declared zone"),
                 change.object()
             );
             return Err(Error::Conflicts(vec![Conflict { table: name.clone(), message }]));
@@ -84,23 +84,25 @@ pub(crate) async fn choose(
     let stored =
         Vec::from_iter(old.columns.iter().filter(|column| is_stored_again(column, old, new)));
     let hidden = hidden_expressions(old, new);
-    if stored.is_empty() && hidden.is_empty() {
-        return Ok(());
-    }
     let alters = |statement: &&mut Statement| {
         statement.table == new.name && statement.effect() == Effect::Alter && !statement.is_update()
     };
     let mut statements = Vec::from_iter(plan.statements.iter_mut().filter(alters));
-    if statements.is_empty() {
+    let has_generated = !stored.is_empty() || !hidden.is_empty();
+    for statement in &mut statements {
+        correct_clock(connection, statement, [old, new], has_generated);
+    }
+    if statements.is_empty() || !has_generated {
         return Ok(());
     }
     let conflict = |message| Error::Conflicts(vec![Conflict { table: new.name.clone(), message }]);
     let set_local = format!("{SET}{}", sessions_zone(options));
-    let utc = outcome(connection, SET_UTC, old, &stored, &hidden, options).await?;
+    let restore = connection.restore_zone();
+    let utc = outcome(connection, &restore, old, &stored, &hidden, options).await?;
     let local = outcome(connection, &set_local, old, &stored, &hidden, options).await?;
     let ambiguous = (0..hidden.len()).find(|at| utc.hidden[*at] != local.hidden[*at]);
     let is_local = match (&options.time_zone, ambiguous) {
-        (Some(zone), _) => zone != "+00:00",
+        (Some(_), _) => set_local != restore,
         (None, Some(at)) if local.changed == utc.changed => {
             return Err(conflict(format!(
                 "the change may store or index {} again, which differs between UTC and the \
@@ -124,6 +126,39 @@ pub(crate) async fn choose(
     }
     statements[0].changes.extend(if is_local { local.changes } else { utc.changes });
     Ok(())
+}
+
+/// Gives the existing rows the declared zone's time in a new column, if the server's clock is in
+/// another zone. That needs a session in which a `TIMESTAMP` would mean another time.
+fn correct_clock(
+    connection: &mut Connection,
+    statement: &mut Statement,
+    [old, new]: [&Table; 2],
+    has_generated: bool,
+) {
+    let Some(clock) = connection.session.clock.as_ref().filter(|it| it.is_wrong) else { return };
+    let is_changed = |column: &&Column| {
+        statement.changes.iter().any(|change| change.object() == Object::Column(&column.name))
+    };
+    let reads_clock = |column: &&Column| match &column.default {
+        Some(DefaultValue::Expression(sql)) => clock.correct(sql) != **sql,
+        default => matches!(default, Some(DefaultValue::CurrentTimestamp(_))),
+    };
+    let mut stamps = new.columns.iter().filter(is_changed).filter(reads_clock);
+    let Some(stamp) = stamps.find(|it| !old.columns.iter().any(|old| succeeds(it, old))) else {
+        return;
+    };
+    let mut changed = old.columns.iter().chain(&new.columns).filter(is_changed);
+    if has_generated || changed.any(|column| matches!(column.ty, ColumnType::Timestamp(_))) {
+        return connection.warn(format!(
+            "the existing rows get `{}`.`{}` from the server's clock, which isn't in the declared \
+             time zone; to set it in that zone, add the column with `fill = \"now()\"` and no default",
+            new.name, stamp.name
+        ));
+    }
+    let set = format!("{SET}'{}'", clock.offset());
+    statement.sql = format!("{set};\n{}", statement.sql);
+    statement.setting = Some(set);
 }
 
 /// Whether `new` is the same column as `old` after the change.
@@ -208,7 +243,7 @@ async fn outcome(
     let counts = Vec::from_iter(stored.iter().filter_map(count));
     let mut queries = [&[set_zone.to_owned()], &*counts].concat();
     queries.extend(hidden.iter().map(|sql| format!("SELECT SUM(CRC32({sql})) FROM {table}")));
-    queries.push(SET_UTC.to_owned());
+    queries.push(connection.restore_zone());
     let mut answers = connection.query_each(DOING, &queries).await?;
     // An expression over a new column can't be evaluated, and has no values yet.
     let sums = answers.split_off(1 + counts.len()).into_iter();

@@ -306,8 +306,9 @@ impl Diff<'_> {
         let default = new.default.as_ref().filter(|it| !is_same_default(None, Some(it)));
         let field = self.options.field(&table.name.name, &new.name);
         let reads_zero = !field.is_some_and(is_parsed_text);
-        let fill =
-            default.map(|it| it.text.clone()).or_else(|| self.zero(new).filter(|_| reads_zero));
+        let default =
+            default.map(|it| self.local_default(&new.ty, &it.text).unwrap_or(it.text.clone()));
+        let fill = default.or_else(|| self.zero(new).filter(|_| reads_zero));
         let is_fillable = stake.rows? > 0 && new.generated.is_none() && new.counter.is_none();
         let fill = fill.filter(|_| is_fillable);
         *change = match &fill {

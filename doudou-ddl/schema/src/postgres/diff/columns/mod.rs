@@ -163,6 +163,19 @@ impl Diff<'_> {
                 added = self.violated(at, added, Some(count_where(table, "true")), what);
             }
         }
+        if let Some(default) = &declared.default
+            && let Some(local) = self.local_default(&column.ty, &default.text)
+        {
+            column.default = Some(Sql::new(local));
+            let restored =
+                Change::new(Object::Column(name), Edit::Step("the default for new rows".into()));
+            alter.after.push(alter_column(
+                table,
+                name,
+                &format!("SET DEFAULT {}", default.text),
+                restored,
+            ));
+        }
         let is_volatile = column.default.as_ref().is_some_and(|default| self.is_volatile(default));
         let is_virtual = column.generated.as_ref().is_some_and(|it| !it.is_stored);
         if is_computed && !is_virtual || is_volatile || column.ty.is_domain {

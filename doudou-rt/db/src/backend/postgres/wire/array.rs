@@ -97,7 +97,7 @@ fn to_json(bytes: &[u8], wire: Wire<'_>) -> Result<String, &'static str> {
         (_, Wire::Bytea) => return Ok(Json::from(to_hex(bytes)).to_string()),
         (Decoded::Content(content), _) => content,
     };
-    let text = || Cell(content).string().map_err(|_| MALFORMED);
+    let text = || Cell::new(content).string().map_err(|_| MALFORMED);
     Ok(match (content, wire) {
         (_, Wire::Json | Wire::Jsonb) => return Ok(text()?.into_owned()),
         (Content::Signed(flag), Wire::Bool) => Json::from(flag != 0),

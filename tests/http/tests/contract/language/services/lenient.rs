@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chrono::NaiveDate;
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 use doudou_rt::{Maybe, Result, Upload};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -24,6 +24,10 @@ pub trait Lenient {
 
     async fn post_wide(&self, #[body] body: Vec<u128>) -> Result<String> {
         Ok(format!("{body:?}"))
+    }
+
+    async fn post_times(&self, body: Times) -> Result<Value> {
+        Ok(json!(body))
     }
 
     async fn post_tree(&self, body: Tree) -> Result<Value> {
@@ -87,4 +91,26 @@ pub enum Tree {
     Leaf(u8),
     Left { next: Box<Tree> },
     Right { next: Option<Box<Tree>> },
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Times {
+    pub at: Option<DateTime<FixedOffset>>,
+    pub local: Option<NaiveDateTime>,
+    pub day: Option<NaiveDate>,
+    pub clock: Option<NaiveTime>,
+    pub either: Option<DayOrTime>,
+    pub flag: Option<bool>,
+    pub key: Option<uuid::Uuid>,
+    pub note: Option<String>,
+    #[serde(default)]
+    pub count: u8,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum DayOrTime {
+    Day(NaiveDate),
+    Time(DateTime<FixedOffset>),
+    Numbers(Vec<u16>),
 }

@@ -1,0 +1,203 @@
+//! Gives a session the declared time zone, and finds signs of an undeclared one.
+//!
+//! The drivers of Go and Java write local times, but leave the session in the server's zone. If that
+//! is another one, their `timestamp` columns hold shifted instants, which only a session in the
+//! server's zone reads right. So `loc` leaves the session there too. The server's clock is then
+//! wrong for all columns, and [`Clock::correct`] replaces it.
+
+use std::borrow::Cow;
+
+use doudou_model::lexer::{self, Kind, Syntax, is_at};
+use doudou_model::mysql::sql::{identifier, string};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use super::ConnectOptions;
+use super::batch::{Batcher, Row};
+use super::error;
+use crate::Error;
+use crate::zone::{STAMPS, Zone, column_ahead, coming_year, offset_text};
+
+/// The times of a session that isn't in UTC alone.
+#[derive(Debug, Clone)]
+pub struct Clock {
+    zone: Zone,
+    /// The zone of `timestamp` columns. It lacks the history of `zone` if the server does.
+    timestamps: Zone,
+    /// The session's `time_zone`.
+    pub session: String,
+    /// The offsets of that zone in the coming year, for a comparison with other servers.
+    pub offsets: Vec<String>,
+    /// Whether the server's `now()` is another time than that of the declared zone.
+    pub is_wrong: bool,
+}
+
+const SETTING: &str = "setting the time zone";
+
+/// Returns the offsets of a zone in the coming year. `zone` is SQL.
+async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32>, Error> {
+    let offset = |time| {
+        let time = format!("TIMESTAMPADD(SECOND, {time}, '1970-01-01 00:00:00')");
+        format!("TIMESTAMPDIFF(SECOND, {time}, CONVERT_TZ({time}, '+00:00', {zone}))")
+    };
+    let query = format!("SELECT {}", Vec::from_iter(coming_year().map(offset)).join(", "));
+    let rows = batcher.query(query).await.complete(SETTING)?;
+    let texts = rows.iter().flatten().flat_map(Row::texts);
+    Ok(texts.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0)).collect())
+}
+
+/// Sets the zone of a new session, which is UTC so far.
+pub(super) async fn apply(
+    batcher: &mut Batcher,
+    options: &ConnectOptions,
+) -> Result<Option<Clock>, Error> {
+    let Some(zone) = options.time_zone().cloned() else { return Ok(None) };
+    let mut timestamps = zone.clone();
+    let set = |value: &str| format!("SET time_zone = {value}; SELECT @@session.time_zone");
+    let answer = match &options.session_zone {
+        None => batcher.query(set("@@global.time_zone")).await,
+        Some(own) if own.is_utc() && zone.is_utc() => return Ok(None),
+        Some(own) => match batcher.query(set(&string(&own.to_string()))).await {
+            answer if answer.error.as_ref().and_then(error::code) == Some(UNKNOWN_ZONE) => {
+                let offset = own.lasting_offset().ok_or_else(|| unknown(own))?;
+                if options.client_zone.is_none() {
+                    timestamps = Zone(TimeZone::fixed(offset));
+                }
+                batcher.query(set(&string(&offset_text(offset.seconds())))).await
+            }
+            answer => answer,
+        },
+    };
+    let session = answer.complete(SETTING)?.iter().flatten().map(|row| row.text(0)).collect();
+    let found = offsets(batcher, "@@session.time_zone").await?;
+    let is_wrong = !coming_year().map(|time| zone.offset_at(time)).eq(found.iter().copied());
+    let mut offsets = Vec::from_iter(found.into_iter().map(offset_text));
+    offsets.sort();
+    offsets.dedup();
+    Ok(Some(Clock { zone, timestamps, session, offsets, is_wrong }))
+}
+
+/// The server's error for a zone that its tables lack.
+const UNKNOWN_ZONE: u16 = 1298;
+
+fn unknown(zone: &Zone) -> Error {
+    Error::Options(format!(
+        "the server doesn't know the time zone {zone}, and no offset can stand for a zone with \
+         summer time; load the server's time zone tables with `mysql_tzinfo_to_sql`, or write \
+         `loc={zone}` in the URL, which needs none"
+    ))
+}
+
+impl Clock {
+    /// Returns the zone in which the session sends and receives a `timestamp`, or any other time.
+    pub fn zone_of(&self, is_timestamp: bool) -> &Zone {
+        if is_timestamp { &self.timestamps } else { &self.zone }
+    }
+
+    /// Returns the present offset of the zone, as `+08:00`.
+    pub fn offset(&self) -> String {
+        offset_text(self.zone.offset_at(Timestamp::now().as_second()))
+    }
+
+    /// Replaces `now()` and its relatives in a query or a write, if they would give a wrong time.
+    pub fn correct<'a>(&self, sql: &'a str) -> Cow<'a, str> {
+        match self.is_wrong {
+            true => with_offset(sql, self.zone.offset_at(Timestamp::now().as_second())),
+            false => sql.into(),
+        }
+    }
+}
+
+fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
+    const KEYWORDS: &str = "CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME CURRENT_DATE CURRENT_TIME";
+    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
+    let (mut corrected, mut end) = (String::new(), 0);
+    // The depth of brackets within `UNIX_TIMESTAMP(…)`, which expects the session's own time.
+    let mut depth = 0;
+    for (at, token) in tokens.iter().enumerate() {
+        let is = |ahead: usize, words| is_at(&tokens, at + ahead, words);
+        let follows = |words| at > 0 && tokens[at - 1].is(words);
+        if depth > 0 || follows("UNIX_TIMESTAMP") {
+            depth += i32::from(is(0, "(")) - i32::from(depth > 0 && is(0, ")"));
+            continue;
+        }
+        let has_digits = is(1, "(") && is(2, "0 1 2 3 4 5 6") && is(3, ")");
+        let length = if has_digits { 3 } else { 2 * usize::from(is(1, "(") && is(2, ")")) };
+        let is_clock = token.kind == Kind::Word
+            && (is(0, KEYWORDS) || length > 0 && is(0, "NOW SYSDATE CURDATE CURTIME"));
+        if !is_clock || follows(". @") {
+            continue;
+        }
+        let part = [("DATE", "CURDATE CURRENT_DATE"), ("TIME", "CURTIME CURRENT_TIME")];
+        let part = part.into_iter().find(|it| is(0, it.1)).map_or("", |it| it.0);
+        let digits = if has_digits { tokens[at + 2].text } else { "" };
+        corrected += &sql[end..token.start];
+        corrected += &format!("{part}(UTC_TIMESTAMP({digits}) + INTERVAL {offset} SECOND)");
+        end = tokens[at + length].range().end;
+    }
+    if end == 0 { sql.into() } else { (corrected + &sql[end..]).into() }
+}
+
+/// Returns a warning if no zone is declared, but the server or the newest rows suggest another one
+/// than UTC. A failed query is no sign.
+pub async fn doubt(batcher: &mut Batcher, options: &ConnectOptions) -> Option<String> {
+    if options.time_zone().is_some() {
+        return None;
+    }
+    let offsets = offsets(batcher, "@@global.time_zone").await.unwrap_or_default();
+    let sign = match offsets.into_iter().find(|offset| *offset != 0) {
+        Some(offset) => format!("the server's clock is at {}", offset_text(offset)),
+        None => rows_ahead(batcher).await?,
+    };
+    Some(format!(
+        "{sign}, but no time zone is declared, so times are read and written in UTC; if other \
+         programs store local time, set DB_TIME_ZONE to their zone, such as Asia/Shanghai, and \
+         otherwise to UTC"
+    ))
+}
+
+/// Reads the last row of each of up to 32 tables.
+async fn rows_ahead(batcher: &mut Batcher) -> Option<String> {
+    let tables = format!(
+        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type LIKE '%int', column_name, NULL)) AS id, \
+         MIN(IF(data_type IN ('datetime', 'timestamp') AND LOWER(column_name) REGEXP '{STAMPS}', \
+         column_name, NULL)) AS stamp FROM information_schema.columns WHERE table_schema = DATABASE() \
+         GROUP BY table_name HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT 32"
+    );
+    let tables = batcher.query(tables).await.sets.pop().filter(|tables| !tables.is_empty())?;
+    let newest = tables.iter().enumerate().map(|(at, row)| {
+        let [table, id, stamp] = [0, 1, 2].map(|at| identifier(&row.text(at)));
+        format!(
+            "(SELECT {at}, TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), {stamp}) FROM {table} ORDER BY {id} DESC LIMIT 1)"
+        )
+    });
+    // A table that is being changed must not delay the start.
+    let wait = "SET @doudou_wait = @@lock_wait_timeout, lock_wait_timeout = 1";
+    let answer =
+        batcher.query(format!("{wait}; {}", Vec::from_iter(newest).join(" UNION ALL "))).await;
+    batcher.query("SET lock_wait_timeout = @doudou_wait".to_owned()).await;
+    column_ahead(answer.sets.iter().flatten().filter_map(|row| {
+        let table = tables.get(row.number(0)? as usize)?;
+        Some((format!("{}.{}", table.text(0), table.text(2)), row.text(1).parse().ok()?))
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_offset;
+
+    #[test]
+    fn only_calls_of_the_clock_are_corrected() {
+        let now = |digits| format!("(UTC_TIMESTAMP({digits}) + INTERVAL -60 SECOND)");
+        assert_eq!(
+            with_offset(
+                "SELECT now (3), CURRENT_TIMESTAMP, unix_timestamp((now())), curdate()",
+                -60
+            ),
+            format!("SELECT {}, {}, unix_timestamp((now())), DATE{}", now("3"), now(""), now(""))
+        );
+        let kept = "INSERT INTO now (now) SELECT 'now()', `localtime`, t.current_date, @localtime, \
+                    shop.now(), utc_timestamp(3) /* now() */";
+        assert_eq!(with_offset(kept, 60), kept);
+    }
+}

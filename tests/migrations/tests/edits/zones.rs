@@ -1,0 +1,93 @@
+//! Fills, defaults and conversions in a database with a declared time zone.
+
+use super::Project;
+use super::consent::declare;
+
+const NOON: &str = "2026-07-01 12:00:00";
+
+/// Returns each server with each way to declare a zone, and the SQL that gives a session the times
+/// of the service. The servers are in UTC.
+async fn projects() -> Vec<Project> {
+    let mut all = Vec::new();
+    for (letters, parameter, session) in [
+        ("am", "time_zone=Asia/Shanghai", "SET time_zone = '+08:00'"),
+        ("am", "loc=Asia/Shanghai", "SET time_zone = '+00:00'"),
+        ("p", "TimeZone=Asia/Shanghai", "SET TimeZone = 'Asia/Shanghai'"),
+    ] {
+        for mut project in Project::on(letters).await {
+            project.url += &format!("?{parameter}");
+            project.sql(session).await.unwrap();
+            all.push(project);
+        }
+    }
+    all
+}
+
+#[tokio::test]
+async fn a_conversion_keeps_the_local_time() {
+    for mut project in projects().await {
+        let [local, instant] = ["NaiveDateTime", "DateTime<Utc>"]
+            .map(|ty| format!("pub at: Option<chrono::{}>,", ty.replace("Utc", "chrono::Utc")));
+        project
+            .begin(&local, &format!("INSERT INTO north_item (id, at) VALUES (1, '{NOON}')"))
+            .await;
+        let read = "SELECT left(concat(at), 19) FROM north_item";
+        declare(&project, &instant);
+        let plan = project.run("sync --allow-data-loss").ended(0).out;
+        assert!(!plan.contains("such as"), "{plan}");
+        assert_eq!(project.value(read).await, NOON, "{}", project.log);
+        declare(&project, &local);
+        let script = project.run("plan --format sql").ended(0).out;
+        project.script(&script).await.unwrap();
+        project.run("check").ended(0);
+        assert_eq!(project.value(read).await, NOON, "{}", project.log);
+    }
+}
+
+#[tokio::test]
+async fn existing_rows_get_the_local_time() {
+    for mut project in projects().await {
+        project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
+        let made = "#[dd(default = \"CURRENT_TIMESTAMP\")] pub made: chrono::NaiveDateTime,";
+        declare(&project, made);
+        project.run("sync").ended(0);
+        project.run("check").ended(0);
+        declare(
+            &project,
+            &format!("{made} #[dd(fill = \"now()\")] pub seen: chrono::NaiveDateTime,"),
+        );
+        project.run("sync").ended(0);
+        for column in ["made", "seen"] {
+            let hours = match project.letter {
+                'p' => format!("extract(epoch FROM {column} - timezone('UTC', now())) / 3600"),
+                _ => format!("timestampdiff(MINUTE, utc_timestamp(), {column}) / 60"),
+            };
+            let hours = project.value(&format!("SELECT round({hours}) FROM north_item")).await;
+            assert_eq!(hours, "8", "{column}: {}", project.log);
+        }
+        assert!(!project.run("sync --reverse --dry-run").ended(0).err.contains("time zone"));
+    }
+}
+
+#[tokio::test]
+async fn the_reverse_names_rows_in_an_undeclared_zone() {
+    for mut project in Project::on("amp").await {
+        let ahead = if project.letter == 'p' { "INTERVAL '8 hours'" } else { "INTERVAL 8 HOUR" };
+        let row = format!("INSERT INTO north_item (id, create_time) VALUES (1, now() + {ahead})");
+        project.begin("pub create_time: chrono::NaiveDateTime,", &row).await;
+        project.run("sync --reverse").ended(0).prints("`north_item.create_time` is 0");
+    }
+}
+
+#[tokio::test]
+async fn the_projects_zone_applies_to_a_database_that_a_flag_selects() {
+    for mut project in Project::on("am").await {
+        declare(&project, "");
+        std::fs::write(project.root().join(".env"), "DB_TIME_ZONE=+08:00").unwrap();
+        std::fs::write(project.root().join("other.env"), "").unwrap();
+        project.url += "?loc=UTC";
+        for flag in ["--env other.env".to_owned(), format!("--url {}", project.url)] {
+            project.run(&format!("{flag} plan")).ended(2).prints("DB_TIME_ZONE is +08:00");
+        }
+    }
+}

@@ -287,3 +287,39 @@ fn a_sqlite_file_becomes_a_service() {
         ("POST", "/own", r#"{"price": "7.5"}"#, 201, r#"{"id":1,"price":"7.50"}"#),
     ]);
 }
+
+#[test]
+fn the_time_zone_is_a_setting_and_needs_no_code() {
+    for server in private_servers() {
+        let database = on_a_thread(server.database("zone"));
+        let table = "CREATE TABLE pet (id int PRIMARY KEY, created_at datetime, deleted_at datetime); \
+                     CREATE TABLE toy LIKE pet; INSERT INTO pet VALUES (1, now() + INTERVAL 8 HOUR, NULL)";
+        on_a_thread(database.run(table)).unwrap();
+        let folder = Folder::empty();
+        let new = |before: &str, name: &str, parameters: &str, flag: &str| {
+            let url = &database.url;
+            let command = format!(
+                "{before} doudou new {name} --database '{url}{parameters}' --tables pet {flag}"
+            );
+            let output = folder.run(0, &format!("{command} && cd {name} && doudou crud toy"));
+            let files = folder.run(0, &format!("cat {name}/.env {name}/src/*/*.rs"));
+            assert!(
+                files.contains("db::now()")
+                    && !files.contains("Local::")
+                    && !files.contains("local_time")
+            );
+            (
+                output,
+                files.lines().find_map(|it| it.strip_prefix("DB_TIME_ZONE=")).map(str::to_owned),
+            )
+        };
+        let (output, zone) = new("", "none", "", "");
+        assert!(output.contains("`pet.created_at` is 0") && zone.is_none(), "{output}");
+        let (output, zone) = new("export TZ=CST-8;", "local", "", "--local-time");
+        assert!(output.contains("local time of +08:00") && zone.unwrap() == "Local", "{output}");
+        let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");
+        assert!(output.contains("local time of Asia/Shanghai") && zone.is_none(), "{output}");
+        let (output, zone) = new("DB_TIME_ZONE=UTC", "utc", "", "");
+        assert!(!output.contains("UTC") && zone.unwrap() == "UTC", "{output}");
+    }
+}

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use doudou_connect::Zone;
 use doudou_ddl::parse::bindings::{Mark, copied_key};
 use doudou_schema::declared::{Column, Table, Type};
 use doudou_schema::reverse::Sampled;
@@ -101,7 +102,9 @@ pub(super) struct Recogniser {
     pub(super) options: Conventions,
     source: Option<Source>,
     /// Whether a column without a time zone gets times in UTC.
-    assumes_utc: bool,
+    pub(super) assumes_utc: bool,
+    /// The database's declared time zone.
+    pub(super) zone: Option<Zone>,
     /// The served tables without a soft delete.
     permanent: Vec<String>,
     /// The flags whose value in deleted rows is assumed.
@@ -113,11 +116,12 @@ pub(super) struct Recogniser {
 }
 
 impl Recogniser {
-    pub(super) fn new(options: Conventions, source: Option<Source>) -> Self {
+    pub(super) fn new(options: Conventions, source: Option<Source>, zone: Option<Zone>) -> Self {
         Self {
             options,
             source,
             assumes_utc: false,
+            zone,
             permanent: Vec::new(),
             assumed_flags: Vec::new(),
             tenants: BTreeMap::new(),
@@ -146,12 +150,6 @@ impl Recogniser {
                 tables.push(format!("`{}`", table.name));
             }
         }
-    }
-
-    /// Whether a column without a time zone gets local time.
-    pub(super) fn is_local(&mut self) -> bool {
-        self.assumes_utc = !self.options.local_time;
-        self.options.local_time
     }
 
     /// Finds the timestamps and the tenant of a table, and warns of the columns that its methods don't maintain.
@@ -207,7 +205,9 @@ impl Recogniser {
                 output::warning(format!(
                     "{place} is an ordinary field: callers set it, and no method maintains or checks it"
                 ));
-            } else if self.options.local_time && (column.is_touched() || column.defaults_to_now()) {
+            } else if self.computes_local_time()
+                && (column.is_touched() || column.defaults_to_now())
+            {
                 // The database would write UTC.
                 field.now = self.now(table, field);
             }
@@ -270,7 +270,9 @@ impl Recogniser {
             }
             TimeForm::Native => "db::now()".to_owned(),
             TimeForm::Text(format) => {
-                let zone = if !format.ends_with('Z') && self.is_local() { "Local" } else { "Utc" };
+                let is_local =
+                    !format.ends_with('Z') && self.formats_local_time(&place(table, column));
+                let zone = if is_local { "Local" } else { "Utc" };
                 format!("chrono::{zone}::now().format({format:?}).to_string()")
             }
             TimeForm::Unix(unit) => {
@@ -286,7 +288,7 @@ impl Recogniser {
     }
 
     /// Prints the assumptions that concern several tables, and closes the connection.
-    pub(super) fn finish(self) -> Result<()> {
+    pub(super) fn finish(mut self) -> Result<()> {
         if !self.permanent.is_empty() {
             output::note(format!(
                 "DELETE is permanent in {}: if a column marks deleted rows, name it with --deleted",
@@ -307,16 +309,8 @@ impl Recogniser {
                 output::list(tables)
             ));
         }
-        if self.assumes_utc {
-            output::warning(
-                "timestamps without a time zone are written in UTC: if another program writes local \
-                 time, as GORM does with `loc=Local`, generate the code with --local-time instead",
-            );
-        } else if self.options.local_time {
-            output::note(
-                "timestamps are in local time: give all programs that write them the same `TZ`",
-            );
-        }
+        let doubt = self.source.as_mut().and_then(Source::zone_doubt);
+        self.report_zone(doubt);
         self.source.map_or(Ok(()), Source::close)
     }
 }

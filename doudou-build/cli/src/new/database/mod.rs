@@ -12,6 +12,7 @@ mod existing;
 mod resource;
 mod soft_delete;
 mod source;
+mod zone;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -84,7 +85,7 @@ fn external_tables(tables: &[Table]) -> String {
 
 /// Reads the database without changing it.
 fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Result<Application> {
-    let (mut source, url) = source::open(url)?;
+    let (mut source, url, zone_setting) = source::open(url, arguments.conventions.local_time)?;
     let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
     let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
     let all: Vec<String> = tables.iter().map(name).collect();
@@ -121,10 +122,10 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
 
     let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &mut source));
     let mut features = source.features(&tables);
-    options.local_time |= url.split(['?', '&']).any(|parameter| parameter == "loc=Local");
     options.check(&tables)?;
     let remembered = options.settings();
-    let mut recogniser = Recogniser::new(options, Some(source));
+    let declared = source.zone.clone();
+    let mut recogniser = Recogniser::new(options, Some(source), declared);
     let mut files = Files::new();
     let mut resources: Vec<Resource> = Vec::new();
     // The first files are those of the tables, in the same order.
@@ -164,6 +165,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         }
     }
     let mut settings = template!("tables/env").to_owned();
+    settings.extend(zone_setting.as_deref().map(zone::setting));
     if has_routes {
         if resources.is_empty() {
             return Err(failure!("the database has no table that can be served")

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use doudou_connect::Target;
+use doudou_connect::settings::TIME_ZONE;
+use doudou_connect::{Target, Variable, Zone};
 use doudou_ddl::model::Mapping;
 use doudou_schema::Kind;
 use doudou_schema::connection::{Connection, Waits};
@@ -25,19 +26,26 @@ const SPECIAL: &AsciiSet = &CONTROLS.add(b'%').add(b'?');
 pub(super) struct Source {
     connection: Connection,
     runtime: Runtime,
+    /// The declared time zone.
+    pub(super) zone: Option<Zone>,
 }
 
 impl Source {
     pub(super) fn open(target: &Target) -> Result<Self> {
         let runtime = Runtime::new().context(UNREADABLE)?;
         let connection = runtime.block_on(Connection::open(target, Waits::default()));
-        Ok(Self { connection: connection.context(UNREADABLE)?, runtime })
+        Ok(Self { connection: connection.context(UNREADABLE)?, runtime, zone: target.zone() })
     }
 
     pub(super) fn describe(&mut self, prefix: &str, mapping: Mapping) -> Result<Described> {
         let described = self.runtime.block_on(self.connection.describe(&[], prefix, mapping));
         self.connection.take_warnings().into_iter().for_each(output::warning);
         described.context(UNREADABLE)
+    }
+
+    /// Returns a warning if the server or the rows suggest a time zone that isn't declared.
+    pub(super) fn zone_doubt(&mut self) -> Option<String> {
+        self.runtime.block_on(self.connection.zone_doubt())
     }
 
     pub(super) fn is_empty(&mut self) -> Result<bool> {
@@ -99,15 +107,20 @@ impl Source {
 }
 
 /// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
-/// returns a value for `DATABASE_URL` that is valid in any folder.
-pub(super) fn open(given: &str) -> Result<(Source, String)> {
+/// returns a value for `DATABASE_URL` that is valid in any folder, and one for `DB_TIME_ZONE` if the
+/// project needs it: that of the environment, or `Local` for `--local-time`.
+pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Option<String>)> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
         None => (given.to_owned(), ""),
     };
-    let (target, warnings) = Target::parse(&format!("{url}{options}")).context(UNREADABLE)?;
+    let (mut target, warnings) = Target::parse(&format!("{url}{options}")).context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
-    Ok((Source::open(&target)?, url))
+    let exported = std::env::var(TIME_ZONE.about.name).ok().filter(|zone| !zone.is_empty());
+    let zone = exported.or_else(|| (is_local && target.zone().is_none()).then(|| "Local".into()));
+    let zone = zone.filter(|_| target.kind() != Kind::Sqlite);
+    target.read_zone(&|_| Ok(zone.clone().map(Variable::exported))).context(UNREADABLE)?;
+    Ok((Source::open(&target)?, url, zone))
 }
 
 /// Returns the path, if the argument names a file.

@@ -42,7 +42,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let (names, source) = domain.complete(&arguments.tables, &options, &mut journal)?;
     options.local_time |= domain.has_local_time();
     given.check(&Vec::from_iter(domain.tables.iter().map(|binding| binding.table.clone())))?;
-    let mut recogniser = Recogniser::new(options, source);
+    let mut recogniser = Recogniser::new(options, source, domain.zone());
     domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
     let mut is_snake = false;

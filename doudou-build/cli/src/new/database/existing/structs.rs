@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use doudou_build::syntax::segments_of;
-use doudou_connect::{Target, Variable};
+use doudou_connect::settings::TIME_ZONE;
+use doudou_connect::{Target, Variable, Zone};
 use doudou_ddl::emit::{list_as_external, update_for_rows};
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::bindings::{self, PREFIX, TableBinding};
@@ -98,6 +99,15 @@ impl Domain {
 
     pub(super) fn has_local_time(&self) -> bool {
         self.tables.iter().flat_map(|it| &it.fields).any(|field| field.local_time)
+    }
+
+    /// Returns the time zone that the project declares, also if it has no URL.
+    pub(super) fn zone(&self) -> Option<Zone> {
+        let lookup = |name: &str| Ok(Variable::find(name, &process, &self.settings));
+        match Target::choose(&lookup, &self.settings.profile) {
+            Ok(chosen) => chosen.target.zone(),
+            Err(_) => TIME_ZONE.read(&|name| self.settings.var(name)).ok()?,
+        }
     }
 
     pub(super) fn new_code(self) -> String {

@@ -44,6 +44,12 @@ impl Kind {
         self != Self::Postgres
     }
 
+    /// Whether `length` counts the bytes of a text instead of its characters.
+    #[must_use]
+    pub fn length_counts_bytes(self) -> bool {
+        self == Self::MySql
+    }
+
     /// Whether text without a stated collation is compared regardless of its case.
     #[must_use]
     pub fn ignores_case(self) -> bool {

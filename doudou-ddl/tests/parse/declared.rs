@@ -190,3 +190,54 @@ fn a_bare_name_of_both_tables_in_a_fill_is_a_warning() {
         assert_eq!(count_warnings(&domain, "write `app_book.id`"), [expected; 3], "{sql}");
     }
 }
+
+#[test]
+fn a_length_in_bytes_in_a_fill_is_a_warning() {
+    for (sql, expected) in [
+        ("length(title)", 1),
+        ("1 + LENGTH (trim(title))", 1),
+        ("char_length(title) + octet_length(title)", 0),
+        ("length(cover)", 0),
+        ("'length(title)'", 0),
+    ] {
+        let domain = format!(
+            "#[derive(Table)] pub struct Book {{ title: String, cover: Vec<u8>, #[dd(fill = {sql:?})] n: i64 }}"
+        );
+        assert_eq!(count_warnings(&domain, "counts bytes"), [expected, 0, 0], "{sql}");
+    }
+}
+
+#[test]
+fn a_stored_number_that_depends_on_a_position_is_a_warning() {
+    for (item, expected) in [
+        ("#[repr(i32)] pub enum State { Open, Done }", 1),
+        ("#[repr(i32)] pub enum State { Open = 1, Done }", 1),
+        ("#[repr(i32)] pub enum State { Open = 0, Done = 1 }", 0),
+        ("pub enum State { Open, Done }", 0),
+        ("type State = i32; #[repr(i32)] pub enum Unused { Open }", 0),
+    ] {
+        let domain =
+            format!("{item} #[derive(Table)] pub struct A {{ a: State, b: Option<State> }}");
+        assert_eq!(count_warnings(&domain, "follows from its position"), [expected; 3], "{item}");
+    }
+}
+
+#[test]
+fn a_cascade_that_a_soft_delete_does_not_cause_is_a_warning() {
+    for (mark, comment, action, expected) in [
+        ("#[dd(deleted)]", "", "cascade", 1),
+        ("#[dd(deleted)]", "", "set null", 1),
+        ("#[dd(deleted)]", "", "restrict", 0),
+        ("#[dd(deleted)]", "// doudou: keep", "cascade", 0),
+        ("", "", "cascade", 0),
+    ] {
+        let domain = format!(
+            "#[derive(Table)] pub struct Book {{ #[dd(pk)] id: i64, {mark} gone: bool }}
+             #[derive(Table)] pub struct Review {{
+                 {comment}
+                 #[dd(references(Book.id, on_delete = {action:?}))] book_id: Option<i64>,
+             }}"
+        );
+        assert_eq!(count_warnings(&domain, "a soft delete of"), [expected; 3], "{action}");
+    }
+}

@@ -65,6 +65,7 @@ pub struct Comment {
     pub id: i64,
     #[dd(tenant)]
     pub org: i64,
+    // doudou: keep
     #[dd(references(Ticket.id, on_delete = "cascade"))]
     pub ticket_id: i64,
     pub text: String,
@@ -76,6 +77,7 @@ pub struct Comment {
 pub struct Offer {
     #[dd(tenant)]
     pub org: i64,
+    // doudou: keep
     #[dd(pk, references(Ticket.id, on_delete = "cascade"))]
     pub ticket_id: i64,
     #[dd(pk, references(Plan.id))]

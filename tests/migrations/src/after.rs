@@ -251,6 +251,7 @@ pub struct Person {
     pub changed: Option<NaiveDateTime>,
     #[dd(fill = "letters + 1")]
     pub room: i64,
+    // doudou: keep
     #[dd(fill = "length(name)")]
     pub letters: i64,
     pub visits: u32,

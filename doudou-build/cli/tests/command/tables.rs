@@ -47,7 +47,7 @@ fn diff_reports_types_that_may_not_read_the_stored_values() {
     let rest =
         "#[serde(skip)] #[sqlx(json)] pub place: Option<Place>, #[serde(skip)] pub state: i32,
         #[serde(skip)] pub rank: Rank }
-        #[repr(i32)] pub enum Rank { Low = 1, High }
+        #[repr(i32)] pub enum Rank { Low = 1, High = 2 }
         pub enum Kind { Shop, Depot }
         pub struct Place { pub city: String, pub kind: Kind, pub floor: u8, pub near: Vec<Place>,";
     folder.replace(book, price, &[price, rest].concat());
@@ -64,7 +64,7 @@ fn diff_reports_types_that_may_not_read_the_stored_values() {
     for (old, new) in [
         ("pub near", "pub zip: String, pub near"),
         (", Depot", ""),
-        (", High", ""),
+        (", High = 2", ""),
         ("state: i32", "state: Rank"),
         ("Option<i16>", "String"),
     ] {

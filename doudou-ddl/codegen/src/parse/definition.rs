@@ -34,7 +34,7 @@ pub(super) enum Kind {
     Struct(Option<TypeSyntax>),
     Enum {
         values: EnumType,
-        lacks_zero: bool,
+        reads_zero: Option<bool>,
         renamed_labels: Vec<(String, String)>,
     },
     Alias(TypeSyntax),
@@ -76,9 +76,9 @@ pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
         }
         Item::Enum(item) => {
             let values = types::read_enum(item);
-            let mut problems = Vec::new();
+            let mut problems = Vec::from_iter(types::implicit_number(module, item));
             let renamed_labels = types::renamed_labels(module, item, &mut problems);
-            let kind = Kind::Enum { values, lacks_zero: types::lacks_zero(item), renamed_labels };
+            let kind = Kind::Enum { values, reads_zero: types::reads_zero(item), renamed_labels };
             Definition { problems, ..plain(&item.ident, kind) }
         }
         Item::Type(item) if item.generics.params.is_empty() => {

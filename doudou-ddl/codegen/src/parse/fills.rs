@@ -1,20 +1,29 @@
-//! Finds the names in a `fill`'s subquery that may be meant for the row that is backfilled.
+//! Finds the SQL in a `fill` that is valid, but stores other values than it seems to.
 //!
-//! SQL resolves a bare name in the subquery's own tables first. So `WHERE book_id = id` compares
+//! SQL resolves a bare name in a subquery's own tables first. So `WHERE book_id = id` compares
 //! two columns of one review, and no database reports it.
 
-use doudou_model::declared::Table;
+use doudou_model::Kind;
 use doudou_model::declared::names::same_name;
+use doudou_model::declared::{Table, Type};
 use doudou_model::lexer::{self, Syntax, Token, is_at};
 
 use super::problem::Problem;
 use super::table::Draft;
 
-/// Warns once for each `fill` that has such a name.
-pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
+/// Warns of each `fill` that has such a name, or that counts bytes with `length`.
+pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
     for Draft { table, spans, .. } in drafts {
         for (column, spans) in table.columns.iter().zip(&spans.columns) {
             let Some(sql) = &column.fill else { continue };
+            if let Some(token) = find_length(sql, table).filter(|_| kind.length_counts_bytes()) {
+                let message = "on MySQL and MariaDB, `length` counts bytes, which gives 9 for three \
+                               Chinese characters";
+                problems.push(
+                    Problem::warning(spans.of("fill").part(token.range()), message)
+                        .help("write `char_length`, or `octet_length` if you mean bytes"),
+                );
+            }
             let Some((token, name, inner)) = find_shadowed(sql, table, drafts) else { continue };
             let message = format!(
                 "`{name}` in this `fill` is a column of the subquery's table `{}`; write \
@@ -24,6 +33,16 @@ pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
             problems.push(Problem::warning(spans.of("fill").part(token.range()), message));
         }
     }
+}
+
+/// Returns the first call of `length` whose argument isn't a field of bytes.
+fn find_length<'a>(sql: &'a str, own: &Table) -> Option<Token<'a>> {
+    let tokens = Vec::from_iter(lexer::code(sql, Syntax::COMMON));
+    let is_bytes = |name: String| {
+        own.columns.iter().any(|field| field.ty == Type::Bytes && same_name(&field.name, &name))
+    };
+    let mut calls = tokens.windows(3).filter(|call| call[0].is("length") && call[1].is("("));
+    calls.find(|call| !call[2].name().is_some_and(is_bytes)).map(|call| call[0])
 }
 
 /// Returns the first bare name in a subquery that both `own` and a table of that subquery have: its

@@ -62,6 +62,7 @@
 
 #[doc(hidden)]
 pub mod bindings;
+mod cascades;
 mod definition;
 mod distribution;
 mod field;
@@ -170,7 +171,8 @@ fn check(
 ) -> Vec<declared::Table> {
     tenants::check(drafts, kind, problems);
     distribution::check(drafts, problems);
-    fills::check(drafts, problems);
+    fills::check(drafts, kind, problems);
+    cascades::check(drafts, problems);
     for draft in &mut *drafts {
         let rounds = rounds_decimals && !draft.table.has_wide_columns && !draft.table.is_view;
         for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {

@@ -237,7 +237,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
     spec(
         "fill",
         FIELD,
-        "fill = \"length(body)\"",
+        "fill = \"lower(email)\"",
         "SQL for the value of existing rows when the column is added or becomes required, and of the rows that older versions write meanwhile.",
     ),
     spec(

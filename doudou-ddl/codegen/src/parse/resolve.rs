@@ -84,14 +84,10 @@ impl Reader {
             Kind::Alias(inner) | Kind::Struct(Some(inner)) => {
                 self.rust_type(&inner, suggest, depth + 1)
             }
-            Kind::Enum { values: Ok(values), lacks_zero, renamed_labels } => {
+            Kind::Enum { values: Ok(values), reads_zero, renamed_labels } => {
                 let problems = std::mem::take(&mut definition.problems);
                 self.problems.extend(problems);
-                RustType {
-                    renamed_labels,
-                    reads_zero: lacks_zero.then_some(false),
-                    ..types::plain(values)
-                }
+                RustType { renamed_labels, reads_zero, ..types::plain(values) }
             }
             Kind::Enum { values: Err((message, help)), .. } => refused(*place, message, help),
             Kind::GenericAlias => types::unsupported(*place),

@@ -349,17 +349,30 @@ pub(super) fn renamed_labels(
     renames
 }
 
-/// Whether an enum is stored as a number, and its discriminants show that none is 0.
-pub(super) fn lacks_zero(item: &ItemEnum) -> bool {
+/// Whether an enum may have a variant for 0. `None` unless it is stored as a number.
+pub(super) fn reads_zero(item: &ItemEnum) -> Option<bool> {
+    representation(item)?;
     let mut variants = item.variants.iter().filter(|variant| hold(&variant.attrs)).enumerate();
-    representation(item).is_some()
-        && variants.all(|(at, variant)| match &variant.discriminant {
-            Some((_, syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }))) => {
-                number.base10_digits() != "0"
-            }
-            Some(_) => false,
-            None => at > 0,
-        })
+    Some(variants.any(|(at, variant)| match &variant.discriminant {
+        Some((_, syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }))) => {
+            number.base10_digits() == "0"
+        }
+        Some(_) => true,
+        None => at == 0,
+    }))
+}
+
+/// Warns if an enum is stored as a number that depends on the position of a variant.
+pub(super) fn implicit_number(module: ModuleId, item: &ItemEnum) -> Option<Problem> {
+    representation(item)?;
+    let mut variants = item.variants.iter().filter(|variant| hold(&variant.attrs));
+    let name = &variants.find(|variant| variant.discriminant.is_none())?.ident;
+    let message = format!(
+        "`{name}` is stored as a number that follows from its position, so a variant that is \
+         inserted or removed before it changes the meaning of the stored rows"
+    );
+    let help = "give each variant its present number, as in `Open = 0, Closed = 1`";
+    Some(Problem::warning(SourceSpan::new(module, name.span()), message).help(help))
 }
 
 /// Returns the name of an enum's type, if the enum is stored by its labels.

@@ -25,7 +25,7 @@ pub enum Small {
 #[repr(i32)]
 #[derive(sqlx::Type)]
 pub enum Number {
-    A,
+    A = 0,
 }
 
 #[derive(Table)]

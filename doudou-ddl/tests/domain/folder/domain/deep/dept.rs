@@ -12,5 +12,5 @@ pub enum Level {
 
 #[repr(i16)]
 pub enum Kind {
-    A,
+    A = 0,
 }
